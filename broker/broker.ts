@@ -89,7 +89,7 @@ export class Broker {
     const onLost = (error: unknown) => this.fail(metadataLost(directories, error));
     const { controllers } = this.peers;
     const ofMetadata = { config, directories, world, pacer, logs, controllers, onLost };
-    this.metadata = new NodeMetadata(ofMetadata);
+    this.metadata = new NodeMetadata({ ...ofMetadata, onFatal: (error) => this.fail(error) });
     const { loader } = this.metadata;
     const { channel, lifecycle, producerIds } = this.control = new NodeControl({
       ...{ config, directories, world },

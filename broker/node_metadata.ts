@@ -23,6 +23,8 @@ export interface NodeMetadataOptions {
   readonly controllers: PeerTransport;
   /** Called when the disk of the metadata log fails. */
   readonly onLost: (error: unknown) => void;
+  /** Called if a metadata component cannot continue. The node exits with this error. */
+  readonly onFatal: (error: Error) => void;
 }
 
 /** How other members of the quorum are met; undefined for a node that others cannot reach. */

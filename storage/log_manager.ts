@@ -191,7 +191,7 @@ export class LogManager {
    * Recovers the logs that are about to be opened, off the event loop, where an unclean stop or damage
    * made that necessary. Throws `JobAbortedError` where `stopRecovery` was called before the end.
    */
-  recover(logs: readonly LogToOpen[]): Promise<void> {
+  recover(logs: readonly LogToOpen[]): ReturnType<LogOpener["recover"]> {
     return this.opener.recover(logs);
   }
 
