@@ -10,8 +10,8 @@ import type { Host, Network } from "./network.ts";
 import { SESSION_MS } from "./ownership.ts";
 
 export const CLIENT_PORT = 9092;
-const CONTROLLER_PORT = 9093;
-const CLUSTER_ID = "SBPLDKBhRv-bnLLGkySCcg";
+export const CONTROLLER_PORT = 9093;
+export const CLUSTER_ID = "SBPLDKBhRv-bnLLGkySCcg";
 
 /** Clocks go wrong by up to this share, and are wrong by up to so many milliseconds. */
 const DRIFT_MAX = 0.02;
@@ -22,7 +22,6 @@ export const IN_SYNC_MIN = 2;
 
 /** Times are shorter than Kafka's, so that short runs see all of them pass. */
 const CONFIG = {
-  "process.roles": "broker,controller",
   "cluster.id": CLUSTER_ID,
   "controller.listener.names": "CONTROLLER",
   "controller.quorum.election.timeout.ms": "200",
@@ -59,6 +58,15 @@ export type Ending =
   /** With its machine: what was not synced is lost, or torn. */
   | "power lost";
 
+export interface MachineOptions {
+  /** The last byte of the IP address, which is also its number in `Network` (default: the node id). */
+  readonly address?: number;
+  /** The value of `process.roles` (default: both roles). */
+  readonly roles?: "broker,controller" | "broker" | "controller";
+  /** The initial value of `Machine.config`. */
+  readonly config?: Readonly<Record<string, string | null>>;
+}
+
 interface Running extends Host {
   readonly starting: Promise<Broker | null>;
   broker: Broker | null;
@@ -66,22 +74,34 @@ interface Running extends Host {
   readonly giveUp: AbortController;
   /** Its disk fails: it may complain. */
   isFailing: boolean;
-  /** Fulfils when it is killed: nothing that it has begun comes to an end then. */
-  readonly killed: PromiseWithResolvers<void>;
+  /** Resolves when the process is gone: with its error if it exited, otherwise with null. */
+  readonly killed: PromiseWithResolvers<Error | null>;
 }
 
 export class Machine {
   private running: Running | null = null;
   private readonly random: SeededRandom;
+  readonly address: number;
+  roles: NonNullable<MachineOptions["roles"]>;
+  /** Overrides for the next start. A null value removes the key. */
+  config: Record<string, string | null>;
+  /** If true, the node may log errors, fail to start, or exit. Otherwise that fails the history. */
+  mayExit = false;
+  /** The error with which the last process exited or failed to start. Each start resets it. */
+  exitError: Error | null = null;
 
   constructor(
     private readonly world: World,
     private readonly network: Network,
     readonly id: number,
     private readonly voters: readonly number[],
-    public disk: MemoryFiles,
+    public disk: MemoryFiles = new MemoryFiles(() => world.clock.now()),
+    options: MachineOptions = {},
   ) {
-    this.random = new SeededRandom(Math.imul(world.seed * 31 + id, 0x9e3779b1));
+    this.address = options.address ?? id;
+    this.roles = options.roles ?? "broker,controller";
+    this.config = { ...options.config };
+    this.random = new SeededRandom(Math.imul(world.seed * 31 + this.address, 0x9e3779b1));
   }
 
   get isUp(): boolean {
@@ -93,31 +113,59 @@ export class Machine {
     return this.running?.broker ?? null;
   }
 
-  /** Starts the node, unless somebody has done so. */
+  /** Resolves when the current process is gone: with its error if it exited, otherwise with null. */
+  get exited(): Promise<Error | null> {
+    return this.running?.killed.promise ?? Promise.resolve(this.exitError);
+  }
+
+  /** The contents of the node's configuration file. */
+  private get properties(): Record<string, string> {
+    const endpoint = (address: number, port: number) => `10.0.0.${address}:${port}`;
+    const listeners = [
+      this.roles !== "controller" && `PLAINTEXT://${endpoint(this.address, CLIENT_PORT)}`,
+      this.roles !== "broker" && `CONTROLLER://${endpoint(this.address, CONTROLLER_PORT)}`,
+    ];
+    const voters = this.voters.map((voter) => `${voter}@${endpoint(voter, CONTROLLER_PORT)}`);
+    const properties: Record<string, string | null> = {
+      ...CONFIG,
+      "process.roles": this.roles,
+      "node.id": `${this.id}`,
+      "log.dirs": "/data",
+      "listeners": listeners.filter(Boolean).join(),
+      "controller.quorum.voters": voters.length > 0 ? voters.join() : null,
+      ...this.config,
+    };
+    return Object.fromEntries(
+      Object.entries(properties).filter((entry): entry is [string, string] => entry[1] !== null),
+    );
+  }
+
+  /** Starts the node unless it is up. Resolves with null if it exits or is killed during startup. */
   start(): Promise<Broker | null> {
     if (this.running !== null) return this.running.starting;
     const { world, network, id, disk, random } = this;
     const drift = (world.between(-100, 100) / 100) * DRIFT_MAX;
     const life = new Life(world.clock, drift, world.between(0, AHEAD_MS_MAX));
-    const host: Host = { machine: id, life };
+    const host: Host = { machine: this.address, life };
     const giveUp = new AbortController();
-    const address = (machine: number, port: number) => `10.0.0.${machine}:${port}`;
+    const killed = Promise.withResolvers<Error | null>();
+    const mayFail = () => this.mayExit || running.isFailing;
+    const exit = (error: Error) => {
+      if (!life.isAlive) return;
+      if (!mayFail()) return world.fail(`node ${id} exits: ${error.stack}`);
+      world.tell(`node ${id} exits: ${error.message}`);
+      world.count("exited");
+      this.exitError = error;
+      this.release(running, disk.copy(), error);
+    };
+    this.exitError = null;
     world.tell(`node ${id} starts`);
-    const starting = startBroker({
-      config: {
-        ...CONFIG,
-        "node.id": `${id}`,
-        "log.dirs": "/data",
-        "listeners": `PLAINTEXT://${address(id, CLIENT_PORT)},CONTROLLER://${
-          address(id, CONTROLLER_PORT)
-        }`,
-        "controller.quorum.voters": this.voters
-          .map((voter) => `${voter}@${address(voter, CONTROLLER_PORT)}`).join(),
-      },
+    const started = startBroker({
+      config: this.properties,
       files: disk,
       clock: life,
       random,
-      logger: new Reporter(world, id, () => life.isAlive, () => running.isFailing),
+      logger: new Reporter(world, id, () => life.isAlive, mayFail),
       listen: network.listen(host),
       connect: network.connect(host),
       lock: () => ({ release() {} }),
@@ -125,20 +173,21 @@ export class Machine {
     }).then((broker) => {
       if (life.isAlive) world.tell(`node ${id} serves`);
       else broker.abandon();
+      broker.ended.then(exit);
       return running.broker = broker;
     }, (error) => {
-      if (life.isAlive) world.fail(`node ${id} does not start: ${error.stack}`);
+      exit(error);
       return null;
     });
+    const starting = Promise.race([started, killed.promise.then(() => null)]);
     const running: Running = {
-      machine: id,
-      life,
+      ...host,
       starting,
       broker: null,
       disk,
       giveUp,
       isFailing: false,
-      killed: Promise.withResolvers(),
+      killed,
     };
     this.running = running;
     return starting;
@@ -146,18 +195,23 @@ export class Machine {
 
   /** Nothing of what the process does from here on reaches a disk or another machine. */
   end(how: Ending): void {
-    const { running, world, network, random } = this;
+    const { running, world, random } = this;
     if (running === null) return;
-    const { life, disk, broker, giveUp } = running;
-    this.running = null;
-    life.isAlive = false;
-    this.disk = how === "killed" ? disk.copy() : disk.afterPowerLoss(random);
+    const { disk } = running;
     world.tell(`node ${this.id} is ${how}`);
     world.count(how);
-    network.die(running);
-    giveUp.abort();
-    broker?.abandon();
-    running.killed.resolve();
+    this.release(running, how === "killed" ? disk.copy() : disk.afterPowerLoss(random), null);
+  }
+
+  /** Disconnects a process from the machine and leaves `disk` for the next one. */
+  private release(running: Running, disk: MemoryFiles, error: Error | null): void {
+    this.running = null;
+    running.life.isAlive = false;
+    this.disk = disk;
+    this.network.die(running);
+    running.giveUp.abort();
+    running.broker?.abandon();
+    running.killed.resolve(error);
   }
 
   /** The next process finds an empty disk. */
@@ -175,8 +229,10 @@ export class Machine {
     try {
       await Promise.race([running.broker.close(), running.killed.promise]);
     } catch (error) {
-      if (!running.isFailing) throw error;
-      if (this.running === running) this.end("killed");
+      if (this.running !== running) return;
+      if (!running.isFailing && !this.mayExit) throw error;
+      this.exitError = error as Error;
+      this.release(running, running.disk.copy(), this.exitError);
     }
     if (this.running !== running) return;
     world.tell(`node ${this.id} has stopped`);
@@ -185,6 +241,7 @@ export class Machine {
     this.network.die(running);
     this.disk = running.disk.copy();
     this.running = null;
+    running.killed.resolve(null);
   }
 
   /** Kills the process in the midst of its work, at one of the next changes of its disk, until `isOver`. */
@@ -209,9 +266,8 @@ export class Machine {
     running.isFailing = true;
     running.disk.failure = (operation, path) =>
       operation === "write" ? new FileSystemError("ENOSPC", path) : null;
-    await Promise.race([running.broker.ended, running.killed.promise]);
+    await running.killed.promise;
     running.disk.failure = () => null;
-    if (this.running === running) this.end("killed");
   }
 
   /** The device takes its time: syncs off the event loop end once `until` fulfils. */
