@@ -10,7 +10,7 @@ import { RareWarning } from "../../lib/rare_warning.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { OffsetForLeaderEpoch } from "../../protocol/messages/23_offset_for_leader_epoch.ts";
-import { candidatesOf, type PartitionImage } from "../image/metadata_image.ts";
+import { candidatesOf, type MetadataImage, type PartitionImage } from "../image/metadata_image.ts";
 import type { Partition } from "../partition.ts";
 import type { EpochEnd } from "../partition_reading.ts";
 import { Backoff } from "./backoff.ts";
@@ -30,6 +30,7 @@ export interface LogComparisonOptions {
   readonly logger: LogOutput;
   readonly brokers: Pick<PeerConnections, "ask">;
   readonly propose: (proposal: InSyncProposal) => void;
+  readonly image?: () => MetadataImage;
 }
 
 /** One partition, as the controller had decided it when the others were asked. */
