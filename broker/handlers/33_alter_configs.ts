@@ -30,8 +30,8 @@ export const alterConfigs = apiHandler({
       },
       {
         decide: (changes) =>
-          controller.decide((controllerContext) => {
-            const decision = legacyAlterConfigs(changes, controllerContext);
+          controller.decide(function* (controllerContext) {
+            const decision = yield* legacyAlterConfigs(changes, controllerContext);
             return validateOnly ? { ...decision, records: [] } : decision;
           }),
         forward: (rest) => forward(AlterConfigs, { resources: rest, validateOnly }, context),

@@ -47,8 +47,8 @@ export const incrementalAlterConfigs = apiHandler({
       (resource) => preprocess(resource, validateOnly, context),
       {
         decide: (changes) =>
-          services.controller.decide((controllerContext) => {
-            const decision = decideChanges(changes, controllerContext);
+          services.controller.decide(function* (controllerContext) {
+            const decision = yield* decideChanges(changes, controllerContext);
             return validateOnly ? { ...decision, records: [] } : decision;
           }),
         forward: (rest) =>

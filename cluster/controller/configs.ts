@@ -7,6 +7,7 @@ import { checkGroupConfigs } from "../../config/group_config.ts";
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { checkTopicConfigs, topicConfigKey } from "../../config/topic/topic_config.ts";
 import { listOf } from "../../config/parse.ts";
+import type { Steps } from "../../lib/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { topicNameProblem } from "../../storage/topic_partition.ts";
@@ -21,6 +22,7 @@ import {
   NO_ERROR,
   requireBounded,
 } from "./decision.ts";
+import { minIsrChangeRecords } from "./min_isr_change.ts";
 
 /** What a client wants of one key. */
 export type ConfigOperation =
@@ -53,7 +55,7 @@ const CORDONED_LOG_DIRS = "cordoned.log.dirs";
 export function incrementalAlterConfigs(
   changes: readonly ResourceChange[],
   context: ControllerContext,
-): Decision<ResourceResult[]> {
+): Steps<Decision<ResourceResult[]>> {
   return decideAll(
     changes,
     context,
@@ -65,7 +67,7 @@ export function incrementalAlterConfigs(
 export function legacyAlterConfigs(
   changes: readonly ResourceChange[],
   context: ControllerContext,
-): Decision<ResourceResult[]> {
+): Steps<Decision<ResourceResult[]>> {
   return decideAll(changes, context, ({ resource, operations }) => {
     const present = configsOf(context.image, resource.type, resource.name);
     const removed = [...present.keys()].filter((name) => !operations.has(name));
@@ -73,11 +75,11 @@ export function legacyAlterConfigs(
   });
 }
 
-function decideAll(
+function* decideAll(
   changes: readonly ResourceChange[],
   context: ControllerContext,
   decide: (change: ResourceChange) => MetadataRecord[],
-): Decision<ResourceResult[]> {
+): Steps<Decision<ResourceResult[]>> {
   const records: MetadataRecord[] = [];
   const response = changes.map((change): ResourceResult => {
     try {
@@ -87,23 +89,9 @@ function decideAll(
       return { resource: change.resource, ...apiErrorOf(error) };
     }
   });
-  records.push(...clearElrRecords(records, context));
   requireBounded(records);
-  return { records, response };
-}
-
-/** With eligible leader replicas kept, a new minimum of in-sync replicas makes them void. */
-function clearElrRecords(
-  records: readonly MetadataRecord[],
-  { image }: ControllerContext,
-): MetadataRecord[] {
-  if (!isElrEnabled(image)) return [];
-  return records.flatMap((record) => {
-    if (record.type !== "ConfigRecord" || record.data.name !== MIN_ISR) return [];
-    const ofTopic = record.data.resourceType === ConfigResourceType.TOPIC;
-    const topicName = ofTopic ? record.data.resourceName : "";
-    return [metadataRecord("ClearElrRecord", 0, { topicName })];
-  });
+  // Like the records of a fenced broker, these are bounded by the number of partitions.
+  return { records: records.concat(yield* minIsrChangeRecords(records, context)), response };
 }
 
 /**

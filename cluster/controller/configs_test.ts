@@ -227,13 +227,14 @@ Deno.test("configs: with ELR only the cluster says how many replicas must be in 
   }
 });
 
-Deno.test("configs: with ELR a new minimum makes eligible replicas void", () => {
+Deno.test("configs: a lower min.insync.replicas clears the ELR of the topics that it applies to", () => {
   const cluster = new TestCluster({ brokers: [1, 2] });
   cluster.createTopic("a", [[1, 2]], { "min.insync.replicas": "2" });
-  cluster.createTopic("b", [[1, 2]], { "min.insync.replicas": "2" });
+  cluster.createTopic("b", [[1, 2]]);
+  const set = (value: string) => ({ "min.insync.replicas": { set: value } });
+  alter(cluster, broker(""), set("2"));
   cluster.fence(2);
   assertEquals(["a", "b"].map((name) => cluster.partition(name).elr), [[2], [2]]);
-  const set = (value: string) => ({ "min.insync.replicas": { set: value } });
   alter(cluster, topic("a"), set("1"));
   assertEquals(dataOf(cluster.records, "ClearElrRecord").at(-1)!.topicName, "a");
   assertEquals(["a", "b"].map((name) => cluster.partition(name).elr), [[], [2]]);
