@@ -107,9 +107,17 @@ export function alterPartitionReassignments(
 ): Decision<AlterPartitionReassignmentsResponse> {
   const { allowReplicationFactorChange } = request;
   const records: MetadataRecord[] = [];
+  const changed = new Set<PartitionImage>();
   const decide = (topicName: string, wanted: ReassignablePartition): ApiError => {
     try {
       const { topic, partition } = requirePartition(topicName, wanted.partitionIndex, context);
+      // Each record is a difference from the same image, so two for one partition would conflict.
+      if (changed.has(partition)) {
+        throw new KafkaError(
+          "INVALID_REQUEST",
+          `The request names ${topicName}-${wanted.partitionIndex} more than once.`,
+        );
+      }
       const target = wanted.replicas === null
         ? cancelledReassignment(topic, partition, context)
         : reassignment(partition, wanted.replicas, allowReplicationFactorChange, context);
@@ -122,7 +130,9 @@ export function alterPartitionReassignments(
           "The partition would be left without a leader: start one of its other replicas first.",
         );
       }
-      if (record !== null) records.push(record);
+      if (record === null) return NO_ERROR;
+      records.push(record);
+      changed.add(partition);
       return NO_ERROR;
     } catch (error) {
       return apiErrorOf(error);
@@ -168,7 +178,8 @@ function cancelledReassignment(
   const replicas = partition.replicas.filter(isStaying);
   let isr = partition.isr.filter(isStaying);
   const uncleanAllowed = isUncleanElectionEnabled(topic.name, context);
-  if (isr.length === 0) {
+  // An eligible leader replica has all committed records, so electing it is clean.
+  if (isr.length === 0 && !partition.elr.some(isStaying)) {
     if (!uncleanAllowed) {
       throw new KafkaError(
         "INVALID_REPLICA_ASSIGNMENT",
@@ -196,14 +207,18 @@ function reassignment(
       `The replication factor is changed from ${stable.length} to ${wanted.length}`,
     );
   }
-  const removing = partition.replicas.filter((r) => !wanted.includes(r)).sort((a, b) => a - b);
-  const adding = wanted.filter((r) => !partition.replicas.includes(r)).sort((a, b) => a - b);
-  return {
-    replicas: [...wanted, ...removing],
-    // What an earlier reassignment is still about stays noted where this one has nothing to say.
-    removing: removing.length > 0 ? removing : undefined,
-    adding: adding.length > 0 ? adding : undefined,
-  };
+  // The target replaces a reassignment in progress. Kafka keeps parts of the earlier one, and then
+  // removes replicas that the target names, or waits forever for a replica that it is removing.
+  const { replicas, addingReplicas, isr, elr, lastKnownElr } = partition;
+  const isNew = (replica: number) =>
+    !replicas.includes(replica) || addingReplicas.includes(replica);
+  const mayHaveAllRecords = new Set([...isr, ...elr, ...lastKnownElr]);
+  // A replica that was still catching up holds nothing that is needed, so it is dropped immediately.
+  const removing = replicas
+    .filter((r) => !wanted.includes(r) && (!isNew(r) || mayHaveAllRecords.has(r)))
+    .sort((a, b) => a - b);
+  const adding = wanted.filter(isNew).sort((a, b) => a - b);
+  return { replicas: [...wanted, ...removing], removing, adding };
 }
 
 /** Answers ListPartitionReassignments: of the given topics, or of all. */

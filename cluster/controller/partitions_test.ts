@@ -177,7 +177,7 @@ Deno.test("reassignments: another one goes before one that is under way", () => 
   const cluster = clusterOfFive();
   reassign(cluster, { replicas: [3, 4] });
   reassign(cluster, { replicas: [3, 5] });
-  assertEquals(stateOf(cluster), [[3, 5, 1, 2, 4], [5], [1, 2, 4]]);
+  assertEquals(stateOf(cluster), [[3, 5, 1, 2], [3, 5], [1, 2]]);
 });
 
 Deno.test("reassignments: asking for the same again changes nothing", () => {
