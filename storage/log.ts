@@ -5,7 +5,6 @@
  * What is appended can be read at once and is on file after `flush`, which the owner calls once per turn
  * of the event loop; only then may the high watermark pass it.
  */
-import { KafkaError } from "../protocol/errors.ts";
 import type { LeaderEpochs } from "./leader_epochs.ts";
 import { appendAssigned, appendOnce, assignBatch } from "./log_appending.ts";
 import type { LogConfig } from "./log_config.ts";
@@ -15,6 +14,7 @@ import { LogParts } from "./log_parts.ts";
 import type { LogSlice } from "./log_slice.ts";
 import { beginAt, deleteExpired, trim } from "./log_trimming.ts";
 import { LogTruncation } from "./log_truncation.ts";
+import { requireCommitted, requireInRange } from "./offset_checks.ts";
 import type { ProducedBy, TransactionContext } from "./producer_checks.ts";
 import type { ProducerState } from "./producer_state.ts";
 import type { Expired } from "./retention.ts";
@@ -33,6 +33,10 @@ export class PartitionLog {
   private readonly health: LogHealth<PartitionLog>;
   /** Made when it is needed: few logs are ever cut. */
   private cuts: LogTruncation | null = null;
+  /** `TOPIC-N`. */
+  readonly name: string;
+  /** Called after retention has deleted segments, which advances the log start offset. */
+  onRetention: (() => void) | null = null;
 
   constructor(
     private readonly environment: LogEnvironment,
@@ -40,12 +44,9 @@ export class PartitionLog {
     readonly topicId: string,
     state: LogState,
   ) {
+    this.name = partitionDirectoryName(partition);
     this.health = new LogHealth<PartitionLog>(this, environment.onFailure);
     this.parts = new LogParts(environment, state, (error) => this.health.fail(error));
-  }
-
-  get name(): string {
-    return partitionDirectoryName(this.partition);
   }
 
   get directory(): string {
@@ -244,13 +245,8 @@ export class PartitionLog {
     upperOffset: number,
     minOneBatch: boolean,
   ): LogSlice | null {
-    const { startOffset, endOffset, segments } = this.parts;
-    if (!(offset >= startOffset && offset <= endOffset)) {
-      throw new KafkaError(
-        "OFFSET_OUT_OF_RANGE",
-        `Offset ${offset} of ${this.name} is not in [${startOffset}, ${endOffset}]`,
-      );
-    }
+    const { endOffset, segments } = this.parts;
+    requireInRange(this, offset);
     if (offset >= upperOffset) return null;
     return this.guard(() => segments.slice(offset, bytesMax, upperOffset, endOffset, minOneBatch));
   }
@@ -271,14 +267,8 @@ export class PartitionLog {
    * are deleted, many of them bit by bit. Throws OFFSET_OUT_OF_RANGE beyond the high watermark.
    */
   raiseLogStart(offset: number): void {
-    const { startOffset, highWatermark } = this.parts;
-    if (offset > highWatermark) {
-      throw new KafkaError(
-        "OFFSET_OUT_OF_RANGE",
-        `Log of ${this.name} cannot begin at ${offset}: its high watermark is ${highWatermark}`,
-      );
-    }
-    if (offset <= startOffset) return;
+    requireCommitted(this, offset);
+    if (offset <= this.parts.startOffset) return;
     this.guard(() => beginAt(this.parts, offset));
     if (!this.parts.isTrimming) trim(this.parts, this.health);
   }
@@ -293,7 +283,9 @@ export class PartitionLog {
    * returns none. Returns how many went, for each reason.
    */
   enforceRetention(): readonly Expired[] {
-    return this.guard(() => deleteExpired(this.parts));
+    const expired = this.guard(() => deleteExpired(this.parts));
+    if (expired.length > 0) this.onRetention?.();
+    return expired;
   }
 
   /**
