@@ -43,7 +43,7 @@ export class Replication implements PartitionHost {
   readonly nodeId: number;
   private readonly proposals: InSyncProposals;
   private readonly fetchers: ReplicaFetchers;
-  private readonly comparison: LogComparison;
+  readonly comparison: LogComparison;
   /** Followers of what this node leads. */
   private readonly silence: Silence;
   /** What this node sends as a leader. */
@@ -66,7 +66,11 @@ export class Replication implements PartitionHost {
     this.leaderThrottle = new ReplicationThrottle("leader", options, image);
     const throttle = new ReplicationThrottle("follower", options, image);
     this.fetchers = new ReplicaFetchers({ ...options, throttle });
-    this.comparison = new LogComparison({ ...options, propose: (each) => this.propose(each) });
+    this.comparison = new LogComparison({
+      ...options,
+      image,
+      propose: (each) => this.propose(each),
+    });
     this.silence = new Silence({
       clock: options.clock,
       sessionMs: () => this.sessionMs,
