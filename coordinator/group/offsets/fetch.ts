@@ -2,7 +2,7 @@
 import { mapInSteps, type Steps } from "../../../lib/pacer.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
-import type { GroupStore } from "../group_store.ts";
+import type { GroupEnvironment, GroupStore } from "../group_store.ts";
 import { type FetchedGroup, noOffset, type RequestedGroup } from "./answers.ts";
 import type { CommittedOffset } from "./committed_offset.ts";
 import type { OffsetStore } from "./offset_store.ts";
@@ -54,7 +54,7 @@ function fetched(
  * (KIP-447). Throws what the group says of whoever asks.
  */
 export function* fetchOffsets(
-  groups: GroupStore,
+  { groups, context }: GroupEnvironment,
   store: OffsetStore,
   request: RequestedGroup,
   requireStable: boolean,
@@ -66,10 +66,13 @@ export function* fetchOffsets(
   const topics: FetchedTopic[] = [];
   for (const { name, topicId, partitionIndexes } of asked) {
     const pendingOfTopic = pending?.get(name);
+    // Offsets outlive their topic if no coordinator was loaded when it was deleted. A consumer that
+    // asks by name must not start a re-created topic at such an offset, or it would skip records.
+    const currentId = topicId === ZERO_UUID ? context.image().topicsByName.get(name)?.id : topicId;
     const partitions = yield* mapInSteps(partitionIndexes, (partition) =>
       fetched(
         partition,
-        topicId,
+        currentId ?? ZERO_UUID,
         isKnown ? store.find(groupId, name, partition) : undefined,
         pendingOfTopic?.has(partition) === true,
       ));

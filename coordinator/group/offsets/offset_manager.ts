@@ -80,7 +80,7 @@ export class OffsetManager {
   /** The offsets of a group (`fetchOffsets`); what the group refuses is an answer too. */
   *fetch(group: RequestedGroup, requireStable: boolean, version: number): Steps<FetchedGroup> {
     try {
-      return yield* fetchOffsets(this.environment.groups, this.store, group, requireStable);
+      return yield* fetchOffsets(this.environment, this.store, group, requireStable);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       return fetchFailure(group, error.code, version);

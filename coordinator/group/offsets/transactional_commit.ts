@@ -73,14 +73,15 @@ function commit(
       if (isMetadataTooLong(committedMetadata, environment)) {
         return { partitionIndex, errorCode: ErrorCode.OFFSET_METADATA_TOO_LARGE };
       }
-      check(name, image.topicsByName.get(name)?.id ?? ZERO_UUID, partitionIndex);
+      const topicId = image.topicsByName.get(name)?.id ?? ZERO_UUID;
+      check(name, topicId, partitionIndex);
       records.push(offsetRecord(groupId, name, partitionIndex, {
         offset: committedOffset,
         leaderEpoch: committedLeaderEpoch,
         metadata: committedMetadata ?? "",
         commitTimeMs,
         expireTimeMs: NO_EXPIRY,
-        topicId: ZERO_UUID,
+        topicId,
       }));
       return { partitionIndex, errorCode: ErrorCode.NONE };
     }),
