@@ -3,6 +3,9 @@ import { ErrorCode, errorName, KafkaError } from "../protocol/errors.ts";
 import { AllocateProducerIds } from "../protocol/messages/67_allocate_producer_ids.ts";
 import type { ControllerChannel } from "./controller_channel.ts";
 
+/** How long a client waits for a block before it is told to retry, in milliseconds. */
+const ALLOCATION_TIMEOUT_MS = 3_000;
+
 export class ProducerIds {
   private next = 0;
   private end = 0;
@@ -27,7 +30,12 @@ export class ProducerIds {
     const { errorCode, producerIdStart, producerIdLen } = await this.controller.ask(
       AllocateProducerIds,
       { brokerId: this.nodeId, brokerEpoch: this.brokerEpoch() },
-    );
+      ALLOCATION_TIMEOUT_MS,
+    ).catch((error) => {
+      if (!(error instanceof KafkaError) || error.errorName !== "REQUEST_TIMED_OUT") throw error;
+      // Older clients treat REQUEST_TIMED_OUT from InitProducerId as fatal.
+      throw new KafkaError("COORDINATOR_LOAD_IN_PROGRESS", error.message);
+    });
     if (errorCode !== ErrorCode.NONE) throw new KafkaError(errorName(errorCode));
     this.next = producerIdStart;
     this.end = producerIdStart + producerIdLen;

@@ -53,9 +53,12 @@ function isShareKey(key: string): boolean {
 function leaderOf(
   topic: string,
   index: number | undefined,
-  { services: { image }, client }: RequestContext,
+  { services: { image, replicas }, client }: RequestContext,
 ): Coordinator {
-  if (index === undefined) return nobody(ErrorCode.COORDINATOR_NOT_AVAILABLE);
+  // An isolated node must not name itself: it would only reject the client's next request.
+  if (index === undefined || replicas.leadsInVain(topic, index)) {
+    return nobody(ErrorCode.COORDINATOR_NOT_AVAILABLE);
+  }
   const leader = partitionOf(image, topic, index)?.leader ?? -1;
   const node = nodeEndpoint(image, leader, client.listener);
   if (node === undefined) return nobody(ErrorCode.COORDINATOR_NOT_AVAILABLE);

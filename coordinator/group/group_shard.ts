@@ -86,6 +86,10 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
     this.consumer.onUnloaded(error);
   }
 
+  onIsolated(error: KafkaError): void {
+    this.classic.onIsolated(error);
+  }
+
   onImage(image: MetadataImage, changes: ImageChanges): void {
     this.consumer.onImage(image, changes);
     if (changes.removedTopics.size === 0) return;

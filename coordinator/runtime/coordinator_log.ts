@@ -1,7 +1,7 @@
 /** The log under a shard, as the runtime sees it: a partition while this node leads it in one epoch. */
 import type { Partition, PartitionWatcher } from "../../cluster/partition.ts";
 import { NO_LEADER_EPOCH } from "../../cluster/partition.ts";
-import { KafkaError } from "../../protocol/errors.ts";
+import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { ProducedBy, TransactionContext } from "../../storage/producer_checks.ts";
 import type { VerificationGuard } from "../../storage/transaction_verification.ts";
 
@@ -27,6 +27,8 @@ export interface CoordinatorLog {
   readonly isWritable: boolean;
   /** Whether another node may serve the partition by now, and this one would not know. */
   readonly isCutOff: boolean;
+  /** True once the node has been isolated for so long that pending writes should fail. */
+  readonly isIsolated: boolean;
   /**
    * Appends one batch; `transaction` says how one of a producer comes to be written. Returns the offset
    * after it. Throws `KafkaError`, NOT_LEADER_OR_FOLLOWER once the epoch is over.
@@ -84,6 +86,12 @@ class LedLog implements CoordinatorLog {
 
   get isCutOff(): boolean {
     return this.partition.isCutOff;
+  }
+
+  get isIsolated(): boolean {
+    // A coordinator gives up its pending writes exactly when a Produce request with acks=all would.
+    const result = this.partition.replicationResult(this.committedOffset + 1);
+    return result === ErrorCode.NOT_LEADER_OR_FOLLOWER;
   }
 
   append(batch: Uint8Array, transaction?: TransactionContext): number {

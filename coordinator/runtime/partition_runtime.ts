@@ -107,7 +107,20 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
   private follow(log: CoordinatorLog): void {
     this.unwatch();
     this.log = log;
-    this.unwatch = log.watch(() => this.waiting.settle(log.committedOffset));
+    this.unwatch = log.watch(() => {
+      this.waiting.settle(log.committedOffset);
+      if (log.isIsolated) this.redirectClients();
+    });
+  }
+
+  /**
+   * Another node has probably taken over, and this one cannot learn of it. The state is kept, as after a
+   * timeout: the pending records may still be committed if no other leader was elected.
+   */
+  private redirectClients(): void {
+    const error = new KafkaError("NOT_COORDINATOR");
+    this.shard.onIsolated?.(error);
+    this.waiting.failPending(error);
   }
 
   /** Whether another node may serve the partition by now: this one can only say what was. */

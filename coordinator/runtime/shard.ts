@@ -50,7 +50,8 @@ export interface ShardContext<T> {
   readonly timers: CoordinatorTimers<T>;
   /**
    * Calls `done` once all that is recorded so far is committed (null), or with why that cannot be said:
-   * REQUEST_TIMED_OUT where it takes long, NOT_COORDINATOR where the state is given up.
+   * REQUEST_TIMED_OUT where it takes long, NOT_COORDINATOR where the state is given up or the node
+   * is isolated.
    */
   readonly whenCommitted: (done: OnCommitted) => void;
   /**
@@ -77,6 +78,9 @@ export interface CoordinatorShard<T> {
 
   /** The state is given up; whoever still waits is to be answered with `error`. */
   onUnloaded(error: KafkaError): void;
+
+  /** Called repeatedly while the node is isolated. Held requests must fail, but the state must stay. */
+  onIsolated?(error: KafkaError): void;
 
   /** The cluster's metadata has changed. */
   onImage(image: MetadataImage, changes: ImageChanges): void;

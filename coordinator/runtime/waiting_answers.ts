@@ -58,6 +58,12 @@ export class WaitingAnswers {
     });
   }
 
+  /** Fails the current waiters. A callback may start to wait again, and is not failed twice. */
+  failPending(error: KafkaError): void {
+    let left = this.waiting.length - this.first;
+    this.answer(error, () => left-- > 0);
+  }
+
   /** Whoever waits is told `error`; nobody waits any more. */
   end(error: KafkaError): void {
     this.timer?.cancel();

@@ -257,4 +257,13 @@ export class ClassicGroups {
       group.transitionTo("Dead", context.now());
     }
   }
+
+  /** Fails held JoinGroup and SyncGroup requests. The rebalance continues as if the clients had disconnected. */
+  onIsolated({ errorName }: KafkaError): void {
+    for (const group of this.environment.groups.all) {
+      if (!(group instanceof ClassicGroup)) continue;
+      group.joins.detachAll(errorName);
+      group.syncs.detachAll(errorName);
+    }
+  }
 }

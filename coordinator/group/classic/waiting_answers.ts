@@ -44,6 +44,14 @@ export class WaitingAnswers<R> {
     return this.answer(memberId, this.refusal(memberId, ErrorCode[error]));
   }
 
+  /** Fails every request, but its member still counts as waiting. The later response is dropped. */
+  detachAll(error: ErrorName): void {
+    for (const [memberId, answer] of this.answers) {
+      this.answers.set(memberId, () => {});
+      answer(this.refusal(memberId, ErrorCode[error]));
+    }
+  }
+
   refuseAll(error: ErrorName): void {
     for (const memberId of [...this.answers.keys()]) this.refuse(memberId, error);
   }

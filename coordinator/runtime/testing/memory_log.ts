@@ -13,6 +13,7 @@ export class MemoryLog implements CoordinatorLog {
   autoCommit = true;
   isWritable = true;
   isCutOff = false;
+  isIsolated = false;
   /** Set: the next append fails with it. */
   failure: KafkaError | null = null;
   batches: Uint8Array[] = [];

@@ -107,6 +107,7 @@ class SimulatedLog implements CoordinatorLog {
   readonly startOffset = 0;
   readonly batchBytesMax = 10_000;
   readonly isCutOff = false;
+  readonly isIsolated = false;
   private readonly decision: Decision;
 
   constructor(private readonly replica: Replica) {
