@@ -141,6 +141,11 @@ export class RaftNode {
     return this.driver?.voters ?? [];
   }
 
+  /** Whether this node is the only voter, so that no other node can be elected. */
+  get isOnlyVoter(): boolean {
+    return this.driver?.quorum.isAlone ?? false;
+  }
+
   /** Changes who votes, where this node leads; null where other controllers cannot reach it. */
   get voterChanges(): VoterChanges | null {
     return this.membership?.changes ?? null;

@@ -8,7 +8,7 @@ import { apiHandler } from "../api_handler.ts";
 export const listPartitionReassignments = apiHandler({
   api: ListPartitionReassignments,
   forwards: "all",
-  handle: (request, { services }) => services.controller.ask((context) => list(request, context)),
+  handle: (request, { services }) => services.controller.read((context) => list(request, context)),
   failed({ code, message }, request) {
     const topics = (request.topics ?? []).map(({ name, partitionIndexes }) => ({
       name,

@@ -5,6 +5,9 @@
  * A decision is taken on what was decided before it, committed or not, since the log keeps that order. When
  * the lead is lost, what was not committed may never be: it is forgotten, and what the log has at these
  * offsets counts. A decision that takes long is taken in steps; the next one waits for it.
+ *
+ * An operation that writes no records, including one that fails, still depends on uncommitted state and on
+ * this node being the leader. Its response waits until both are confirmed (ADR 13).
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { LogOutput } from "../../lib/log_output.ts";
@@ -27,10 +30,13 @@ import { EMPTY_IMAGE, isActive, type MetadataImage } from "../image/metadata_ima
 import { MetadataTransaction } from "../metadata_transaction.ts";
 import { activationRecords } from "./bootstrap.ts";
 import { type HeartbeatReply, processHeartbeat, registerBroker } from "./brokers.ts";
-import { type ControllerContext, type Decide, decideInSteps } from "./decision.ts";
+import { type ControllerContext, type Decide, decideInSteps, type Decision } from "./decision.ts";
 
 export interface ControllerOptions {
-  readonly raft: Pick<RaftNode, "append" | "describe" | "leaderAndEpoch" | "logEndOffset">;
+  readonly raft: Pick<
+    RaftNode,
+    "append" | "describe" | "isOnlyVoter" | "leaderAndEpoch" | "logEndOffset"
+  >;
   readonly config: BrokerConfig;
   readonly nodeId: number;
   readonly clusterId: string;
@@ -56,6 +62,17 @@ interface Basis {
   readonly epoch: number;
 }
 
+/** The result of an operation, before it may be returned to the caller. */
+interface Outcome<R> {
+  /** Returns the response, or throws the operation's error. */
+  readonly result: () => R;
+  /** The leader epoch in which the operation ran. */
+  readonly epoch: number;
+  readonly hasRecords: boolean;
+  /** Resolves once the operation's records and all earlier ones are committed. */
+  readonly committed: Promise<void>;
+}
+
 const NOTHING_KNOWN: Known = { image: EMPTY_IMAGE, registrationOffsets: new Map() };
 
 export class Controller implements RaftListener {
@@ -69,6 +86,10 @@ export class Controller implements RaftListener {
   private readonly farewells = new Map<number, number>();
   /** Settles when the decision that is being taken in steps is appended, or has failed. */
   private underWay: Promise<void> | null = null;
+  /** Resolves once the last batch appended in this epoch is committed. */
+  private lastCommit = Promise.resolve();
+  /** The number of batches that this controller has appended. */
+  private appendCount = 0;
 
   constructor(private readonly options: ControllerOptions) {}
 
@@ -111,6 +132,7 @@ export class Controller implements RaftListener {
 
   handleLeaderChange({ leaderId }: LeaderAndEpoch): void {
     this.decided = [];
+    this.lastCommit = Promise.resolve();
     this.farewells.clear();
     this.active = leaderId === this.options.nodeId;
     if (!this.active) return;
@@ -152,23 +174,35 @@ export class Controller implements RaftListener {
   ): Steps<Promise<void>> {
     const { raft } = this.options;
     const values = yield* mapInSteps(records, encodeMetadataRecord);
-    const lastOffset = raft.logEndOffset + records.length - 1;
-    const { image } = yield* applyInSteps(latest.image, records, lastOffset, epoch);
+    const { image } = yield* applyInSteps(latest.image, records, latest.image.offset, epoch);
     const now = this.basis;
     if (now.latest !== latest || now.epoch !== epoch) throw new KafkaError("NOT_CONTROLLER");
-    const { committed } = raft.append(values);
-    const { registrationOffsets: known } = latest;
-    const registrationOffsets = withRegistrations(known, records, lastOffset);
-    this.decided.push({ image, registrationOffsets });
-    return committed;
+    // The offset is only known now, because a voter change may have been appended between two steps.
+    const { baseOffset, committed } = raft.append(values);
+    const offset = baseOffset + records.length - 1;
+    const registrationOffsets = withRegistrations(latest.registrationOffsets, records, offset);
+    this.decided.push({ image: { ...image, offset }, registrationOffsets });
+    this.appendCount++;
+    return this.lastCommit = committed;
   }
 
   /** Takes a decision, appends its records and applies them. */
-  private *take<R>(decide: Decide<R>): Steps<{ response: R; committed: Promise<void> }> {
-    const { basis } = this;
-    const { records, response } = yield* decideInSteps(decide, this.context);
-    if (records.length === 0) return { response, committed: Promise.resolve() };
-    return { response, committed: yield* this.append(records, basis) };
+  private *take<R>(decide: Decide<R>): Steps<Outcome<R>> {
+    const { basis, basis: { epoch }, lastCommit } = this;
+    const withoutRecords = { epoch, hasRecords: false, committed: lastCommit };
+    let decision: Decision<R>;
+    try {
+      decision = yield* decideInSteps(decide, this.context);
+    } catch (error) {
+      const result = () => {
+        throw error;
+      };
+      return { ...withoutRecords, result };
+    }
+    const { records, response } = decision;
+    const result = () => response;
+    if (records.length === 0) return { ...withoutRecords, result };
+    return { epoch, hasRecords: true, committed: yield* this.append(records, basis), result };
   }
 
   private requireActive(): void {
@@ -183,6 +217,14 @@ export class Controller implements RaftListener {
   async decide<R>(decide: Decide<R>, timeoutMs = Infinity): Promise<R> {
     this.requireActive();
     if (timeoutMs <= 0) throw new KafkaError("REQUEST_TIMED_OUT");
+    const { appendCount } = this;
+    const outcome = await this.execute(decide);
+    if (!outcome.hasRecords) await this.confirmLeadership(outcome.epoch, appendCount);
+    return outcome.result();
+  }
+
+  /** Runs an operation after all earlier ones, and waits until the state it was based on is committed. */
+  private async execute<R>(decide: Decide<R>): Promise<Outcome<R>> {
     while (this.underWay !== null) await this.underWay;
     this.requireActive();
     const { pacer } = this.options;
@@ -192,12 +234,39 @@ export class Controller implements RaftListener {
       const end = () => void (this.underWay = null);
       this.underWay = taken.then(end, end);
     }
-    const { response, committed } = await taken;
-    await committed;
-    return response;
+    const outcome = await taken;
+    await this.awaitCommit(outcome);
+    return outcome;
   }
 
-  /** Answers a question from the image; nothing is changed. Throws NOT_CONTROLLER. */
+  /** Rejects with NOT_CONTROLLER if leadership is lost before the commit. */
+  awaitCommit({ committed }: Pick<Outcome<unknown>, "hasRecords" | "committed">): Promise<void> {
+    return committed;
+  }
+
+  /**
+   * Proves that no other controller was elected before a request arrived, by committing a batch that
+   * was appended after it. `appendCount` is the count at its arrival. Throws NOT_CONTROLLER.
+   */
+  async confirmLeadership(epoch: number, appendCount: number): Promise<void> {
+    const { raft } = this.options;
+    if (raft.isOnlyVoter) return;
+    const confirmation = await this.execute(() => ({
+      records: this.appendCount > appendCount ? [] : [metadataRecord("NoOpRecord", 0, {})],
+      response: null,
+    }));
+    if (confirmation.epoch !== epoch) throw new KafkaError("NOT_CONTROLLER");
+  }
+
+  /** Runs a client's query against committed, current metadata. Throws NOT_CONTROLLER. */
+  read<R>(query: (context: ControllerContext) => R): Promise<R> {
+    return this.decide((context) => ({ records: [], response: query(context) }));
+  }
+
+  /**
+   * Inspects the latest image, which may be uncommitted or stale, so the result must not reach a
+   * client: use `read` for that. Throws NOT_CONTROLLER.
+   */
   ask<R>(question: (context: ControllerContext) => R): R {
     this.requireActive();
     return question(this.context);
@@ -222,9 +291,11 @@ export class Controller implements RaftListener {
     const { brokerId } = request;
     const registrationOffset = this.latest.registrationOffsets.get(brokerId) ?? Infinity;
     const isSucceeded = () => this.isKnown(this.farewells.get(brokerId) ?? 0, brokerId);
-    const reply = await this.decide((context) =>
+    // Leadership is not confirmed: a broker learns from the metadata log whether its session is valid.
+    const outcome = await this.execute((context) =>
       processHeartbeat(request, { registrationOffset, isSucceeded }, context)
     );
+    const reply = outcome.result();
     const isLeaving = this.latest.image.brokers.get(brokerId)?.inControlledShutdown === true;
     if (!isLeaving) this.farewells.delete(brokerId);
     else if (!this.farewells.has(brokerId)) {

@@ -27,6 +27,7 @@ class OtherLog {
   readonly controller: Controller;
   leaderAndEpoch = { leaderId: -1, epoch: 0 };
   logEndOffset = 0;
+  readonly isOnlyVoter = false;
 
   constructor() {
     this.controller = new Controller({

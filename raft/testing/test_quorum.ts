@@ -89,6 +89,8 @@ export class TestQuorum {
   readonly cut = new Set<string>();
   /** Whether members that do not vote ask to. */
   joins = false;
+  /** Called before a member starts, so that a test can add listeners. */
+  beforeStart: (member: TestMember, node: RaftNode) => void = () => {};
 
   constructor(private readonly random: Random, size = 3) {
     this.members = Array.from(
@@ -143,6 +145,7 @@ export class TestQuorum {
         if (member.node === node) member.take({ endOffset: lastOffset + 1, epoch }, values);
       },
     });
+    this.beforeStart(member, node);
     await node.start([member.endpoint]);
   }
 
@@ -161,6 +164,15 @@ export class TestQuorum {
     for (const connection of member.connections) {
       if (this.reaches(member, connection.from)) connection.end();
     }
+  }
+
+  /** Drops all traffic to and from a member. */
+  isolate({ id }: TestMember): void {
+    for (const other of this.members) this.cut.add(`${id}>${other.id}`).add(`${other.id}>${id}`);
+  }
+
+  [Symbol.dispose](): void {
+    for (const { node } of this.members) node?.abandon();
   }
 
   private reaches(from: TestMember, to: TestMember): boolean {
