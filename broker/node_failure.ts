@@ -1,4 +1,5 @@
 /** What a node cannot do without: the folder of its metadata log, and at least one of `log.dirs`. */
+import { isDiskFailure } from "../lib/files.ts";
 import { DirectoryUnusableError } from "../storage/log_directory.ts";
 import type { OpenDirectories } from "./open_directories.ts";
 
@@ -7,6 +8,13 @@ export function metadataLost({ metadataDirectory }: OpenDirectories, error: unkn
     `metadata.log.dir: ${metadataDirectory}, the folder of the metadata log, has failed: ` +
       `${error instanceof Error ? error.message : error}; mend the disk or make room, and restart`,
   );
+}
+
+/** The error with which a node exits after its Raft member, controller or a metadata listener failed. */
+export function metadataFailure(directories: OpenDirectories, cause: unknown): Error {
+  if (isDiskFailure(cause)) return metadataLost(directories, cause);
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  return new Error(`failed to process the metadata log: ${reason}`, { cause });
 }
 
 /** Why a node must end, now that a directory has failed, or null: it goes on with the others. */

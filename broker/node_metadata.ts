@@ -10,6 +10,7 @@ import { metadataLogConfigOf } from "../raft/metadata_log_config.ts";
 import type { PeerTransport, QuorumPeers } from "../raft/peers.ts";
 import { RaftNode } from "../raft/raft_node.ts";
 import type { LogManager } from "../storage/log_manager.ts";
+import { metadataFailure } from "./node_failure.ts";
 import type { OpenDirectories } from "./open_directories.ts";
 import type { World } from "./world.ts";
 
@@ -67,6 +68,7 @@ export class NodeMetadata {
     const logger = areas.of("controller");
     const { nodeId, clusterId, metadataDirectoryId, metadataLog, bootstrap } = directories;
     const { logEnvironment } = logs;
+    const onFatal = (error: unknown) => options.onFatal(metadataFailure(directories, error));
     this.loader = new MetadataLoader(pacer);
     this.raft = new RaftNode({
       nodeId,
@@ -84,6 +86,7 @@ export class NodeMetadata {
       config: metadataLogConfigOf(config),
       logger,
       peers: quorumPeers(config, directories, controllers),
+      onFatal,
     });
     const { raft } = this;
     this.controller = new Controller({
@@ -95,6 +98,7 @@ export class NodeMetadata {
       logger,
       pacer,
       bootstrap,
+      onFatal,
     });
     raft.addListener(this.controller);
     raft.addListener(this.loader);

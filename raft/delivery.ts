@@ -10,8 +10,9 @@ import type { CommittedBatch, LeaderAndEpoch, RaftListener } from "./raft_listen
 interface Waiter {
   readonly offset: number;
   readonly resolve: () => void;
-  /** Told where another leader may decide about the record; null for who waits whoever leads. */
-  readonly reject: ((error: unknown) => void) | null;
+  readonly reject: (error: unknown) => void;
+  /** Whether a leader change rejects it, because the new leader may truncate the record. */
+  readonly needsSameLeader: boolean;
 }
 
 export class Delivery {
@@ -23,6 +24,9 @@ export class Delivery {
   private waiters: Waiter[] = [];
   /** Everything before it has been told. */
   private toldEnd = 0;
+  /** Set once a listener has thrown: it has missed records, so later ones must not be delivered. */
+  private hasListenerFailed = false;
+  private failure: { readonly error: unknown } | null = null;
   private readonly queue = new OneAtATime();
 
   /** @param onFailure Told of what a listener throws. */
@@ -34,7 +38,29 @@ export class Delivery {
 
   /** Never in the caller's turn: a listener may append, and the caller is to end first. */
   private later(work: () => Promise<void> | void): void {
-    this.queue.run(async () => await work()).catch(this.onFailure);
+    void this.queue.run(async () => {
+      try {
+        await work();
+      } catch (error) {
+        this.hasListenerFailed = true;
+        this.onFailure(error);
+      }
+    });
+  }
+
+  /** No more records will be committed, so every current and future waiter is rejected. */
+  fail(error: unknown): void {
+    this.later(() => {
+      this.failure ??= { error };
+      for (const { reject } of this.takeWaiters(() => true)) reject(error);
+    });
+  }
+
+  private waitFor(offset: number, needsSameLeader: boolean): Promise<void> {
+    if (this.failure !== null) return Promise.reject(this.failure.error);
+    return new Promise((resolve, reject) => {
+      this.waiters.push({ offset, resolve, reject, needsSameLeader });
+    });
   }
 
   /** Fulfils once all is told that there was to tell by now. */
@@ -54,20 +80,19 @@ export class Delivery {
 
   /** Fulfils once the record at `offset` is committed and told; rejects where that is not known. */
   committed(offset: number): Promise<void> {
-    return new Promise((resolve, reject) => void this.waiters.push({ offset, resolve, reject }));
+    return this.waitFor(offset, true);
   }
 
   /** Fulfils once everything before `endOffset` is committed and told, whoever leads. */
   reached(endOffset: number): Promise<void> {
     if (this.toldEnd >= endOffset) return Promise.resolve();
-    return new Promise((resolve) =>
-      void this.waiters.push({ offset: endOffset - 1, resolve, reject: null })
-    );
+    return this.waitFor(endOffset - 1, false);
   }
 
   /** A snapshot stands for all that was before it, and the log begins at its end. */
   tellSnapshot({ id, values }: RestoredSnapshot): void {
     this.later(() => {
+      if (this.hasListenerFailed) return;
       for (const listener of this.listeners) listener.handleSnapshot?.(id, values);
       this.noteTold(id.endOffset);
     });
@@ -78,6 +103,7 @@ export class Delivery {
     const count = this.uncommitted.findLastIndex(({ lastOffset }) => lastOffset < endOffset) + 1;
     const batches = this.uncommitted.splice(0, count);
     this.later(async () => {
+      if (this.hasListenerFailed) return;
       for (const batch of batches) {
         for (const listener of this.listeners) {
           const work = listener.handleCommit?.(batch);
@@ -105,12 +131,14 @@ export class Delivery {
    */
   tellLeader(leader: LeaderAndEpoch, reason: unknown = new KafkaError("NOT_CONTROLLER")): void {
     this.later(() => {
-      const waiters = this.takeWaiters(({ reject }) => reject !== null);
+      // A node whose listeners have missed records must not become the active controller.
+      if (this.hasListenerFailed && leader.leaderId >= 0) return;
+      const waiters = this.takeWaiters(({ needsSameLeader }) => needsSameLeader);
       this.told = leader;
       try {
         for (const listener of this.listeners) listener.handleLeaderChange?.(leader);
       } finally {
-        for (const { reject } of waiters) reject?.(reason);
+        for (const { reject } of waiters) reject(reason);
       }
     });
   }

@@ -111,7 +111,7 @@ Deno.test("the epoch does not go back where the log is older than the election s
   const files = new MemoryFiles();
   files.makeDirectory(DIRECTORY);
   const state = { leaderId: -1, leaderEpoch: 9, votedId: 1, dataVersion: 0, voterIds: [1] };
-  writeElectionState(files, DIRECTORY, state);
+  await writeElectionState(files, DIRECTORY, state);
   const voter = await TestVoter.started(files);
   assertEquals(voter.node.leaderAndEpoch.epoch, 10);
   voter.node.abandon();
@@ -170,7 +170,7 @@ Deno.test("a log of a quorum with other static voters is refused", async () => {
   const files = new MemoryFiles();
   files.makeDirectory(DIRECTORY);
   const state = { leaderId: 2, leaderEpoch: 4, votedId: -1, dataVersion: 0, voterIds: [1, 2, 3] };
-  writeElectionState(files, DIRECTORY, state);
+  await writeElectionState(files, DIRECTORY, state);
   const voter = new TestVoter(files);
   await assertRejects(() => voter.node.start(), DirectoryUnusableError, "voters 2, 3 besides");
   assertEquals(readElectionState(files, DIRECTORY)!.leaderEpoch, 4);

@@ -59,7 +59,7 @@ export class StoppedMember {
     log.appendLeaderChange(change, clock.now());
     log.appendVoters([voter], epoch, clock.now());
     await this.files.sync();
-    writeElectionState(files, directory, {
+    await writeElectionState(files, directory, {
       leaderId: -1,
       leaderEpoch: epoch,
       votedId: id,

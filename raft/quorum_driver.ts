@@ -1,9 +1,11 @@
 /**
  * Runs the consensus core over a metadata log: tells it what happens, and does what it says, in that order.
- * While the log is being cut, what happens has to wait: nothing may be appended before that is on the device.
+ *
+ * Writing `quorum-state`, truncating the log and installing a snapshot fsync off the event loop. Until such a
+ * write completes, later effects and all events wait, so no message reveals state that is not yet on disk.
  */
 import type { Clock, Timer } from "../lib/clock.ts";
-import type { FileSystem } from "../lib/files.ts";
+import { type FileSystem, isOutOfDescriptors } from "../lib/files.ts";
 import type { LogOutput } from "../lib/log_output.ts";
 import { OneAtATime } from "../lib/one_at_a_time.ts";
 import type { Random } from "../lib/random.ts";
@@ -23,7 +25,7 @@ import type { PeerAnswer } from "./peer_messages.ts";
 import { askPeer, OpenRequests, type QuorumPeers } from "./peers.ts";
 import { MetadataQuorumLog } from "./quorum_log.ts";
 import type { ReplicatedLog } from "./replicated_log.ts";
-import { copySnapshot } from "./snapshot_exchange.ts";
+import { copySnapshot, SnapshotTransferError } from "./snapshot_exchange.ts";
 
 /** Kafka's defaults, in milliseconds. A voter that is alone waits for nobody. */
 const TIMEOUTS = { electionTimeoutMs: 1000, fetchTimeoutMs: 2000 };
@@ -33,6 +35,9 @@ const FETCH_BYTES_MAX = 1024 * 1024;
 
 /** After how long records are asked for again that were not right, in milliseconds. */
 const REFUSED_MS = 500;
+
+/** Requests are rejected while this many events are waiting for the disk. */
+const POSTPONED_MAX = 1000;
 
 export interface DriverOptions {
   readonly self: ReplicaKey;
@@ -46,8 +51,8 @@ export interface DriverOptions {
   readonly ownEndpoints: readonly Endpoint[];
   /** What the member knew when it ended; null where it is new. */
   readonly stored: ElectionState | null;
-  /** Keeps what the member must not forget; it is on the device when this returns. */
-  readonly persist: (state: ElectionState) => void;
+  /** Saves the election state, and resolves once it is fsynced. */
+  readonly persist: (state: ElectionState) => Promise<void>;
   readonly files: FileSystem;
   /** The metadata log's folder. */
   readonly directory: string;
@@ -72,8 +77,10 @@ export class QuorumDriver {
   private syncedOffset: number;
   /** Whether the core waits to hear what is on the device, even if nothing new is. */
   private isAwaited = false;
-  /** What has happened while the log is being cut; null at all other times. */
-  private postponed: (() => void)[] | null = null;
+  /** The disk write that all events wait for, or null. It never rejects. */
+  private writing: Promise<void> | null = null;
+  /** The work that waits for `writing`, in order. */
+  private readonly postponed: (() => void)[] = [];
   private ticking: { readonly atMs: number; readonly timer: Timer } | null = null;
   private state: "running" | "stopped" | "failed" = "running";
 
@@ -97,7 +104,7 @@ export class QuorumDriver {
 
   /** Fulfils once nothing is on the way to the device any more. */
   async settled(): Promise<void> {
-    while (this.syncing !== null) await this.syncing;
+    while (this.syncing !== null || this.writing !== null) await (this.writing ?? this.syncing);
   }
 
   /** What is appended is still committed; nothing else happens any more. */
@@ -115,32 +122,56 @@ export class QuorumDriver {
 
   /** Lets the core know what has happened, and does what it says. `records` came with the event. */
   step(event: QuorumEvent, records: Uint8Array | null = null): void {
-    if (this.postponed !== null) {
-      this.postponed.push(() => this.step(event, records));
-      return;
-    }
-    const isOver = this.state === "stopped" ? event.kind !== "flushed" : this.state === "failed";
-    if (isOver) return;
+    this.whenWritten(() => {
+      if (this.state === "stopped" && event.kind !== "flushed") return;
+      this.carryOutAll(this.quorum.step(event, this.options.clock.monotonic()), records);
+    });
+  }
+
+  /** Runs `work` now, or after the disk write in progress. An exception fails this member. */
+  private whenWritten(work: () => void): void {
+    if (this.state === "failed") return;
+    if (this.writing !== null) return void this.postponed.push(work);
     try {
-      const effects = this.quorum.step(event, this.options.clock.monotonic());
-      effects.forEach((effect, i) => {
-        // Of two states in a row the first is of no use to anybody.
-        const isReplaced = effect.kind === "persist" && effects[i + 1]?.kind === "persist";
-        if (!isReplaced) this.carryOut(effect, records);
-      });
-      this.options.onStep();
-      this.syncSoon();
-      this.scheduleTick();
+      work();
     } catch (error) {
       this.fail(error);
     }
+  }
+
+  /** Postpones all work until `write` completes. `onWritten` then runs first. */
+  private holdUntil(write: Promise<void>, onWritten = () => {}): void {
+    this.postponed.unshift(onWritten);
+    this.writing = write.catch((error) => this.fail(error)).then(() => {
+      this.writing = null;
+      while (this.writing === null && this.postponed.length > 0) {
+        this.whenWritten(this.postponed.shift()!);
+      }
+    });
+  }
+
+  private carryOutAll(effects: readonly QuorumEffect[], records: Uint8Array | null): void {
+    for (const [i, effect] of effects.entries()) {
+      // Of two states in a row the first is of no use to anybody.
+      if (effect.kind === "persist" && effects[i + 1]?.kind === "persist") continue;
+      // A stopped member only notifies its listeners.
+      if (this.state !== "running" && effect.kind !== "commit" && effect.kind !== "leader") {
+        continue;
+      }
+      this.carryOut(effect, records);
+      if (this.writing === null) continue;
+      return void this.postponed.unshift(() => this.carryOutAll(effects.slice(i + 1), records));
+    }
+    this.options.onStep();
+    this.syncSoon();
+    this.scheduleTick();
   }
 
   private carryOut(effect: QuorumEffect, records: Uint8Array | null): void {
     const { log, persist } = this.options;
     switch (effect.kind) {
       case "persist":
-        return persist(effect.state);
+        return this.holdUntil(persist(effect.state));
       case "send":
         return void this.send(effect.to, effect.request);
       case "reply":
@@ -186,7 +217,9 @@ export class QuorumDriver {
 
   /** Answers another member. Rejects with BROKER_NOT_AVAILABLE where this one takes no part any more. */
   answer(request: PeerRequest): Promise<PeerAnswer> {
-    if (this.state !== "running") return Promise.reject(new KafkaError("BROKER_NOT_AVAILABLE"));
+    if (this.state !== "running" || this.postponed.length >= POSTPONED_MAX) {
+      return Promise.reject(new KafkaError("BROKER_NOT_AVAILABLE"));
+    }
     return this.requests.add((token) => this.step({ kind: "request", request, token }));
   }
 
@@ -215,41 +248,42 @@ export class QuorumDriver {
       endOffset,
       records: log.endOffset - endOffset,
     });
-    void this.change(log.truncate(endOffset), { kind: "flushed", endOffset });
+    this.changeLog(log.truncate(endOffset), { kind: "flushed", endOffset });
   }
 
-  /** Postpones whatever happens until the log is changed, and then lets the core know. */
-  private async change(work: Promise<void>, done: QuorumEvent): Promise<void> {
-    const postponed: (() => void)[] = this.postponed = [];
-    try {
-      await work;
-    } catch (error) {
-      return this.fail(error);
-    } finally {
-      this.postponed = null;
-    }
-    this.syncedOffset = this.options.log.endOffset;
-    this.step(done);
-    for (const step of postponed) step();
+  /** Postpones all work until the log is changed, and then notifies the core. */
+  private changeLog(change: Promise<void>, done: QuorumEvent): void {
+    const changed = change.then(() => void (this.syncedOffset = this.options.log.endOffset));
+    this.holdUntil(changed, () => this.step(done));
   }
 
   /** Gets a snapshot from the leader, and goes on from there if that still leads by then. */
   private async install(id: LogEnd): Promise<void> {
     const { peers, self, files, directory, log, logger } = this.options;
     const { leader } = this.quorum;
-    const onPart = () => {
+    const requireSameLeader = () => {
       const { epoch, leaderId } = this.quorum.leader;
       const isCurrent = epoch === leader.epoch && leaderId === leader.leaderId;
-      if (!isCurrent || this.state !== "running") throw new Error("it does not lead any more");
+      if (!isCurrent || this.state !== "running") {
+        throw new SnapshotTransferError("the leader has changed");
+      }
+    };
+    const onPart = () => {
+      requireSameLeader();
       this.step({ kind: "installing" });
     };
     try {
       const source = { peers: peers!, leader, self, id };
       const copied = await copySnapshot(source, files, directory, onPart);
-      onPart();
+      // The log must not change during another write, and postponed events may change the leader.
+      while (this.writing !== null) await this.writing;
+      requireSameLeader();
       logger.info("going on from the leader's snapshot of the metadata", { ...id });
-      await this.change(log.restartFrom(copied), { kind: "installed", isWhole: true });
+      this.changeLog(log.restartFrom(copied), { kind: "installed", isWhole: true });
+      await this.writing;
     } catch (error) {
+      const isRetriable = error instanceof SnapshotTransferError || isOutOfDescriptors(error);
+      if (!isRetriable) return this.fail(error);
       logger.warn("the leader's snapshot of the metadata cannot be fetched", {
         ...id,
         error: String(error),
@@ -272,7 +306,7 @@ export class QuorumDriver {
     try {
       // A turn's appends go to the device together.
       await Promise.resolve();
-      while (this.mustSync && this.state !== "failed" && this.postponed === null) {
+      while (this.mustSync && this.state !== "failed" && this.writing === null) {
         this.isAwaited = false;
         if (this.syncedOffset < log.endOffset) this.syncedOffset = await log.files.sync();
         this.step({ kind: "flushed", endOffset: this.syncedOffset });

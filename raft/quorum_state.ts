@@ -51,12 +51,12 @@ export function readElectionState(
   }
 }
 
-/** Writes the state; it is on the device when this returns. */
-export function writeElectionState(
+/** Writes the state and fsyncs it off the event loop. Only one write may be in progress at a time. */
+export async function writeElectionState(
   files: FileSystem,
   directory: string,
   state: StoredElectionState,
-): void {
+): Promise<void> {
   const { leaderId, leaderEpoch, votedId, votedDirectoryId, dataVersion, voterIds } = state;
   const fields = dataVersion > 0
     ? { leaderId, leaderEpoch, votedId, votedDirectoryId }
@@ -64,5 +64,7 @@ export function writeElectionState(
   const json = toJson(QuorumStateData, dataVersion, fields) as { [key: string]: Json };
   if (dataVersion === 0) json.appliedOffset = 0; // Kafka writes this int64 as a number.
   const text = JSON.stringify({ ...json, data_version: dataVersion });
-  files.writeFileAtomic(joinPath(directory, FILE), new TextEncoder().encode(text), true);
+  const path = joinPath(directory, FILE);
+  if (await files.replaceInBackground(path, new TextEncoder().encode(text))) return;
+  throw new Error(`Cannot write ${path}: the file or its directory was changed during the write`);
 }

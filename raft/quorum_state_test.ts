@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertRejects, assertThrows } from "../lib/assert.ts";
 import { MemoryFiles } from "../lib/memory_files.ts";
 import { readTestArchive } from "../lib/testdata.ts";
 import { MalformedFileError } from "../storage/files_format.ts";
@@ -18,11 +18,11 @@ Deno.test("the state that Apache Kafka wrote is read, and written the same byte 
   const state = readElectionState(files, DIRECTORY)!;
   assertEquals(state, { ...STATIC, votedDirectoryId: undefined });
   files.remove(PATH);
-  writeElectionState(files, DIRECTORY, state);
+  await writeElectionState(files, DIRECTORY, state);
   assertEquals(files.readFile(PATH), bytes);
 });
 
-Deno.test("with dynamic voters the vote names a directory, and no voters are noted", () => {
+Deno.test("with dynamic voters the vote names a directory, and no voters are noted", async () => {
   const files = new MemoryFiles();
   files.makeDirectory(DIRECTORY);
   const state = {
@@ -33,7 +33,7 @@ Deno.test("with dynamic voters the vote names a directory, and no voters are not
     dataVersion: 1,
     voterIds: null,
   };
-  writeElectionState(files, DIRECTORY, state);
+  await writeElectionState(files, DIRECTORY, state);
   assertEquals(
     files.readText(PATH),
     `{"leaderId":-1,"leaderEpoch":7,"votedId":2,"votedDirectoryId":"${DIRECTORY_ID}",` +
@@ -48,15 +48,15 @@ Deno.test("a folder without a state has none", () => {
   assertEquals(readElectionState(files, DIRECTORY), null);
 });
 
-Deno.test("the state is on the device when it is written, the old one until then", () => {
+Deno.test("the state is on the device when it is written, the old one until then", async () => {
   const files = new MemoryFiles();
   files.makeDirectory(DIRECTORY);
-  writeElectionState(files, DIRECTORY, STATIC);
+  await writeElectionState(files, DIRECTORY, STATIC);
   files.crash();
   assertEquals(readElectionState(files, DIRECTORY)!.leaderEpoch, 1);
   files.failure = (operation) => operation === "sync" ? new Error("the disk is gone") : null;
   const write = () => writeElectionState(files, DIRECTORY, { ...STATIC, leaderEpoch: 2 });
-  assertThrows(write, Error, "the disk is gone");
+  await assertRejects(write, Error, "the disk is gone");
   assertEquals(readElectionState(files, DIRECTORY)!.leaderEpoch, 1);
 });
 

@@ -15,10 +15,10 @@ import type {
   FetchSnapshotResponse,
 } from "../protocol/messages/59_fetch_snapshot.ts";
 import type { LogEnvironment } from "../storage/log_environment.ts";
-import type { ElectionState } from "./consensus/effects.ts";
 import type { Progress } from "./consensus/followers.ts";
 import type { PeerRequest, ReplicaKey } from "./consensus/messages.ts";
 import { Delivery } from "./delivery.ts";
+import { electionStateOf, ElectionStore } from "./election_store.ts";
 import { fixedVoters } from "./fixed_voters.ts";
 import { type Address, type Endpoint, MemberAddresses } from "./member_addresses.ts";
 import { Membership } from "./membership.ts";
@@ -27,7 +27,7 @@ import type { PeerAnswer } from "./peer_messages.ts";
 import type { QuorumPeers } from "./peers.ts";
 import { QuorumDriver } from "./quorum_driver.ts";
 import { QuorumHistory } from "./quorum_history.ts";
-import { readElectionState, writeElectionState } from "./quorum_state.ts";
+import { readElectionState } from "./quorum_state.ts";
 import type { HeardLeader, LeaderAndEpoch, RaftListener } from "./raft_listener.ts";
 import { RaftLog } from "./raft_log.ts";
 import { ReplicatedLog } from "./replicated_log.ts";
@@ -51,6 +51,8 @@ export interface RaftNodeOptions {
   readonly logger: LogOutput;
   /** The other voters; absent where there are none. */
   readonly peers?: QuorumPeers;
+  /** Called once if the member fails after `start` has resolved. */
+  readonly onFatal?: (error: unknown) => void;
 }
 
 /** What DescribeQuorum tells of a replica. */
@@ -67,6 +69,7 @@ export class RaftNode {
   private readonly delivery = new Delivery((error) => this.driver?.fail(error));
   private readonly files: RaftLog;
   private readonly log: ReplicatedLog;
+  private readonly elections: ElectionStore;
   /** Null until the start. */
   private driver: QuorumDriver | null = null;
   private addresses: MemberAddresses | null = null;
@@ -82,6 +85,7 @@ export class RaftNode {
   constructor(private readonly options: RaftNodeOptions) {
     this.files = new RaftLog(options);
     this.log = new ReplicatedLog(this.files, this.history, this.delivery);
+    this.elections = new ElectionStore(options, this.history);
   }
 
   /** Whether this node leads, and all listeners know: what they do is based on all that is committed. */
@@ -206,14 +210,8 @@ export class RaftNode {
       clock,
       random,
       logger,
-      stored: stored && {
-        epoch: stored.leaderEpoch,
-        leaderId: stored.leaderId,
-        voted: stored.votedId < 0
-          ? null
-          : { id: stored.votedId, directoryId: stored.votedDirectoryId ?? "" },
-      },
-      persist: (state) => this.persist(state),
+      stored: stored && electionStateOf(stored),
+      persist: (state) => this.elections.save(state, fixedVoterIds),
       onLeader: (leader) => this.membership?.noteLeader(leader) ?? true,
       onStep: () => this.membership?.advance(),
       onFailure: (error) => this.noteFailure(error),
@@ -253,21 +251,6 @@ export class RaftNode {
     await this.delivery.settled();
   }
 
-  private persist({ epoch, leaderId, voted }: ElectionState): void {
-    const { files, directory, nodeId } = this.options;
-    const { kraftVersion } = this.history.latest;
-    // That a leader voted for itself goes without saying, as in Kafka's file.
-    const vote = leaderId === nodeId ? null : voted;
-    writeElectionState(files, directory, {
-      leaderId,
-      leaderEpoch: epoch,
-      votedId: vote?.id ?? -1,
-      votedDirectoryId: vote?.directoryId || undefined,
-      dataVersion: kraftVersion,
-      voterIds: kraftVersion > 0 ? null : this.fixedVoterIds,
-    });
-  }
-
   /**
    * Appends records as one batch, as the leader of the present epoch. `baseOffset` is where the
    * first will be; `committed` fulfils once they are. Throws NOT_CONTROLLER on a node that does not
@@ -283,7 +266,7 @@ export class RaftNode {
     return { baseOffset, committed };
   }
 
-  /** Fulfils once everything before `endOffset` is committed, and all listeners know it. */
+  /** Resolves once listeners have all records before `endOffset`. Rejects if this member fails. */
   reached(endOffset: number): Promise<void> {
     return this.delivery.reached(endOffset);
   }
@@ -319,17 +302,20 @@ export class RaftNode {
     return snapshotAnswer(asked, known, part === null || isBeyond ? problem : part);
   }
 
-  /** The device no longer takes what this node would have to promise, or a listener fails. */
+  /** A disk operation or a listener failed, so this member no longer takes part in the quorum. */
   private noteFailure(error: unknown): void {
-    // Whoever starts the node is told by its start.
-    if (this.isStarted) {
-      this.options.logger.error("metadata log cannot be written; resigning", {
-        error: String(error),
-      });
-    }
     if (this.failure !== null) return;
     this.failure = { error };
     this.delivery.tellLeader({ leaderId: -1, epoch: this.leaderAndEpoch.epoch }, error);
+    this.delivery.fail(error);
+    // Before that, `start` throws the error.
+    if (this.isStarted) this.reportFatal(error);
+  }
+
+  /** The member cannot recover, so its node must exit. */
+  reportFatal(error: unknown): void {
+    this.options.logger.error("metadata quorum member failed", { error: String(error) });
+    this.options.onFatal?.(error);
   }
 
   /** What the leader knows of voters and observers (DescribeQuorum, 55); null on other nodes. */
@@ -369,12 +355,15 @@ export class RaftNode {
 
   /** Lets go without writing: what a crash would do, for tests. */
   abandon(): void {
+    // Disk operations that are still in progress now fail, which is not worth reporting.
+    this.isStarted = false;
     this.stopTimers();
     this.files.abandon();
   }
 
   private stopTimers(): void {
     this.isClosed = true;
+    this.elections.close();
     this.membership?.stop();
     this.driver?.stop();
     this.cleaning?.cancel();

@@ -77,6 +77,12 @@ async function runHistory(seed: number, keepsNames = false): Promise<number> {
       await quorum.run(random.fraction() * (random.fraction() < 0.3 ? 1500 : 20));
       known = checkAgreement(quorum.members, known);
     }
+    // The planted fault only shows if a wiped member votes before it has caught up, which is rare.
+    if (keepsNames && member.node !== null && random.fraction() < 0.5) {
+      quorum.crash(member);
+      quorum.wipe(member, true);
+      await quorum.start(member);
+    }
   }
   quorum.cut.clear();
   for (const member of quorum.members) if (member.node === null) await quorum.start(member);

@@ -1,5 +1,5 @@
 /** Snapshots go from member to member in parts, by FetchSnapshot (KIP-630). */
-import type { FileSystem } from "../lib/files.ts";
+import type { FileHandle, FileSystem } from "../lib/files.ts";
 import { ZERO_UUID } from "../protocol/codec/uuid.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../protocol/errors.ts";
 import {
@@ -7,6 +7,7 @@ import {
   type FetchSnapshotRequest,
   type FetchSnapshotResponse,
 } from "../protocol/messages/59_fetch_snapshot.ts";
+import { MalformedFileError } from "../storage/files_format.ts";
 import { CLUSTER_METADATA_TOPIC } from "../storage/topic_partition.ts";
 import type { KnownLeader, ReplicaKey } from "./consensus/messages.ts";
 import type { RestoredSnapshot } from "./log_start.ts";
@@ -16,6 +17,11 @@ import { PARTIAL_SUFFIX, readSnapshot, type SnapshotId, snapshotPath } from "./s
 
 /** How much of a snapshot an answer carries at most, whatever is asked for, in bytes. */
 const PART_BYTES_MAX = 4 * 1024 * 1024;
+
+/** The leader did not deliver an intact snapshot. Unlike a local disk error, this is retriable. */
+export class SnapshotTransferError extends Error {
+  override name = "SnapshotTransferError";
+}
 
 export interface SnapshotSource {
   readonly peers: QuorumPeers;
@@ -33,7 +39,7 @@ export interface CopiedSnapshot {
 
 /**
  * Copies a snapshot from the leader into the folder, and calls `onPart` for each part that comes. Rejects
- * where the leader has it no longer or cannot be reached, and with `MalformedFileError` where it is damaged.
+ * with `SnapshotTransferError` if the leader no longer has it, is unreachable or sends a corrupt one.
  */
 export async function copySnapshot(
   source: SnapshotSource,
@@ -45,18 +51,8 @@ export async function copySnapshot(
   const path = snapshotPath(directory, id);
   const partial = path + PARTIAL_SUFFIX;
   files.remove(partial);
-  const file = files.openWrite(partial);
   try {
-    for (let position = 0;;) {
-      const { size, unalignedRecords } = await fetchPart(source, position);
-      file.writeAt(unalignedRecords, position);
-      position += unalignedRecords.length;
-      onPart();
-      if (position >= size) break;
-      if (unalignedRecords.length === 0) throw new Error(`nothing comes after byte ${position}`);
-    }
-    await file.syncData();
-    file.close();
+    await download(source, files.openWrite(partial), onPart);
     const snapshot = { id, ...readSnapshot(files, partial) };
     const keep = async () => {
       files.rename(partial, path);
@@ -64,9 +60,33 @@ export async function copySnapshot(
     };
     return { snapshot, keep };
   } catch (error) {
-    file.close();
     files.remove(partial);
-    throw error;
+    throw error instanceof MalformedFileError ? new SnapshotTransferError(error.message) : error;
+  }
+}
+
+/** Writes the whole snapshot to `file`, fsyncs it and closes it. */
+async function download(
+  source: SnapshotSource,
+  file: FileHandle,
+  onPart: () => void,
+): Promise<void> {
+  try {
+    for (let position = 0;;) {
+      const { size, unalignedRecords } = await fetchPart(source, position).catch((error) => {
+        throw new SnapshotTransferError(String(error), { cause: error });
+      });
+      file.writeAt(unalignedRecords, position);
+      position += unalignedRecords.length;
+      onPart();
+      if (position >= size) break;
+      if (unalignedRecords.length === 0) {
+        throw new SnapshotTransferError(`no data after byte ${position}`);
+      }
+    }
+    await file.syncData();
+  } finally {
+    file.close();
   }
 }
 

@@ -46,6 +46,8 @@ export interface ControllerOptions {
   readonly pacer?: Pacer;
   /** What a new cluster begins with. */
   readonly bootstrap: readonly MetadataRecord[];
+  /** Called if the controller was elected but cannot activate. */
+  readonly onFatal?: (error: unknown) => void;
 }
 
 /** What the log comes to at an offset. */
@@ -138,6 +140,8 @@ export class Controller implements RaftListener {
     if (!this.active) return;
     this.takeOver().catch((error) => {
       this.options.logger.error("controller cannot take over", { error: String(error) });
+      const hasLostLeadership = error instanceof KafkaError && error.errorName === "NOT_CONTROLLER";
+      if (!hasLostLeadership) this.options.onFatal?.(error);
     });
   }
 

@@ -42,6 +42,8 @@ export class TestMember {
   /** All that the member has told as committed since it was started, what a snapshot stands for included. */
   values: string[] = [];
   readonly problems: string[] = [];
+  /** The error with which the current process would have exited, or null. */
+  fatalError: unknown = null;
   /** Breaks the connections that others have to it, by who has them. */
   readonly connections = new Set<{ from: TestMember; end: () => void }>();
 
@@ -65,6 +67,7 @@ export class TestMember {
   forget(): void {
     this.values = [];
     this.told = null;
+    this.fatalError = null;
   }
 
   take(id: SnapshotId, values: readonly Uint8Array[], isSnapshot = false): void {
@@ -109,10 +112,18 @@ export class TestQuorum {
     member.forget();
     const options = voterOptions(member.files, this.clock, { nodeId: member.id, config: SMALL });
     const { random } = this;
-    const node = member.node = new RaftNode({
+    const onFatal = (error: unknown) => {
+      if (member.node === node) member.fatalError ??= error;
+    };
+    const node: RaftNode = member.node = new RaftNode({
       ...options,
       directoryId: member.directoryId,
-      logEnvironment: { ...options.logEnvironment, random },
+      logEnvironment: {
+        ...options.logEnvironment,
+        random,
+        onFailure: (_, error) => onFatal(error),
+      },
+      onFatal,
       logger: {
         ...options.logger,
         warn: (message, fields) =>
