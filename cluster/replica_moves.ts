@@ -45,7 +45,11 @@ type Told = "no" | "asked" | "yes";
 interface Move {
   readonly log: PartitionLog;
   readonly directory: LogDirectory;
+  /** The id of the directory that the log is in. It is no longer known once that directory fails. */
+  readonly sourceId: string;
   told: Told;
+  /** True once an assignment was sent. A request that failed may still have been committed. */
+  mayBeAssigned: boolean;
   isOver: boolean;
   pause: Timer | null;
   /** What came in the way last. */
@@ -88,7 +92,7 @@ export class ReplicaMoves {
     const { directory } = folder;
     const copy = this.openCopy(log, folder);
     // Before anything is written in the place of what the log has lost, if it has.
-    if (copy === null || !isPrefixOf(copy, log)) {
+    if (copy === null || !isPrefixOf(copy, log) || this.mayMissCompaction(copy, log)) {
       if (copy === null) logs.folders.giveUp(folder);
       else logs.futures.drop(log.partition);
       return this.begin(log, directory);
@@ -99,6 +103,15 @@ export class ReplicaMoves {
       offset: copy.logEndOffset,
     });
     this.add(log, directory);
+  }
+
+  /**
+   * The log may have been compacted while the copy's directory was offline. The copy could then hold records
+   * whose tombstones or abort markers the log no longer has, and they would become visible again.
+   */
+  private mayMissCompaction(copy: PartitionLog, log: PartitionLog): boolean {
+    const source = this.options.logs.directories.find(({ logs }) => logs.has(log));
+    return (source?.cleanedOffset(log) ?? 0) > copy.logEndOffset;
   }
 
   /** The copy in a folder, or null where it cannot be used. Throws what the disk throws. */
@@ -118,8 +131,11 @@ export class ReplicaMoves {
   }
 
   private add(log: PartitionLog, directory: LogDirectory): void {
-    const move: Move = { log, directory, told: "no", isOver: false, pause: null, problem: "" };
-    this.moves.set(log.name, move);
+    const sourceId = this.options.logs.directoryIdOf(log);
+    this.moves.set(log.name, {
+      ...{ log, directory, sourceId },
+      ...{ told: "no", mayBeAssigned: false, isOver: false, pause: null, problem: "" },
+    });
     this.fill();
   }
 
@@ -129,22 +145,29 @@ export class ReplicaMoves {
     if (move === undefined) return;
     this.end(move);
     this.options.logs.futures.drop(log.partition);
-    if (move.told === "no") return;
-    this.options.report(assignment(log, this.options.logs.directoryIdOf(log)));
+    this.revertAssignment(move);
+  }
+
+  private revertAssignment({ log, sourceId, mayBeAssigned }: Move): void {
+    if (mayBeAssigned) this.options.report(assignment(log, sourceId));
   }
 
   /** The disk has failed under a log; what is left of its move is of no use until the next start. */
   logFailed(log: PartitionLog): void {
     const move = this.moves.get(log.name);
     if (move === undefined) return;
-    if (log === move.log) this.end(move);
-    else this.cancel(move.log);
+    if (log !== move.log) return this.cancel(move.log);
+    this.end(move);
+    // Otherwise the controller would place the replica in a healthy directory and let it keep leading.
+    this.revertAssignment(move);
   }
 
   /** The partition is given up. */
   forget(log: PartitionLog): void {
     const move = this.moves.get(log.name);
     if (move !== undefined) this.end(move);
+    // The log manager no longer knows a log whose directory has failed, and would leave its copy.
+    if (log.isOffline) this.options.logs.futures.drop(log.partition);
   }
 
   /** Begins nothing any more. What was copied is gone on with after the next start. */
@@ -223,6 +246,8 @@ export class ReplicaMoves {
     const { logs, quota } = this.options;
     const { log, directory } = move;
     const { log: copy } = logs.futures.of(log.partition)!;
+    // The copy takes over the log's producer state, which is incomplete during a truncation.
+    if (move.told === "yes") log.finishTruncation();
     if (!isPrefixOf(copy, log)) {
       this.cancel(log);
       return this.begin(log, directory);
@@ -249,6 +274,7 @@ export class ReplicaMoves {
     copy.sync()
       .then(() => {
         if (move.isOver) return;
+        move.mayBeAssigned = true;
         return this.options.assign(assignment(move.log, move.directory.id));
       })
       .then(
