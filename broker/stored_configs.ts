@@ -6,6 +6,7 @@ import {
   type MetadataImage,
 } from "../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
+import type { LogOutput } from "../lib/log_output.ts";
 import { applicableValues } from "./configs/broker_changes.ts";
 
 /** The name under which those of all nodes are stored. */
@@ -28,4 +29,20 @@ export function applyStoredConfigs(
     applicableValues(stored(ALL_NODES), false),
     applicableValues(stored(String(nodeId)), true),
   );
+}
+
+/**
+ * Warns if the stored minimum differs from the one in the configuration file. Unlike other dynamic configs, the
+ * cluster stores this one automatically when it first starts, so the operator may not know that it exists.
+ */
+export function warnIfMinIsrOverridden(config: BrokerConfig, logger: LogOutput): void {
+  const text = config.given.get("min.insync.replicas");
+  const effective = config.number("min.insync.replicas");
+  if (text === undefined || Number(text) === effective) return;
+  const configured = Number(text);
+  logger.warn("min.insync.replicas in the configuration is overridden by the cluster-wide value", {
+    configured,
+    effective,
+    remedy: `run "takhin cluster set-min-isr ${configured}", or update the configuration`,
+  });
 }

@@ -2,9 +2,11 @@
 import { aclAdd, aclList, aclRemove } from "./acl.ts";
 import { apiKeyCreate, apiKeyList, apiKeyRevoke } from "./api_key.ts";
 import { clusterAddVoter, clusterRemoveVoter, clusterUnregister } from "./cluster/members.ts";
+import { clusterSetMinIsr } from "./cluster/min_isr.ts";
 import { clusterDrain, clusterRebalance } from "./cluster/rebalance.ts";
 import { clusterRecover } from "./cluster/recover.ts";
 import { clusterStatus } from "./cluster/status.ts";
+import { clusterWait } from "./cluster/wait.ts";
 import { clientList } from "./client.ts";
 import type { Command } from "./command.ts";
 import { configCheck, configList, configShow } from "./config.ts";
@@ -54,7 +56,9 @@ export const COMMANDS: readonly Command[] = [
   apiKeyList,
   apiKeyRevoke,
   clusterStatus,
+  clusterWait,
   clusterRebalance,
+  clusterSetMinIsr,
   clusterDrain,
   clusterAddVoter,
   clusterRemoveVoter,

@@ -1,49 +1,118 @@
-/** A node that was alone becomes a cluster of three, and then does without the first one. */
-import { assertEquals } from "../lib/assert.ts";
-import { systemRandom } from "../lib/random.ts";
-import { ReservedPorts } from "../nodes/free_ports.ts";
-import { NodeProcess } from "./support/node_process.ts";
-import { runProgram } from "./support/program.ts";
+/** Runs the steps of "From one node to three" in docs/cluster.md. */
+import { batchOf } from "../broker/testing/records.ts";
+import { type ClusterClient, requireNoError } from "../client/cluster.ts";
+import { assert, assertEquals, assertStringIncludes } from "../lib/assert.ts";
+import { errorName } from "../protocol/errors.ts";
+import { Produce } from "../protocol/messages/00_produce.ts";
+import { FindCoordinator } from "../protocol/messages/10_find_coordinator.ts";
+import { DescribeConfigs } from "../protocol/messages/32_describe_configs.ts";
+import { guideLines, GuideMachines } from "./support/cluster_guide.ts";
+import { unpackArchive } from "./support/data_folder.ts";
+import type { NodeProcess } from "./support/node_process.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";
 
-Deno.test("a single node becomes three with a restart, and its records outlive it", async () => {
-  await using folder = await TemporaryFolder.make();
-  using reserved = ReservedPorts.find([0, 1, 2, 100, 101, 102], systemRandom);
-  const port = reserved.first;
-  const address = (id: number) => `127.0.0.1:${port + id - 1}`;
-  const controller = (id: number) => `127.0.0.1:${port + 99 + id}`;
-  const dataFolder = folder.join("1");
-  const takhin = async (args: string[], input?: string) => {
-    const server = args[0] === "consume" ? address(2) : address(1);
-    const result = await runProgram([...args, "--bootstrap-server", server], { input });
-    assertEquals(result.code, 0, result.stderr);
-    return result.stdout;
-  };
-  const records = Array.from({ length: 100 }, (_, i) => `${i}\n`);
-  let clusterId: unknown;
-  {
-    const settings = { "listeners": `PLAINTEXT://${address(1)}` };
-    await using single = await NodeProcess.start({ dataFolder, settings });
-    ({ clusterId } = await single.logged("takhin is ready"));
-    await takhin(["produce", "t"], records.join(""));
-    assertEquals(await single.stop(), 0);
+const SECTION = "From one node to three";
+const AUDIT_TOPIC = "_audit";
+const INTERNAL_TOPICS = ["__consumer_offsets", "__transaction_state", "_schemas", AUDIT_TOPIC];
+const RECORDS = Array.from({ length: 100 }, (_, i) => `${i}\n`).join("");
+const TOPIC_RESOURCE = 2;
+const KeyType = { GROUP: 0, TRANSACTION: 1 } as const;
+
+const SETTINGS = {
+  "offsets.topic.num.partitions": "2",
+  "transaction.state.log.num.partitions": "2",
+  "takhin.audit.topic": AUDIT_TOPIC,
+};
+
+/** Uses each feature that creates an internal topic. */
+async function createInternalTopics(machines: GuideMachines, node: NodeProcess): Promise<void> {
+  const schemaFile = machines.folder.join("s.avsc");
+  await Deno.writeTextFile(schemaFile, '"string"');
+  await machines.run(`takhin schema register s-value ${schemaFile}`);
+  await machines.run("takhin topic create audited");
+  await node.withClient(async (client) => {
+    for (const keyType of Object.values(KeyType)) {
+      await client.retrying(async () => {
+        const response = await client.ask(FindCoordinator, { keyType, coordinatorKeys: ["k"] });
+        requireNoError(response.coordinators[0].errorCode);
+      });
+    }
+    for (const name of INTERNAL_TOPICS) await client.retrying(() => client.topic(name));
+  });
+}
+
+/** Steps 1 to 4. Returns the three nodes. */
+async function grow(machines: GuideMachines, single: NodeProcess): Promise<NodeProcess[]> {
+  await machines.run("takhin produce old", 1, RECORDS);
+  assertEquals(await single.stop(), 0);
+  const properties = await guideLines(SECTION, "properties");
+  const first = await machines.start(1, properties);
+  const others = await Promise.all([2, 3].map((id) => machines.start(id, properties)));
+  for (const line of await guideLines(SECTION, "sh")) await machines.run(line);
+  return [first, ...others];
+}
+
+async function assertAllTopicsProtected(client: ClusterClient): Promise<void> {
+  const { topics } = await client.metadata(null);
+  const { results } = await client.ask(DescribeConfigs, {
+    resources: topics.map(({ name }) => ({
+      resourceType: TOPIC_RESOURCE,
+      resourceName: name!,
+      configurationKeys: ["min.insync.replicas"],
+    })),
+  });
+  const actual = topics.map(({ name, partitions }) => {
+    const replicas = new Set(partitions.map(({ replicaNodes }) => replicaNodes.length));
+    const { configs } = results.find(({ resourceName }) => resourceName === name)!;
+    return `${name}: ${[...replicas]} replicas, minimum ${configs[0].value}`;
+  });
+  assertEquals(actual, topics.map(({ name }) => `${name}: 3 replicas, minimum 2`));
+  for (const name of ["old", "new", ...INTERNAL_TOPICS]) {
+    assert(topics.some((topic) => topic.name === name), `${name} is missing`);
   }
-  const start = (id: number) =>
-    NodeProcess.start({
-      dataFolder: folder.join(String(id)),
-      settings: {
-        "node.id": String(id),
-        "cluster.id": clusterId as string,
-        "listeners": `PLAINTEXT://${address(id)},CONTROLLER://${controller(id)}`,
-        "controller.listener.names": "CONTROLLER",
-        "controller.quorum.bootstrap.servers": [1, 2, 3].map(controller).join(","),
-      },
-    });
-  await using first = await start(1);
-  await using _second = await start(2);
-  await using _third = await start(3);
-  for (const id of [2, 3]) await takhin(["cluster", "add-voter", String(id), controller(id)]);
-  await takhin(["cluster", "rebalance", "--replication-factor", "3"]);
-  await first.kill();
-  assertEquals(await takhin(["consume", "t"]), records.join(""));
+}
+
+/** Leaves node 1 as the only voter and ISR member, and expects it to reject acks=all. */
+async function assertLoneLeaderRejects(machines: GuideMachines, nodes: NodeProcess[]) {
+  for (const id of [3, 2]) await machines.run(`takhin cluster remove-voter ${id}`);
+  for (const node of nodes.slice(1)) assertEquals(await node.stop(), 0);
+  await nodes[0].withClient(async (client) => {
+    for (const name of ["old", "new"]) {
+      const { topicId, partitions: [{ leaderId, isrNodes }] } = await client.topic(name);
+      assertEquals([leaderId, isrNodes], [1, [1]]);
+      const { responses } = await client.ask(Produce, {
+        acks: -1,
+        timeoutMs: 30_000,
+        topicData: [{ name, topicId, partitionData: [{ index: 0, records: batchOf(["x"]) }] }],
+      });
+      assertEquals(errorName(responses[0].partitionResponses[0].errorCode), "NOT_ENOUGH_REPLICAS");
+    }
+  });
+}
+
+Deno.test("growth: an earlier release's topics get 3 replicas and min.insync.replicas=2", async () => {
+  await using folder = await TemporaryFolder.make();
+  await unpackArchive("released/6cd81bb/data.tar.gz", folder);
+  await using machines = new GuideMachines(folder, SETTINGS);
+  const single = await machines.startSingle();
+  await createInternalTopics(machines, single);
+  const nodes = await grow(machines, single);
+  await machines.run("takhin topic create new");
+  await nodes[0].withClient(assertAllTopicsProtected);
+  await assertLoneLeaderRejects(machines, nodes);
+});
+
+Deno.test("growth: later internal topics are protected too, and records outlive node 1", async () => {
+  await using folder = await TemporaryFolder.make();
+  await using machines = new GuideMachines(folder, SETTINGS);
+  const nodes = await grow(machines, await machines.startSingle({ "takhin.audit.topic": "" }));
+  await createInternalTopics(machines, nodes[0]);
+  await machines.run("takhin topic create new");
+  await nodes[0].withClient(assertAllTopicsProtected);
+
+  await nodes[0].kill();
+  assertEquals(await machines.run("takhin consume old", 2), RECORDS);
+  nodes[0] = await machines.start(1, await guideLines(SECTION, "properties"));
+  assertStringIncludes(await machines.run("takhin cluster wait 1", 2), "in sync");
+  await assertLoneLeaderRejects(machines, nodes);
 });

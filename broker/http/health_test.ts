@@ -109,7 +109,7 @@ Deno.test("http: an embedded node serves it only where asked; metrics and health
   const served = apart.logger.of("HTTP is served").map(({ fields }) => fields);
   assertEquals(served.map(({ paths }) => paths), [
     ["/metrics"],
-    ["/health/live", "/health/ready", "/health"],
+    ["/health/live", "/health/ready", "/health/in-sync", "/health"],
     ["/clients", "/session"],
   ]);
   const [metrics, health, others] = served.map(({ address }) => String(address));

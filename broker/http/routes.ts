@@ -10,6 +10,7 @@ import type { Admission } from "./admission.ts";
 import { healthFacts, unreadiness } from "./health_facts.ts";
 import { problemsOf } from "./health_problems.ts";
 import type { HttpHandler, HttpRoutes } from "./http_server.ts";
+import { InSyncProbe } from "./in_sync_probe.ts";
 import { refusal, textResponse } from "./responses.ts";
 
 /** Refuses what would change something. */
@@ -71,6 +72,7 @@ export function clientRoutes(reports: NodeReports, admission: Admission): HttpRo
 }
 
 export function healthRoutes(view: NodeView): HttpRoutes {
+  const inSync = new InSyncProbe(view);
   return new Map([
     ["/health/live", forReading(() => textResponse(200, "alive"))],
     [
@@ -78,6 +80,13 @@ export function healthRoutes(view: NodeView): HttpRoutes {
       forReading(() => {
         const reason = unreadiness(view);
         return reason === null ? textResponse(200, "ready") : textResponse(503, reason);
+      }),
+    ],
+    [
+      "/health/in-sync",
+      forReading(async () => {
+        const reason = await inSync.pendingReason();
+        return reason === null ? textResponse(200, "in sync") : textResponse(503, reason);
       }),
     ],
     [

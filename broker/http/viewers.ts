@@ -3,7 +3,7 @@ import type { Admission } from "./admission.ts";
 import type { HttpHandler, HttpRoutes } from "./http_server.ts";
 
 /** What those ask who only want to know whether a node is there: load balancers, and who starts it anew. */
-const FOR_ALL = ["/health/live", "/health/ready"];
+const FOR_ALL = ["/health/live", "/health/ready", "/health/in-sync"];
 
 /** Has whoever asks say who he is, where the configuration wants that of everybody. */
 export function forViewers(routes: HttpRoutes, admission: Admission): HttpRoutes {

@@ -1,10 +1,12 @@
 /** `cluster rebalance` and `cluster drain`: replicas and leaders go where they belong. */
 import type { ClusterClient } from "../../client/cluster.ts";
+import { applyMinIsr, planConfiguredMinIsr } from "../../client/min_isr.ts";
 import type { Arguments } from "../../lib/args.ts";
 import { type Command, ExitCode, InputError, noArguments, onlyArgument } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connect.ts";
 import { complain, counted, printLine } from "../output.ts";
 import { evenLeaders } from "./leadership.ts";
+import { printMinIsrChanges } from "./min_isr.ts";
 import { nodeId } from "./node_id.ts";
 import { electPreferred, move, movingPartitions } from "./moving.ts";
 import {
@@ -65,6 +67,13 @@ async function carryOut(args: Arguments, cluster: ClusterClient, plan: Plan): Pr
   printLine(`Changed: ${what}; ${counted(elected, "leader")} elected.`);
 }
 
+/** Must run after the replicas are copied: until then, a higher minimum would block acks=all. */
+async function raiseMinIsr(args: Arguments, cluster: ClusterClient): Promise<void> {
+  const changes = await cluster.retrying(() => planConfiguredMinIsr(cluster));
+  if (!args.has("dry-run")) await cluster.retrying(() => applyMinIsr(cluster, changes));
+  printMinIsrChanges(changes);
+}
+
 export const clusterRebalance: Command = {
   name: "cluster rebalance",
   summary: "Spreads replicas and leaders evenly over the nodes, with the fewest moves.",
@@ -74,12 +83,14 @@ export const clusterRebalance: Command = {
     "replication-factor": {
       value: "N",
       letter: "r",
-      summary: "Gives partitions that have fewer replicas so many, as after the first node.",
+      summary: "Add replicas to partitions that have fewer than N.",
     },
   },
   notes:
     "Replicas of a partition go to different racks where there are enough. It waits until all is\n" +
-    "copied; interrupted, the cluster goes on, and another run does the rest.",
+    "copied; interrupted, the cluster goes on, and another run does the rest.\n" +
+    "With --replication-factor, min.insync.replicas is then raised to the value in the brokers'\n" +
+    "configuration files, for the cluster and its internal topics.",
   run(args) {
     noArguments(args);
     const replicas = args.integer("replication-factor", 1) ?? 1;
@@ -93,6 +104,7 @@ export const clusterRebalance: Command = {
         const placed = withChanges(enough, rebalanced(enough, up, down));
         return evenLeaders(placed, up.map(({ id }) => id));
       });
+      if (replicas > 1) await raiseMinIsr(args, cluster);
       return ExitCode.OK;
     });
   },

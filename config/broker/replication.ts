@@ -3,7 +3,9 @@ import { boolean, type ConfigKeys, int, long, string, UNUSED } from "../define.t
 
 export const REPLICATION_CONFIGS = {
   "min.insync.replicas": int(1, {
-    doc: "How many replicas, the leader included, must be in sync for a produce with acks=all.",
+    doc: "Minimum number of in-sync replicas, including the leader, for a produce with acks=all. " +
+      "A new cluster stores it as a cluster-wide default, which then overrides this value; change that " +
+      "with `takhin cluster set-min-isr`.",
     min: 1,
     update: "cluster-wide",
   }),

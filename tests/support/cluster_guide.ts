@@ -1,0 +1,99 @@
+/** Follows a section of docs/cluster.md on real processes, replacing only hosts, ports and paths. */
+import { assert, assertEquals } from "../../lib/assert.ts";
+import { systemRandom } from "../../lib/random.ts";
+import { ReservedPorts } from "../../nodes/free_ports.ts";
+import { NodeProcess } from "./node_process.ts";
+import { runProgram } from "./program.ts";
+import type { TemporaryFolder } from "./temporary_folder.ts";
+
+const GUIDE = new URL("../../docs/cluster.md", import.meta.url);
+
+/** The distance between a node's client port and its controller port. */
+const CONTROLLER_PORT_OFFSET = 100;
+
+/** The non-empty lines of a section's code blocks in one language, in order. */
+export async function guideLines(heading: string, language: string): Promise<string[]> {
+  const sections = (await Deno.readTextFile(GUIDE)).split(/^## /m);
+  const section = sections.find((text) => text.startsWith(`${heading}\n`));
+  assert(section !== undefined, `the guide has no section "${heading}"`);
+  const blocks = section.matchAll(new RegExp(`\`\`\`${language}\n([^\`]*)\`\`\``, "g"));
+  const lines = Array.from(blocks, ([, block]) => block.split("\n")).flat();
+  return lines.map((line) => line.trim()).filter((line) => line !== "");
+}
+
+/** The guide's three machines, on loopback ports. */
+export class GuideMachines implements AsyncDisposable {
+  private readonly ports = ReservedPorts.find([0, 1, 2, 100, 101, 102], systemRandom);
+  private readonly started: NodeProcess[] = [];
+
+  /** `settings` are for the test's needs and unrelated to the guide's steps. */
+  constructor(
+    readonly folder: TemporaryFolder,
+    private readonly settings: Readonly<Record<string, string>>,
+  ) {}
+
+  /** The first node's directory has the name that it has in the archives of earlier releases. */
+  dataDirectory(id: number): string {
+    return this.folder.join(id === 1 ? "d" : `node-${id}`);
+  }
+
+  address(id: number, guidePort = "9092"): string {
+    const offset = guidePort === "9092" ? 0 : CONTROLLER_PORT_OFFSET;
+    return `127.0.0.1:${this.ports.first + offset + id - 1}`;
+  }
+
+  /** Replaces the guide's hosts, ports and paths as machine `id` sees them. */
+  private localized(line: string, id: number): string {
+    return line
+      .replace(/kafka-(\d)\.example\.org:(\d+)/g, (_, host, port) => this.address(+host, port))
+      .replace(/0\.0\.0\.0:(\d+)/g, (_, port) => this.address(id, port))
+      .replace("/var/lib/takhin", this.dataDirectory(id));
+  }
+
+  /** Starts the first node without a configuration file. */
+  startSingle(settings: Readonly<Record<string, string>> = {}): Promise<NodeProcess> {
+    return this.startProcess(1, { ...settings, "listeners": `PLAINTEXT://${this.address(1)}` }, []);
+  }
+
+  /** Starts a node with the guide's configuration for node 1, adapted as the guide describes. */
+  async start(id: number, properties: readonly string[]): Promise<NodeProcess> {
+    const meta = await Deno.readTextFile(`${this.dataDirectory(1)}/meta.properties`);
+    const lines = properties.map((line) => {
+      if (line.startsWith("cluster.id=")) return /^cluster\.id=.*$/m.exec(meta)![0];
+      if (line.startsWith("node.id=")) return `node.id=${id}`;
+      const isAdvertised = line.startsWith("advertised.listeners=");
+      return this.localized(isAdvertised ? line.replaceAll("kafka-1", `kafka-${id}`) : line, id);
+    });
+    const file = this.folder.join(`node-${id}.properties`);
+    await Deno.writeTextFile(file, lines.join("\n"));
+    return await this.startProcess(id, { "listeners": null, "log.dirs": null }, ["--config", file]);
+  }
+
+  private async startProcess(
+    id: number,
+    settings: Record<string, string | null>,
+    args: readonly string[],
+  ): Promise<NodeProcess> {
+    const node = await NodeProcess.start({
+      dataFolder: this.dataDirectory(id),
+      settings: { ...this.settings, ...settings },
+      arguments: args,
+    });
+    this.started.push(node);
+    return node;
+  }
+
+  /** Runs a `takhin` command line on machine `id`, requires success, and returns its output. */
+  async run(line: string, id = 1, input?: string): Promise<string> {
+    const [program, ...args] = this.localized(line, id).split(" ");
+    assertEquals(program, "takhin");
+    const result = await runProgram([...args, "--bootstrap-server", this.address(id)], { input });
+    assertEquals(result.code, 0, `${line}: ${result.stderr}`);
+    return result.stdout;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.started.map((node) => node.kill()));
+    this.ports[Symbol.dispose]();
+  }
+}
