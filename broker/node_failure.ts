@@ -1,4 +1,5 @@
 /** What a node cannot do without: the folder of its metadata log, and at least one of `log.dirs`. */
+import { ConfigError } from "../config/parse.ts";
 import { isDiskFailure } from "../lib/files.ts";
 import { DirectoryUnusableError } from "../storage/log_directory.ts";
 import type { OpenDirectories } from "./open_directories.ts";
@@ -12,6 +13,7 @@ export function metadataLost({ metadataDirectory }: OpenDirectories, error: unkn
 
 /** The error with which a node exits after its Raft member, controller or a metadata listener failed. */
 export function metadataFailure(directories: OpenDirectories, cause: unknown): Error {
+  if (cause instanceof ConfigError) return cause;
   if (isDiskFailure(cause)) return metadataLost(directories, cause);
   const reason = cause instanceof Error ? cause.message : String(cause);
   return new Error(`failed to process the metadata log: ${reason}`, { cause });

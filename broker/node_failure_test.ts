@@ -1,7 +1,9 @@
 import { assertRejects, assertStringIncludes } from "../lib/assert.ts";
-import { FileSystemError } from "../lib/memory_files.ts";
+import { FileSystemError, MemoryFiles } from "../lib/memory_files.ts";
 import { patchMethod } from "../lib/patches.ts";
 import { MetadataLoader } from "../cluster/metadata_loader.ts";
+import { ConfigError } from "../config/parse.ts";
+import { LogRecorder } from "./testing/log_recorder.ts";
 import { TestCluster } from "./testing/test_cluster.ts";
 
 Deno.test("a node exits if it cannot write quorum-state", async () => {
@@ -35,3 +37,16 @@ Deno.test("a start fails, and does not hang, if the node cannot apply metadata",
     undo();
   }
 });
+
+for (const role of ["active", "other"] as const) {
+  Deno.test(`a start with the node.id of a running controller fails: ${role}`, async () => {
+    await using cluster = await TestCluster.start();
+    const { id } = (await cluster.controllers())[role];
+    const duplicate = { id: 4, logger: new LogRecorder(), files: new MemoryFiles(), broker: null };
+    const voters = [1, 2, 3]
+      .map((each) => `${each}@${TestCluster.controllerAddress(each === id ? duplicate.id : each)}`);
+    const config = { "node.id": `${id}`, "controller.quorum.voters": voters.join() };
+    const start = () => cluster.startNode(duplicate, config);
+    await assertRejects(start, ConfigError, `node.id=${id} is already in use`);
+  });
+}

@@ -1,15 +1,16 @@
 /**
  * What a controller does about its own place among the voters (KIP-853). One whose disk was replaced is somebody
- * else to the quorum: it takes the old one out and itself in, once it has the log. One that has moved says where
- * it is now.
+ * else to the quorum: it replaces the old voter once it has the log and the old voter has stopped fetching. One
+ * that has moved says where it is now.
  */
 import { atMost, type Clock, type Timer } from "../lib/clock.ts";
 import type { LogOutput } from "../lib/log_output.ts";
-import { errorMessage } from "../protocol/errors.ts";
+import { ErrorCode, errorMessage, errorName, KafkaError } from "../protocol/errors.ts";
 import { AddRaftVoter } from "../protocol/messages/80_add_raft_voter.ts";
 import { RemoveRaftVoter } from "../protocol/messages/81_remove_raft_voter.ts";
 import { UpdateRaftVoter } from "../protocol/messages/82_update_raft_voter.ts";
 import type { KnownLeader, ReplicaKey } from "./consensus/messages.ts";
+import { type DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
 import type { Endpoint } from "./member_addresses.ts";
 import type { QuorumPeers } from "./peers.ts";
 import type { QuorumHistory } from "./quorum_history.ts";
@@ -24,8 +25,7 @@ const START_MS_MAX = 10_000;
 
 export type JoiningStep =
   | { readonly kind: "add" }
-  | { readonly kind: "update" }
-  | { readonly kind: "remove"; readonly replaced: ReplicaKey };
+  | { readonly kind: "update" };
 
 const isSameEndpoint = (a: Endpoint, b: Endpoint) =>
   a.name === b.name && a.host === b.host && a.port === b.port;
@@ -52,19 +52,17 @@ export function nextStep(
     return isUpToDate ? null : { kind: "update" };
   }
   const directories = history.directoriesOf(replica.id);
-  // Who was a voter itself has been taken out, and is not to come back unasked.
-  const wasVoter = directories.includes(replica.directoryId);
-  if (wasVoter && !joins) return null;
-  if (own !== undefined) {
-    return { kind: "remove", replaced: { id: replica.id, directoryId: own.voterDirectoryId } };
-  }
-  const wasReplaced = directories.length > 0;
-  return wasReplaced || joins ? { kind: "add" } : null;
+  // A removed voter stays out. If another disk has had its id since, it was displaced instead.
+  const wasRemoved = directories.at(-1) === replica.directoryId;
+  return joins || (directories.length > 0 && !wasRemoved) ? { kind: "add" } : null;
 }
 
 export interface JoiningOptions extends Omit<Place, "joins"> {
   readonly peers: QuorumPeers;
   readonly leader: () => KnownLeader;
+  readonly duplicates: DuplicateCheck;
+  /** Called if this process must exit because another one runs with its node id. */
+  readonly onDuplicate: (error: Error) => void;
   readonly clock: Clock;
   readonly logger: LogOutput;
 }
@@ -77,6 +75,8 @@ export class Joining {
   private onSettled: (() => void) | null = null;
   /** What the leader has answered last: it is told once. */
   private lastCode = 0;
+  /** The directory id of the duplicate that was last logged. */
+  private loggedDuplicate = "";
 
   constructor(private readonly options: JoiningOptions) {}
 
@@ -131,6 +131,7 @@ export class Joining {
         });
       }
       this.lastCode = code;
+      if (code === ErrorCode.DUPLICATE_VOTER) await this.resolveDuplicate(leaderId);
     } catch (error) {
       logger.debug("the leader of the metadata quorum cannot be asked", { error: String(error) });
     } finally {
@@ -149,13 +150,33 @@ export class Joining {
     if (step.kind === "add") {
       return (await transport.ask(leaderId, AddRaftVoter, { ...voter, timeoutMs })).errorCode;
     }
-    if (step.kind === "update") {
-      const currentLeaderEpoch = leader().epoch;
-      const described = { ...voter, currentLeaderEpoch, kRaftVersionFeature: KRAFT_VERSIONS };
-      return (await transport.ask(leaderId, UpdateRaftVoter, described)).errorCode;
-    }
-    const { replaced } = step;
-    const removed = { clusterId, voterId, voterDirectoryId: replaced.directoryId };
-    return (await transport.ask(leaderId, RemoveRaftVoter, removed)).errorCode;
+    const currentLeaderEpoch = leader().epoch;
+    const described = { ...voter, currentLeaderEpoch, kRaftVersionFeature: KRAFT_VERSIONS };
+    return (await transport.ask(leaderId, UpdateRaftVoter, described)).errorCode;
+  }
+
+  /** The leader reports that a voter has this node's id already. */
+  private async resolveDuplicate(leaderId: number): Promise<void> {
+    const { duplicates, peers: { transport, clusterId } } = this.options;
+    const other = await duplicates.poll(leaderId);
+    if (other.state === "running") this.handleRunningDuplicate(other.replica);
+    if (other.state !== "stopped") return;
+    // Apache Kafka and earlier versions of Takhin do not replace a stopped voter in AddRaftVoter.
+    const { id: voterId, directoryId: voterDirectoryId } = other.replica;
+    const removal = { clusterId, voterId, voterDirectoryId };
+    const { errorCode } = await transport.ask(leaderId, RemoveRaftVoter, removal);
+    if (errorCode !== ErrorCode.NONE) throw new KafkaError(errorName(errorCode));
+  }
+
+  /** A displaced voter that is already running holds the real data, so it waits for its vote. Others exit. */
+  private handleRunningDuplicate(other: ReplicaKey): void {
+    const { self: { replica }, history, logger, onDuplicate } = this.options;
+    const error = duplicateNodeId(other);
+    const wasVoter = history.directoriesOf(replica.id).includes(replica.directoryId);
+    const isStarting = this.onSettled !== null;
+    if (!wasVoter || isStarting) return onDuplicate(error);
+    if (this.loggedDuplicate === other.directoryId) return;
+    this.loggedDuplicate = other.directoryId;
+    logger.error("another process has displaced this node as a voter", { error: error.message });
   }
 }

@@ -18,6 +18,9 @@ export interface FixedVoter extends Address {
 /** The id that stands for the first of the controllers whose ids are not known; the others follow downwards. */
 const FIRST_BOOTSTRAP_ID = -2;
 
+/** Addresses the leader that other members report under this node's own id, which may be another process. */
+export const SAME_ID_LEADER = -(2 ** 31);
+
 export interface MemberAddressesOptions {
   readonly nodeId: number;
   /** Its own listeners for controllers. */
@@ -53,6 +56,11 @@ export class MemberAddresses {
     if (this.told.size > TOLD_MAX) this.told.delete(this.told.keys().next().value!);
   }
 
+  /** Drops an address from `note` that turned out to be wrong. */
+  forget(id: number): void {
+    this.told.delete(id);
+  }
+
   /** What the log says by now is newer. */
   private forgetOld(): void {
     const { endOffset } = this.options.history;
@@ -62,6 +70,7 @@ export class MemberAddresses {
 
   of(id: number): Address | undefined {
     const { nodeId, own, voters, bootstrapServers, history } = this.options;
+    if (id === SAME_ID_LEADER) return this.told.get(nodeId);
     if (id < 0) return bootstrapServers[FIRST_BOOTSTRAP_ID - id];
     if (id === nodeId) return this.ofMembers(own) ?? own.at(0);
     this.forgetOld();

@@ -1,9 +1,15 @@
 /** The place of a node in its quorum: how it comes to vote, and, where it leads, how others do. */
-import type { KnownLeader } from "./consensus/messages.ts";
+import { isAmong, type KnownLeader } from "./consensus/messages.ts";
+import { DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
 import { FirstVoters } from "./first_voters.ts";
 import { Joining } from "./joining.ts";
 import type { LogOutput } from "../lib/log_output.ts";
+import { SAME_ID_LEADER } from "./member_addresses.ts";
 import { VoterChanges, type VoterChangesOptions } from "./voter_changes.ts";
+import { keyOf } from "./voter_set.ts";
+
+/** The minimum interval between queries of a leader that has this node's id, in milliseconds. */
+const LEADER_CHECK_MS = 500;
 
 export interface MembershipOptions extends VoterChangesOptions {
   /** Who votes where the log does not say it. */
@@ -17,6 +23,9 @@ export class Membership {
   private readonly joining: Joining | null;
   /** Up to where the log has been looked at for who votes. */
   private votersEnd = -1;
+  private readonly duplicates: DuplicateCheck;
+  /** When `checkLeaderId` may query again, on the monotonic clock. */
+  private nextLeaderCheckMs = 0;
 
   constructor(private readonly options: MembershipOptions) {
     const { self, log, driver, peers, clock, logger, fixedVoterIds } = options;
@@ -24,15 +33,20 @@ export class Membership {
     this.first = new FirstVoters(log, this.changes, fixedVoterIds);
     const { history } = log;
     const leader = () => driver.quorum.leader;
+    const duplicates = this.duplicates = new DuplicateCheck({ self: self.replica, peers, clock });
+    const onDuplicate = (error: Error) => driver.fail(error);
+    const place = { self, history, fixedVoterIds };
     this.joining = peers.canVote
-      ? new Joining({ self, history, fixedVoterIds, peers, leader, clock, logger })
+      ? new Joining({ ...place, peers, leader, duplicates, onDuplicate, clock, logger })
       : null;
   }
 
   /** Takes in who leads. Returns whether others are to know it already. */
   noteLeader({ leaderId, epoch }: KnownLeader): boolean {
     this.joining?.look();
-    return this.first.follow({ leaderId, epoch }, leaderId === this.options.self.replica.id);
+    const isLeader = leaderId === this.options.self.replica.id;
+    if (isLeader) this.changes.noteElected();
+    return this.first.follow({ leaderId, epoch }, isLeader);
   }
 
   /** To be called whenever something may have changed. */
@@ -40,9 +54,28 @@ export class Membership {
     const { log, driver } = this.options;
     const leader = this.first.advance(driver.quorum.highWatermark);
     if (leader !== null) log.delivery.tellLeader(leader);
+    if (driver.quorum.leader.leaderId < 0) void this.checkLeaderId();
     if (this.votersEnd === log.history.endOffset) return;
     this.votersEnd = log.history.endOffset;
     this.joining?.look();
+  }
+
+  /** A node never follows a leader with its own id, so `Joining` cannot detect a duplicate of the leader. */
+  private async checkLeaderId(): Promise<void> {
+    const { self, log, driver, addresses, clock, logger } = this.options;
+    if (addresses.of(SAME_ID_LEADER) === undefined) return;
+    const isVoter = isAmong(log.history.latest.voters?.map(keyOf) ?? [], self.replica);
+    if (isVoter || clock.monotonic() < this.nextLeaderCheckMs) return;
+    this.nextLeaderCheckMs = Infinity;
+    try {
+      const other = await this.duplicates.poll(SAME_ID_LEADER);
+      if (other.state === "running") driver.fail(duplicateNodeId(other.replica));
+    } catch (error) {
+      // This is expected if the leader's disk was replaced and no successor is elected yet.
+      logger.debug("no leader with this node's id responded", { error: String(error) });
+    } finally {
+      this.nextLeaderCheckMs = clock.monotonic() + LEADER_CHECK_MS;
+    }
   }
 
   /** See `Joining.settle`. */

@@ -158,6 +158,7 @@ export class RaftNode {
   /** Fulfils once this node votes, if it is to: at once unless its disk was replaced, or it joins. */
   async takePlace(): Promise<void> {
     await this.membership?.settle();
+    if (this.failure !== null) throw this.failure.error;
   }
 
   addListener(listener: RaftListener): void {

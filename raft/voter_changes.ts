@@ -42,21 +42,75 @@ export interface ChangeLimits {
 
 export class VoterChanges {
   private isBusy = false;
+  /** When this node last became the leader, on the monotonic clock. */
+  private electedMs = 0;
 
   constructor(private readonly options: VoterChangesOptions) {}
 
-  /** Adds a voter. Throws DUPLICATE_VOTER, and REQUEST_TIMED_OUT where the change cannot be made at present. */
+  /** Called when this node has become the leader. */
+  noteElected(): void {
+    this.electedMs = this.options.clock.monotonic();
+  }
+
+  /**
+   * Adds a voter. It replaces a voter with the same id and another directory id that has stopped fetching.
+   * Throws DUPLICATE_VOTER, and REQUEST_TIMED_OUT if the change is not possible at present.
+   */
   add(member: MemberDescription, limits: ChangeLimits): Promise<void> {
     const { replica } = member;
     if (replica.id < 0 || replica.directoryId === "") {
       throw new KafkaError("INVALID_REQUEST", "A voter has an id and a directory");
     }
     this.requireEndpoint(member);
+    const old = this.options.log.history.latest.voters?.find(({ voterId }) =>
+      voterId === replica.id
+    );
+    const isReplacement = old !== undefined && old.voterDirectoryId !== replica.directoryId &&
+      !this.isFetching(keyOf(old));
+    if (isReplacement) {
+      return this.exclusively(limits, () => this.replace(keyOf(old), member, limits));
+    }
     return this.change(limits, async (voters) => {
       const next = withVoter(voters, voterEntry(member));
       await this.requireReady(member);
       return next;
     });
+  }
+
+  /** Whether a voter has fetched within the fetch timeout. A new leader assumes so at first. */
+  isFetching(voter: ReplicaKey): boolean {
+    const { driver, peers, clock } = this.options;
+    const nowMs = clock.monotonic();
+    const known = driver.quorum.describe(nowMs)?.voters
+      .find(({ replica }) => isSameReplica(replica, voter));
+    return nowMs - Math.max(known?.lastFetchMs ?? -1, this.electedMs) <= peers.fetchTimeoutMs;
+  }
+
+  /**
+   * The leader makes both changes, so that the id keeps a voter even if the new member dies between them.
+   * A removal alone would look like an operator's, after which the old voter would not rejoin.
+   */
+  private async replace(
+    old: ReplicaKey,
+    member: MemberDescription,
+    { waits = true }: ChangeLimits,
+  ): Promise<void> {
+    await this.make(
+      async (voters) => {
+        const next = withoutVoter(voters, old);
+        await this.requireReady(member);
+        return next;
+      },
+      true,
+      () => {
+        // This node may have been paused, with the old voter's fetch still waiting to be read.
+        if (this.isFetching(old)) throw new KafkaError("DUPLICATE_VOTER");
+      },
+    ).catch((error) => {
+      this.options.addresses.forget(old.id);
+      throw error;
+    });
+    await this.make((voters) => Promise.resolve(withVoter(voters, voterEntry(member))), waits);
   }
 
   /** Removes a voter. Throws VOTER_NOT_FOUND, and REQUEST_TIMED_OUT as `add`. */
@@ -110,20 +164,25 @@ export class VoterChanges {
     throw new KafkaError("INVALID_REQUEST", why);
   }
 
-  private async change(
-    { timeoutMs, waits = true }: ChangeLimits,
+  private change(
+    limits: ChangeLimits,
     decide: (voters: readonly VoterEntry[]) => Promise<VoterEntry[]>,
   ): Promise<void> {
+    return this.exclusively(limits, () => this.make(decide, limits.waits ?? true));
+  }
+
+  private async exclusively({ timeoutMs }: ChangeLimits, run: () => Promise<void>): Promise<void> {
     this.requirePossible();
     if (this.isBusy) throw new KafkaError("REQUEST_TIMED_OUT", "Another change is under way");
     this.isBusy = true;
-    const work = this.make(decide, waits).finally(() => this.isBusy = false);
+    const work = run().finally(() => this.isBusy = false);
     await this.withinTime(timeoutMs, work);
   }
 
   private async make(
     decide: (voters: readonly VoterEntry[]) => Promise<VoterEntry[]>,
     waits: boolean,
+    beforeAppend = () => {},
   ): Promise<void> {
     const { log, driver: { quorum } } = this.options;
     const { epoch } = quorum;
@@ -136,6 +195,7 @@ export class VoterChanges {
     this.requirePossible();
     const isOutdated = quorum.epoch !== epoch || log.history.endOffset !== endOffset;
     if (isOutdated) throw late("The quorum has changed meanwhile");
+    beforeAppend();
     const lastOffset = this.append(next);
     if (!waits) return;
     await log.delivery.committed(lastOffset).catch(() => {

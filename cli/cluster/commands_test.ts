@@ -96,6 +96,29 @@ function fakeCluster(count: number, partitions: FakePartition[], down: readonly 
 
 const led = (...replicas: number[]): FakePartition => ({ replicas, leader: replicas[0] });
 
+Deno.test("cluster status: a voter that does not fetch is listed, and another directory does not hide it", async () => {
+  await using made = fakeCluster(3, []);
+  const fetched = (
+    replicaId: number,
+    lastFetchTimestamp: number,
+    replicaDirectoryId = DIRECTORY,
+  ) => (
+    { replicaId, replicaDirectoryId, lastFetchTimestamp, logEndOffset: 90 }
+  );
+  const quorum = {
+    leaderId: 1,
+    currentVoters: [fetched(1, 60_000), fetched(2, 10_000), fetched(3, 59_500)],
+    observers: [2, 3].map((id) => fetched(id, 59_900, "AAAAAAAAAAAAAAAAAAAABw")),
+  };
+  made.broker.on(DescribeQuorum, () => ({ topics: [{ partitions: [quorum] }] }));
+  const status = JSON.parse((await made.cluster("status", "--json")).out);
+  const roles = status.nodes.map(({ role }: { role: string }) => role);
+  assertEquals(roles, ["controller", "observer", "voter"]);
+  assertEquals(status.votersNotFetching, [{ id: 2, directoryId: DIRECTORY }]);
+  const { out } = await made.cluster("status");
+  assertStringIncludes(out, `voters not fetching: 1 of 3\n  node 2  directory ${DIRECTORY}\n`);
+});
+
 Deno.test("cluster status: nodes, controller, and partitions that lack something", async () => {
   const partitions = [led(1, 2), led(3, 1), { replicas: [2], leader: -1 }];
   await using made = fakeCluster(4, partitions, [2]);

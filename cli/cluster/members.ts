@@ -10,7 +10,7 @@ import { type Command, ExitCode, InputError, onlyArgument } from "../command.ts"
 import { CONNECT_OPTIONS, withCluster } from "../connect.ts";
 import { printLine } from "../output.ts";
 import { nodeId } from "./node_id.ts";
-import { type Quorum, readNodes, readQuorum } from "./state.ts";
+import { latestReplica, type Quorum, readNodes, readQuorum } from "./state.ts";
 
 /** How long the quorum may take, in milliseconds. */
 const TIMEOUT_MS = 30_000;
@@ -25,7 +25,7 @@ async function requireQuorum(cluster: ClusterClient): Promise<Quorum> {
 async function requireObserver(cluster: ClusterClient, id: number) {
   for (let isRaised = false;; isRaised = true) {
     const { observers, nodes } = await requireQuorum(cluster);
-    const observer = observers.find(({ replicaId }) => replicaId === id);
+    const observer = latestReplica(observers, id);
     if (observer === undefined) {
       throw new InputError(`node ${id} does not follow the metadata log, or has a vote already`);
     }

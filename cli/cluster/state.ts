@@ -7,6 +7,9 @@ import type { PlacedPartition, PlacementNode } from "./placement.ts";
 /** A quorum that can has a new leader by then, in milliseconds. */
 const LEADER_MS_MAX = 5_000;
 
+/** A healthy voter fetches twice per second. After this many milliseconds it counts as stalled. */
+const FETCH_AGE_MS_MAX = 3_000;
+
 export interface ClusterNode extends PlacementNode {
   readonly host: string;
   readonly port: number;
@@ -67,6 +70,28 @@ async function askQuorum(cluster: ClusterClient) {
 }
 
 export type Quorum = Awaited<ReturnType<typeof askQuorum>>;
+
+export type ReplicaState = Quorum["currentVoters"][number];
+
+/** The voters that have not fetched from the leader recently. They do not help to form a majority. */
+export function stalledVoters({ leaderId, currentVoters, observers }: Quorum): ReplicaState[] {
+  // The leader reports its current time as its own last fetch.
+  const leader = [...currentVoters, ...observers].find(({ replicaId }) => replicaId === leaderId);
+  const leaderTimeMs = leader?.lastFetchTimestamp ?? -1;
+  return currentVoters.filter(({ lastFetchTimestamp }) =>
+    leaderTimeMs - lastFetchTimestamp > FETCH_AGE_MS_MAX
+  );
+}
+
+/** The replica of a node that fetched last. After a disk replacement, a node id has several directory ids. */
+export function latestReplica(
+  replicas: readonly ReplicaState[],
+  id: number,
+): ReplicaState | undefined {
+  return replicas
+    .filter(({ replicaId }) => replicaId === id)
+    .toSorted((a, b) => b.lastFetchTimestamp - a.lastFetchTimestamp)[0];
+}
 
 /**
  * The metadata quorum, or null where it has no leader: nodes wait for one before they answer. Throws what

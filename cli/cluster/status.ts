@@ -6,11 +6,13 @@ import { table } from "../table.ts";
 import {
   type ClusterNode,
   type ClusterPartition,
+  latestReplica,
   nameOf,
   type Quorum,
   readNodes,
   readPartitions,
   readQuorum,
+  stalledVoters,
 } from "./state.ts";
 
 /** More partitions than this are only counted: the others are in the JSON form. */
@@ -37,13 +39,15 @@ function statusOf(
   const { id } = node;
   const { leaderId, currentVoters, observers } = quorum ?? NO_QUORUM;
   const voter = currentVoters.find(({ replicaId }) => replicaId === id);
-  const state = voter ?? observers.find(({ replicaId }) => replicaId === id);
+  // A process with the voter's node id but another directory id is only an observer.
+  const isFetching = voter !== undefined && !stalledVoters(quorum!).includes(voter);
+  const state = isFetching ? voter : latestReplica([...currentVoters, ...observers], id);
   const end = currentVoters.find(({ replicaId }) => replicaId === leaderId)?.logEndOffset ?? -1;
   const isKnown = state !== undefined && state.logEndOffset >= 0 && end >= 0;
   const own = partitions.filter(({ replicas }) => replicas.includes(id));
   return {
     ...node,
-    role: id === leaderId ? "controller" : voter ? "voter" : state ? "observer" : null,
+    role: id === leaderId ? "controller" : !state ? null : state === voter ? "voter" : "observer",
     metadataLag: isKnown ? end - state.logEndOffset : null,
     leads: partitions.filter(({ leader }) => leader === id).length,
     replicas: own.length,
@@ -86,8 +90,15 @@ export const clusterStatus: Command = {
       );
       const controller = quorum?.leaderId ?? null;
       const epoch = quorum?.leaderEpoch ?? null;
+      const votersNotFetching = (quorum === null ? [] : stalledVoters(quorum))
+        .map(({ replicaId: id, replicaDirectoryId: directoryId }) => ({ id, directoryId }));
       if (args.has("json")) {
-        const counts = { partitions: partitions.length, underReplicated, offline };
+        const counts = {
+          partitions: partitions.length,
+          underReplicated,
+          offline,
+          votersNotFetching,
+        };
         printLine(JSON.stringify({ clusterId, controller, epoch, nodes: states, ...counts }));
         return ExitCode.OK;
       }
@@ -115,6 +126,14 @@ export const clusterStatus: Command = {
       ]);
       table(header.split(","), rows).forEach(printLine);
       printLine("");
+      if (votersNotFetching.length > 0) {
+        printLine(
+          `voters not fetching: ${votersNotFetching.length} of ${quorum!.currentVoters.length}`,
+        );
+      }
+      for (const { id, directoryId } of votersNotFetching) {
+        printLine(`  node ${id}  directory ${directoryId}`);
+      }
       printPartitions("offline partitions", offline);
       printPartitions("under-replicated partitions", underReplicated);
       return ExitCode.OK;

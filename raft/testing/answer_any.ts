@@ -1,12 +1,16 @@
 /** Stands in for the handlers of a node, between voters of a test. */
-import { codeOf } from "../../protocol/errors.ts";
+import { codeOf, ErrorCode } from "../../protocol/errors.ts";
+import {
+  DescribeQuorum,
+  type DescribeQuorumResponse,
+} from "../../protocol/messages/55_describe_quorum.ts";
 import { FetchSnapshot } from "../../protocol/messages/59_fetch_snapshot.ts";
 import { AddRaftVoter } from "../../protocol/messages/80_add_raft_voter.ts";
 import { RemoveRaftVoter } from "../../protocol/messages/81_remove_raft_voter.ts";
 import { UpdateRaftVoter } from "../../protocol/messages/82_update_raft_voter.ts";
 import { DIALECTS } from "../peer_messages.ts";
 import { answerPeer } from "../peers.ts";
-import type { RaftNode } from "../raft_node.ts";
+import type { RaftNode, ReplicaProgress } from "../raft_node.ts";
 import { answerAddVoter, answerRemoveVoter, answerUpdateVoter } from "../voter_requests.ts";
 
 /** A failure as its code. */
@@ -16,6 +20,19 @@ async function coded(answer: Promise<unknown>): Promise<unknown> {
   } catch (error) {
     return { errorCode: codeOf(error), errorMessage: (error as Error).message };
   }
+}
+
+function describeQuorum(node: RaftNode): DescribeQuorumResponse {
+  const known = node.describe();
+  if (known === null) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+  const stateOf = ({ replicaId, directoryId, lastFetchMs }: ReplicaProgress) => ({
+    replicaId,
+    replicaDirectoryId: directoryId || undefined,
+    lastFetchTimestamp: lastFetchMs,
+  });
+  const { leaderId, epoch: leaderEpoch } = node.leaderAndEpoch;
+  const [currentVoters, observers] = [known.voters.map(stateOf), known.observers.map(stateOf)];
+  return { topics: [{ partitions: [{ leaderId, leaderEpoch, currentVoters, observers }] }] };
 }
 
 /** What a voter answers to any request of another, by the key of its API. */
@@ -31,6 +48,8 @@ export function answerAny(node: RaftNode, apiKey: number, body: unknown): unknow
       return answerPeer(DIALECTS.fetch, node, body as never);
     case FetchSnapshot.key:
       return node.answerFetchSnapshot(body as never);
+    case DescribeQuorum.key:
+      return describeQuorum(node);
     case AddRaftVoter.key:
       return coded(answerAddVoter(node, body as never));
     case RemoveRaftVoter.key:

@@ -47,13 +47,14 @@ export class TestMember {
   /** Breaks the connections that others have to it, by who has them. */
   readonly connections = new Set<{ from: TestMember; end: () => void }>();
 
-  constructor(readonly id: number, public files: MemoryFiles, random: Random) {
+  /** `port` identifies the machine. It differs from `id` only for a duplicate of another member. */
+  constructor(readonly id: number, public files: MemoryFiles, random: Random, readonly port = id) {
     this.directoryId = randomUuid(random);
   }
 
   /** Where its listener for controllers would be. */
   get endpoint(): Endpoint {
-    return { name: LISTENER, host: "memory", port: this.id };
+    return { name: LISTENER, host: "memory", port: this.port };
   }
 
   get leads(): boolean {
@@ -88,7 +89,9 @@ export class TestMember {
 export class TestQuorum {
   readonly clock = new ManualClock();
   readonly members: readonly TestMember[];
-  /** Directed links that carry nothing: `1>2`. */
+  /** Additional machines that use the node id of a member. */
+  private readonly duplicates: TestMember[] = [];
+  /** Directed links that carry nothing, by port: `1>2`. */
   readonly cut = new Set<string>();
   /** Whether members that do not vote ask to. */
   joins = false;
@@ -108,7 +111,19 @@ export class TestQuorum {
     return quorum;
   }
 
-  async start(member: TestMember): Promise<void> {
+  /** Returns a stopped machine with the node id of `original`, an empty disk and a different address. */
+  duplicate({ id }: TestMember): TestMember {
+    const port = this.machines.length + 1;
+    this.duplicates.push(new TestMember(id, new MemoryFiles(), this.random, port));
+    return this.duplicates.at(-1)!;
+  }
+
+  private get machines(): TestMember[] {
+    return [...this.members, ...this.duplicates];
+  }
+
+  /** `advertised` is the address that the member's `controller.quorum.voters` has for its own id. */
+  async start(member: TestMember, advertised: Endpoint = member.endpoint): Promise<void> {
     member.forget();
     const options = voterOptions(member.files, this.clock, { nodeId: member.id, config: SMALL });
     const { random } = this;
@@ -132,7 +147,10 @@ export class TestQuorum {
           void member.problems.push(`${message} ${JSON.stringify(fields)}`),
       },
       peers: {
-        voters: this.members.map(({ id, endpoint }) => ({ id, ...endpoint })),
+        voters: this.members.map(({ id, endpoint }) => ({
+          id,
+          ...(id === member.id ? advertised : endpoint),
+        })),
         bootstrapServers: [],
         listenerName: LISTENER,
         canVote: true,
@@ -144,7 +162,8 @@ export class TestQuorum {
         fetchBytesMax: 1 << 20,
         snapshotBytesMax: 1 << 20,
         transport: {
-          ask: (to, api, body) => this.ask(member, this.members[to - 1], api, body),
+          ask: (to, api, body) =>
+            this.ask(member, this.machines[node.addressOf(to)!.port - 1], api, body),
         },
       },
     });
@@ -178,16 +197,18 @@ export class TestQuorum {
   }
 
   /** Drops all traffic to and from a member. */
-  isolate({ id }: TestMember): void {
-    for (const other of this.members) this.cut.add(`${id}>${other.id}`).add(`${other.id}>${id}`);
+  isolate({ port }: TestMember): void {
+    for (const { port: other } of this.machines) {
+      this.cut.add(`${port}>${other}`).add(`${other}>${port}`);
+    }
   }
 
   [Symbol.dispose](): void {
-    for (const { node } of this.members) node?.abandon();
+    for (const { node } of this.machines) node?.abandon();
   }
 
   private reaches(from: TestMember, to: TestMember): boolean {
-    return !this.cut.has(`${from.id}>${to.id}`);
+    return !this.cut.has(`${from.port}>${to.port}`);
   }
 
   private later(): Promise<void> {
