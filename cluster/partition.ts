@@ -22,8 +22,10 @@ import {
   type ReadInfo,
   readLog,
   type ReadOptions,
+  requireReadable,
   upperOffsetOf,
 } from "./partition_reading.ts";
+import { Watchable, type Watcher } from "./partition_watchers.ts";
 import type { Follower, FollowerFetch } from "./replication/follower.ts";
 import { appendFetched, type FetchedData } from "./replication/follower_log.ts";
 import { Leadership, type LeadershipHost } from "./replication/leadership.ts";
@@ -34,17 +36,17 @@ export { NO_LEADER_EPOCH };
 export const ACKS_ALL = -1;
 
 /** Told whenever readers may find more, or no longer anything, in a partition. */
-export interface PartitionWatcher {
-  partitionChanged(partition: Partition): void;
-}
+export type PartitionWatcher = Watcher<Partition>;
 
 /** What partitions ask of their node. */
 export interface PartitionHost extends LeadershipHost {
   /** Whether the controller may take this node for gone, and have others lead. */
   readonly isOutOfSession: boolean;
+  /** Whether the node has stopped replicating and is about to close its logs. */
+  readonly isStopped?: boolean;
 }
 
-export class Partition {
+export class Partition extends Watchable {
   private epoch = NO_LEADER_EPOCH;
   /** Where the log ended when this node began to lead in the present epoch. */
   private epochStartOffset = 0;
@@ -55,8 +57,8 @@ export class Partition {
   cut: Promise<void> | null = null;
   /** What a leader keeps of its followers; null where there are none. */
   private leadership: Leadership | null = null;
-  /** Null until somebody watches: most partitions of a large node are idle. */
-  private watchers: Set<PartitionWatcher> | null = null;
+  /** The first epoch of this node's uninterrupted leadership; infinite if it is not the leader. */
+  private leaderSinceEpoch = Infinity;
 
   constructor(
     readonly topic: string,
@@ -66,7 +68,9 @@ export class Partition {
     private readonly host: PartitionHost,
     readonly traffic: TopicTraffic = UNCOUNTED,
   ) {
+    super();
     this.flushedOffset = currentLog.logEndOffset;
+    currentLog.onRetention = () => this.notify();
   }
 
   get log(): PartitionLog {
@@ -76,6 +80,7 @@ export class Partition {
   /** The log lies in another directory now: this one has all that the old one had. */
   replaceLog(log: PartitionLog): void {
     this.currentLog = log;
+    log.onRetention = () => this.notify();
     this.notify();
   }
 
@@ -116,7 +121,7 @@ export class Partition {
    * was: nothing is done with it any more.
    */
   applyImage(image: PartitionImage): void {
-    if (this.log.isOffline) return this.dropProposal();
+    if (this.log.isOffline) return this.leadership?.dropProposal();
     if (image.partitionEpoch < (this.state?.partitionEpoch ?? -1)) return;
     if (image.leader === this.host.nodeId && !this.isWhole()) {
       this.cut!.then(() => this.applyImage(image));
@@ -125,6 +130,7 @@ export class Partition {
     const isNewEpoch = image.leaderEpoch > this.epoch;
     this.state = image;
     this.epoch = image.leaderEpoch;
+    this.leaderSinceEpoch = this.isLeader ? Math.min(this.leaderSinceEpoch, this.epoch) : Infinity;
     if (image.replicas.length > 1) this.log.producerState.keepJournal();
     if (this.isLeader && isNewEpoch) {
       this.flushedOffset = Math.min(this.flushedOffset, this.log.logEndOffset);
@@ -132,7 +138,7 @@ export class Partition {
       this.log.leaderEpochs.assign(image.leaderEpoch, this.epochStartOffset);
     }
     if (!this.isLeader || image.replicas.length < 2) {
-      this.dropProposal();
+      this.leadership?.dropProposal();
       this.leadership = null;
     } else {
       const isNew = isNewEpoch || this.leadership === null;
@@ -143,8 +149,14 @@ export class Partition {
     this.notify();
   }
 
-  /** Nobody waits here any more for what was proposed to the controller. */
-  dropProposal(): void {
+  /** Whether this node has been the leader ever since `epoch`, so that its appends cannot have been truncated. */
+  hasLedSince(epoch: number): boolean {
+    return this.leaderSinceEpoch <= epoch;
+  }
+
+  /** The replica has been removed from this node. */
+  markRemoved(): void {
+    this.leaderSinceEpoch = Infinity;
     this.leadership?.dropProposal();
   }
 
@@ -191,9 +203,9 @@ export class Partition {
   /** Appends what the leader of the present epoch has sent. Returns whether the log has grown. */
   appendFetched(data: FetchedData): boolean {
     const { log } = this;
-    const { logEndOffset, highWatermark } = log;
+    const { logEndOffset, highWatermark, logStartOffset } = log;
     this.traffic.replicated(appendFetched(log, data, this.epoch));
-    if (log.highWatermark > highWatermark) this.notify();
+    if (log.highWatermark > highWatermark || log.logStartOffset > logStartOffset) this.notify();
     return log.logEndOffset > logEndOffset;
   }
 
@@ -202,6 +214,7 @@ export class Partition {
     const cut = work().then(() => {}).finally(() => {
       this.flushedOffset = Math.min(this.flushedOffset, this.log.logEndOffset);
       this.cut = null;
+      this.notify();
     });
     this.cut = cut.catch(() => {});
     return cut;
@@ -229,12 +242,18 @@ export class Partition {
         `Broker ${replica} of epoch ${fetch.brokerEpoch} does not follow node ${this.host.nodeId}`,
       );
     }
-    const { logStartOffset } = follower;
+    // If another session skips this partition as idle, its next request must correct what a stale fetch reports.
+    const { logStartOffset, hasSession } = follower;
     const isNews = leadership.fetched(follower, fetch, log.logEndOffset);
     const expanded = leadership.expandedBy(follower, log.highWatermark);
     if (expanded !== null) this.propose(expanded);
     const isRaised = isNews && this.raiseHighWatermark();
-    if (isRaised || fetch.logStartOffset > logStartOffset) this.notify();
+    if (isRaised || hasSession || fetch.logStartOffset > logStartOffset) this.notify();
+  }
+
+  /** The leader's state of a follower; undefined if this node is not the leader. */
+  follower(replica: number): Follower | undefined {
+    return this.leadership?.find(replica);
   }
 
   /** Where the last replica begins whose broker lives. */
@@ -250,14 +269,14 @@ export class Partition {
 
   /** The process of a follower is gone: it leaves the in-sync set without the time it had to catch up. */
   followerLost(replica: number): void {
-    this.leadership?.find(replica)?.lost();
+    this.follower(replica)?.lost();
     this.shrinkInSync();
     this.followersChanged();
   }
 
-  /** Other followers may be waited for than before. */
+  /** A follower's eligibility has changed: the high watermark may advance, and its next fetch must be evaluated. */
   followersChanged(): void {
-    if (this.raiseHighWatermark()) this.notify();
+    if (this.raiseHighWatermark() || this.leadership !== null) this.notify();
   }
 
   /** Asks for an in-sync set without those that have lagged too long. */
@@ -275,35 +294,12 @@ export class Partition {
     });
   }
 
-  watch(watcher: PartitionWatcher): void {
-    this.watchers ??= new Set();
-    this.watchers.add(watcher);
-  }
-
-  unwatch(watcher: PartitionWatcher): void {
-    this.watchers?.delete(watcher);
-  }
-
-  /** Wakes whoever waits for something to happen here. */
-  notify(): void {
-    if (this.watchers === null) return;
-    for (const watcher of this.watchers) watcher.partitionChanged(this);
-  }
-
   /**
    * Checks that the log can be used, the epoch that a client believes in, and that this node leads.
    * Throws KAFKA_STORAGE_ERROR, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER.
    */
   requireServing(currentLeaderEpoch: number, leaderOnly: boolean): void {
-    if (this.log.isOffline) {
-      throw new KafkaError("KAFKA_STORAGE_ERROR", `${this.log.name} is in an offline directory`);
-    }
-    if (currentLeaderEpoch !== NO_LEADER_EPOCH && currentLeaderEpoch !== this.epoch) {
-      throw new KafkaError(
-        currentLeaderEpoch < this.epoch ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH",
-        `${this.log.name} is in leader epoch ${this.epoch}, not ${currentLeaderEpoch}`,
-      );
-    }
+    requireReadable(this.log, this.epoch, currentLeaderEpoch);
     if (leaderOnly && !this.isLeader) {
       throw new KafkaError(
         "NOT_LEADER_OR_FOLLOWER",
@@ -324,6 +320,7 @@ export class Partition {
   ): AppendInfo {
     this.traffic.producing();
     this.requireServing(NO_LEADER_EPOCH, true);
+    if (this.host.isStopped) throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "The node has stopped");
     // A coordinator has asked before it changed its state.
     if (origin === "client" || acks === ACKS_ALL) this.requireInTouch();
     if (acks === ACKS_ALL && !this.takesAcksAll) {
@@ -393,6 +390,8 @@ export class Partition {
    */
   deleteRecords(offset: number): number {
     this.requireServing(NO_LEADER_EPOCH, true);
-    return deleteRecordsBefore(offset, this.log);
+    const logStartOffset = deleteRecordsBefore(offset, this.log);
+    this.notify();
+    return logStartOffset;
   }
 }

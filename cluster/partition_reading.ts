@@ -50,6 +50,21 @@ export function upperOffsetOf(log: PartitionLog, isolation: Isolation): number {
   return isolation === "committed" ? log.lastStableOffset : log.logEndOffset;
 }
 
+/**
+ * Throws KAFKA_STORAGE_ERROR if the log is offline, and FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH if the client
+ * specifies an epoch other than `epoch`.
+ */
+export function requireReadable(log: PartitionLog, epoch: number, clientEpoch: number): void {
+  if (log.isOffline) {
+    throw new KafkaError("KAFKA_STORAGE_ERROR", `${log.name} is in an offline directory`);
+  }
+  if (clientEpoch === NO_LEADER_EPOCH || clientEpoch === epoch) return;
+  throw new KafkaError(
+    clientEpoch < epoch ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH",
+    `${log.name} is in leader epoch ${epoch}, not ${clientEpoch}`,
+  );
+}
+
 /** Reads from the log. Throws `KafkaError` as Fetch answers it. */
 export function readLog(log: PartitionLog, options: ReadOptions): ReadInfo {
   const { highWatermark, lastStableOffset, logStartOffset } = log;

@@ -29,6 +29,8 @@ export class FetchPartition {
   knownWatermark = Infinity;
   /** Where a follower's own log begins. */
   followerStartOffset = -1;
+  /** Partitions of a session are read in ascending order of rank. */
+  rank = 0;
   /** What the last answer said; a partition is told again when either changes. */
   private highWatermark = -1;
   private logStartOffset = -1;
@@ -66,6 +68,11 @@ export class FetchPartition {
   remember(data: PartitionData): void {
     this.highWatermark = data.highWatermark ?? 0;
     this.logStartOffset = data.logStartOffset ?? -1;
+  }
+
+  /** Whether the client has been sent these offsets. */
+  knowsOffsets(log: { readonly highWatermark: number; readonly logStartOffset: number }): boolean {
+    return log.highWatermark === this.highWatermark && log.logStartOffset === this.logStartOffset;
   }
 
   /** Whether the answer says something new. */

@@ -7,6 +7,7 @@ import type { Random } from "../../lib/random.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import { fetchKey, FetchPartition, type PartitionData, recordBytes } from "./fetch_partition.ts";
+import { IdlePartitions, SessionPartitions } from "./session_partitions.ts";
 
 const NO_SESSION = 0;
 const FIRST_EPOCH = 0;
@@ -28,6 +29,8 @@ export interface FetchResult {
 /** What one request comes to: the partitions to read, and how their results are answered. */
 export interface FetchContext {
   readonly partitions: Iterable<FetchPartition>;
+  /** The session's other partitions, which need no read until they change. Only incremental fetches have them. */
+  readonly idle?: IdlePartitions;
   answer(results: readonly FetchResult[]): FetchResponse;
   /** What the answer would have of the results; the session stays as it is. */
   preview(results: readonly FetchResult[]): FetchResponse;
@@ -64,10 +67,12 @@ function fetchResponse(
 class FetchSession {
   epoch = nextEpoch(FIRST_EPOCH);
   lastUsedMs: number;
+  readonly partitions = new SessionPartitions();
+  /** The read conditions of the last request: see `FetchSessions.begin`. */
+  conditions: readonly unknown[] = [];
 
   constructor(
     readonly id: number,
-    readonly partitions: Map<string, FetchPartition>,
     readonly usesTopicIds: boolean,
     /** Followers' sessions are not given up for consumers'. */
     readonly privileged: boolean,
@@ -95,19 +100,24 @@ export class FetchSessions {
     return this.sessions.size;
   }
 
-  /** Begins a fetch. `topicNameOf` knows the names of topic ids. */
+  /**
+   * Begins a fetch. `topicNameOf` knows the names of topic ids. `conditions` are the values that apply to the
+   * reads of all partitions, such as the client's permissions: if one differs from the previous request's, idle
+   * partitions are read again.
+   */
   begin(
     request: FetchRequest,
     version: number,
     isFromFollower: boolean,
     topicNameOf: (topicId: string) => string | undefined,
+    conditions: readonly unknown[] = [],
   ): FetchContext {
     const usesTopicIds = version >= TOPIC_IDS_VERSION;
     const nameOf = (topic: { topic: string; topicId: string }) =>
       usesTopicIds ? topicNameOf(topic.topicId) ?? null : topic.topic;
     const { sessionId, sessionEpoch } = request;
     if (sessionEpoch === FIRST_EPOCH || sessionEpoch === LAST_EPOCH) {
-      this.sessions.delete(sessionId);
+      this.close(sessionId);
       const partitions = requestedPartitions(request, nameOf);
       if (sessionEpoch === LAST_EPOCH) return withoutSession(partitions);
       return this.full(partitions, usesTopicIds, isFromFollower);
@@ -120,15 +130,25 @@ export class FetchSessions {
     if (session.usesTopicIds !== usesTopicIds) {
       return failedContext(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR);
     }
+    session.partitions.listen(null);
+    if (conditions.some((each, i) => each !== session.conditions[i])) {
+      session.partitions.activateAll();
+    }
+    session.conditions = conditions;
     updateSession(session, request, nameOf);
     if (session.partitions.size === 0) {
-      this.sessions.delete(sessionId);
+      this.close(sessionId);
       return withoutSession(requestedPartitions(request, nameOf));
     }
     session.lastUsedMs = this.options.clock.monotonic();
     session.epoch = nextEpoch(session.epoch);
-    resolveNames(session, topicNameOf);
-    return incremental(session, session.epoch);
+    session.partitions.recordFetch(session.lastUsedMs);
+    return incremental(session, session.epoch, topicNameOf);
+  }
+
+  private close(sessionId: number): void {
+    this.sessions.get(sessionId)?.partitions.close();
+    this.sessions.delete(sessionId);
   }
 
   private full(
@@ -159,12 +179,12 @@ export class FetchSessions {
     if (full && !this.evict(results.length, privileged, now)) return NO_SESSION;
     let id: number;
     do id = 1 + Math.floor(random.fraction() * (EPOCH_MAX - 1)); while (this.sessions.has(id));
-    const partitions = new Map<string, FetchPartition>();
+    const session = new FetchSession(id, usesTopicIds, privileged, now);
     for (const { partition, data } of results) {
       partition.remember(data);
-      partitions.set(partition.key, partition);
+      session.partitions.add(partition);
     }
-    this.sessions.set(id, new FetchSession(id, partitions, usesTopicIds, privileged, now));
+    this.sessions.set(id, session);
     return id;
   }
 
@@ -188,7 +208,8 @@ export class FetchSessions {
     const lessWorth = worth(victim) < (privileged ? PRIVILEGED_WORTH : 0) + size;
     if (!idle && !lessWorth) return false;
     this.evictions++;
-    return this.sessions.delete(victim.id);
+    this.close(victim.id);
+    return true;
   }
 }
 
@@ -223,28 +244,17 @@ function updateSession(session: FetchSession, request: FetchRequest, nameOf: Nam
       const known = partitions.get(key);
       // A follower drops an answer that crossed this request, and the high watermark in it.
       if (session.privileged) known?.tellAgain();
-      if (known !== undefined) known.update(requested);
-      else {
-        partitions.set(
-          key,
-          new FetchPartition(topic.topicId, name, requested.partition, requested),
-        );
+      if (known === undefined) {
+        partitions.add(new FetchPartition(topic.topicId, name, requested.partition, requested));
+      } else {
+        known.update(requested);
+        partitions.activate(known);
       }
     }
   }
   for (const topic of request.forgottenTopicsData) {
     const name = nameOf(topic);
     for (const index of topic.partitions) partitions.delete(fetchKey(topic.topicId, name, index));
-  }
-}
-
-function resolveNames(
-  session: FetchSession,
-  topicNameOf: (topicId: string) => string | undefined,
-): void {
-  if (!session.usesTopicIds) return;
-  for (const partition of session.partitions.values()) {
-    partition.topic ??= topicNameOf(partition.topicId) ?? null;
   }
 }
 
@@ -267,21 +277,23 @@ function failedContext(errorCode: number): FetchContext {
   };
 }
 
-function incremental(session: FetchSession, epoch: number): FetchContext {
+function incremental(
+  session: FetchSession,
+  epoch: number,
+  topicNameOf: (topicId: string) => string | undefined,
+): FetchContext {
+  const partitions = session.partitions.activeInOrder();
+  for (const partition of partitions) partition.topic ??= topicNameOf(partition.topicId) ?? null;
   return {
-    partitions: session.partitions.values(),
+    partitions,
+    idle: new IdlePartitions(session.partitions),
     answer(results) {
       if (session.epoch !== epoch) {
         return fetchResponse(ErrorCode.INVALID_FETCH_SESSION_EPOCH, session.id, []);
       }
       const told = results.filter(({ partition, data }) => {
         if (!partition.tellNews(data)) return false;
-        if (recordBytes(data) > 0) {
-          // Whoever had data goes to the end, so that the byte limit starves nobody.
-          const { key } = partition;
-          session.partitions.delete(key);
-          session.partitions.set(key, partition);
-        }
+        if (recordBytes(data) > 0) session.partitions.moveToEnd(partition);
         return true;
       });
       return fetchResponse(ErrorCode.NONE, session.id, told);

@@ -6,17 +6,17 @@ import type { PartitionRead } from "./read_partitions.ts";
 
 /** A request has read these; reads that follow while it waits are its own, too. */
 export function countReads(reads: readonly PartitionRead[], topics: TopicTraffics): void {
-  for (const { partition, traffic } of reads) {
-    (traffic ?? topics.of(partition.topic!)).fetching();
+  for (const { partition, source } of reads) {
+    (source?.traffic ?? topics.of(partition.topic!)).fetching();
   }
 }
 
 /** Their records are on the way, to a consumer or to another broker. */
 export function countSent(reads: readonly PartitionRead[], to: Client, isReplica: boolean): void {
-  for (const { partition, info, traffic } of reads) {
+  for (const { partition, info, source } of reads) {
     const bytes = info?.slice?.byteLength ?? 0;
     if (bytes === 0) continue;
-    traffic!.sent(bytes, isReplica);
+    source!.traffic.sent(bytes, isReplica);
     to.activity.fetched.add(partition.topic!, bytes);
   }
 }
@@ -25,9 +25,8 @@ export function countSent(reads: readonly PartitionRead[], to: Client, isReplica
 export function countThrottled(reads: readonly PartitionRead[], replicas: ReplicaManager): void {
   const { leaderThrottle } = replicas;
   if (!leaderThrottle.isActive) return;
-  for (const { partition: { topic, index }, info } of reads) {
-    const partition = replicas.find(topic!, index);
+  for (const { source, info } of reads) {
     const bytes = info?.slice?.byteLength ?? 0;
-    if (partition !== undefined) leaderThrottle.record(partition, bytes);
+    if (source !== null) leaderThrottle.record(source, bytes);
   }
 }

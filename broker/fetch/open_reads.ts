@@ -29,7 +29,7 @@ export function openReads(
       const errorCode = error instanceof CorruptBatchError
         ? ErrorCode.CORRUPT_MESSAGE
         : codeOf(error);
-      return { ...read, info: null, traffic: null, errorCode };
+      return { ...read, info: null, source: null, errorCode };
     }
   });
 }

@@ -2,15 +2,16 @@
  * Reading what a fetch asks for: partition after partition, within the limits of each and of the
  * whole answer (KIP-74).
  */
+import type { Steps } from "../../lib/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { Partition } from "../../cluster/partition.ts";
 import type { Isolation, ReadInfo, ReadOptions } from "../../cluster/partition_reading.ts";
 import type { ReplicaManager } from "../../cluster/replica_manager.ts";
 import type { ReplicationThrottle } from "../../cluster/replication/replication_throttle.ts";
-import type { TopicTraffic } from "../../metrics/topic_traffic.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
 import { NO_PREFERRED_REPLICA } from "./replica_selector.ts";
+import type { IdlePartitions } from "./session_partitions.ts";
 
 /** How much is read for who is to read elsewhere, or later. */
 const NOTHING = { bytesMax: 0, minOneBatch: false };
@@ -37,8 +38,10 @@ export interface PartitionRead {
   readonly errorCode: number;
   /** Null with an error. */
   readonly info: ReadInfo | null;
-  /** Where it counts; null with an error. */
-  readonly traffic: TopicTraffic | null;
+  /** The partition that was read; null with an error. */
+  readonly source: Partition | null;
+  /** The source's `changeCount` at the time of the read. */
+  readonly changeCount: number;
   /** The replica that the consumer is to read from instead, or -1. */
   readonly preferredReplica: number;
 }
@@ -57,18 +60,20 @@ export type ReportError = (error: unknown, topic: string) => void;
  * Reads all partitions of a fetch. One that has just arrived says what a follower has; when it is read again
  * later, the follower may have moved on.
  */
-export function readPartitions(
+export function* readPartitions(
   replicas: ReplicaManager,
   partitions: readonly FetchPartition[],
   params: FetchParams,
   report: ReportError,
   hasArrived = false,
-): FetchReads {
+  idle: IdlePartitions | null = null,
+): Steps<FetchReads> {
   const reads: PartitionRead[] = [];
   let left = params.maxBytes;
   let bytes = 0;
   let urgent = false;
   for (const partition of partitions) {
+    if (reads.length > 0) yield;
     const bytesMax = Math.min(partition.bytesMax, left);
     const limits = { bytesMax, minOneBatch: bytes === 0 };
     const read = readPartition(replicas, partition, params, limits, report, hasArrived);
@@ -76,9 +81,35 @@ export function readPartitions(
     bytes += length;
     left = Math.max(0, left - length);
     if (isUrgent(read)) urgent = true;
+    else if (hasArrived && idle !== null && isUpToDate(read, params)) {
+      idle.add(partition, read.source!, read.source!.follower(params.replicaId));
+    }
     reads.push(read);
   }
   return { reads, bytes, urgent };
+}
+
+/** Checks what one partition has for a waiting fetch. Errors are reported by the read that follows the wait. */
+export function probePartition(
+  replicas: ReplicaManager,
+  partition: FetchPartition,
+  params: FetchParams,
+): Pick<FetchReads, "bytes" | "urgent"> {
+  const limits = { bytesMax: Math.min(partition.bytesMax, params.maxBytes), minOneBatch: true };
+  const read = readPartition(replicas, partition, params, limits, () => {}, false);
+  return { bytes: read.info?.slice?.byteLength ?? 0, urgent: isUrgent(read) };
+}
+
+/**
+ * Whether repeating a successful read is pointless until the partition changes. A partition that returned nothing
+ * because of a throttle or a byte limit is not up to date. The preferred replica can change without a notification.
+ */
+function isUpToDate(
+  { partition, source, changeCount, info }: PartitionRead,
+  params: FetchParams,
+): boolean {
+  return params.preferredReplica === null && source!.changeCount === changeCount &&
+    partition.fetchOffset >= source!.upperOffset(params.isolation) && partition.knowsOffsets(info!);
 }
 
 /** The answer must not wait, be there records or not. */
@@ -101,6 +132,7 @@ function readPartition(
     if (params.replicaId >= 0) requireFollower(partition, wanted, params.replicaId);
     else partition.requireInTouch();
     const { fetchOffset } = wanted;
+    const { changeCount } = partition;
     const preferredReplica = params.preferredReplica?.(partition, fetchOffset) ??
       NO_PREFERRED_REPLICA;
     const info = partition.read({
@@ -119,8 +151,8 @@ function readPartition(
         brokerEpoch: params.replicaEpoch,
       });
     }
-    const { traffic } = partition;
-    return { partition: wanted, errorCode: ErrorCode.NONE, info, traffic, preferredReplica };
+    const errorCode = ErrorCode.NONE;
+    return { partition: wanted, errorCode, info, source: partition, changeCount, preferredReplica };
   } catch (error) {
     if (!(error instanceof KafkaError)) report(error, wanted.topic!);
     const preferredReplica = NO_PREFERRED_REPLICA;
@@ -128,7 +160,8 @@ function readPartition(
       partition: wanted,
       errorCode: codeOf(error),
       info: null,
-      traffic: null,
+      source: null,
+      changeCount: 0,
       preferredReplica,
     };
   }

@@ -1,4 +1,5 @@
 import { assert, assertEquals } from "../../lib/assert.ts";
+import { atOnce } from "../../lib/pacer.ts";
 import type { ReplicaManager } from "../../cluster/replica_manager.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
@@ -220,7 +221,7 @@ Deno.test("reading partitions: what no client can cause is reported", () => {
     preferredReplica: null,
   } as const;
   const report = (error: unknown) => logger.error(String(error));
-  const { reads, urgent } = readPartitions(replicas, [partition], params, report);
+  const { reads, urgent } = atOnce(readPartitions(replicas, [partition], params, report));
   assertEquals(reads[0].errorCode, ErrorCode.UNKNOWN_SERVER_ERROR);
   assert(urgent, "an error is answered at once");
   assertEquals(logger.lines.map(({ message }) => message), ["TypeError: disk on fire"]);

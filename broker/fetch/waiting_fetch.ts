@@ -7,7 +7,8 @@ import type { Partition, PartitionWatcher } from "../../cluster/partition.ts";
 import type { ReplicaManager } from "../../cluster/replica_manager.ts";
 import type { Awaited, Client } from "../network/client.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
-import { type FetchParams, readPartitions } from "./read_partitions.ts";
+import { type FetchParams, type FetchReads, probePartition } from "./read_partitions.ts";
+import type { ActivationListener, IdlePartitions } from "./session_partitions.ts";
 
 /** All fetches that wait, so that a node that stops can answer them. */
 export class WaitingFetches {
@@ -21,26 +22,20 @@ export class WaitingFetches {
   }
 
   /**
-   * Fulfils when the fetch should be answered with whatever there is then. `bytesThere` is what each
-   * partition has for it, and is kept up to date.
+   * Starts a wait. The deadline, a disconnect and the client's next request end it from now on, even if the first
+   * read is still in progress. `idle` is null for a fetch without a session.
    */
-  wait(
-    partitions: readonly FetchPartition[],
-    params: FetchParams,
-    bytesThere: number[],
-    client: Client,
-  ): Promise<void> {
-    if (this.stopped) return Promise.resolve();
-    return new Promise((resolve) => {
-      const fetch = new WaitingFetch(this.replicas, partitions, params, bytesThere, () => {
-        this.waiting.delete(fetch);
-        client.waitedEnough();
-        resolve();
-      });
-      this.waiting.add(fetch);
-      client.waitFor(fetch, params.maxWaitMs, this.clock);
-      fetch.start();
+  begin(params: FetchParams, idle: IdlePartitions | null, client: Client): FetchWait {
+    const { promise: completed, resolve } = Promise.withResolvers<void>();
+    const fetch = new WaitingFetch(this.replicas, params, idle, completed, () => {
+      this.waiting.delete(fetch);
+      client.waitedEnough();
+      resolve();
     });
+    this.waiting.add(fetch);
+    if (this.stopped) fetch.complete();
+    else client.waitFor(fetch, params.maxWaitMs, this.clock);
+    return fetch;
   }
 
   /** Has all of them answered; later ones do not wait. */
@@ -50,16 +45,31 @@ export class WaitingFetches {
   }
 }
 
-class WaitingFetch implements PartitionWatcher, Awaited {
-  private readonly watched = new Map<Partition, number>();
+export interface FetchWait {
+  /** Resolves when the response must be sent with the data that is available then. */
+  readonly completed: Promise<void>;
+  /** Starts watching the partitions, given the result of their first read. */
+  watch(first: FetchReads): void;
+  complete(): void;
+}
+
+/** A watched partition and the number of bytes that it has for the fetch. */
+interface Watched {
+  readonly partition: FetchPartition;
+  bytes: number;
+}
+
+/** Watches only the active partitions; the session watches the idle ones and reports when they change. */
+class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, Awaited {
+  private readonly watched = new Map<Partition, Watched>();
   private bytes = 0;
   private done = false;
 
   constructor(
     private readonly replicas: ReplicaManager,
-    private readonly partitions: readonly FetchPartition[],
     private readonly params: FetchParams,
-    private readonly bytesThere: number[],
+    private readonly idle: IdlePartitions | null,
+    readonly completed: Promise<void>,
     private readonly onComplete: () => void,
   ) {}
 
@@ -68,36 +78,53 @@ class WaitingFetch implements PartitionWatcher, Awaited {
     return this.params.replicaId >= 0;
   }
 
-  start(): void {
-    this.partitions.forEach(({ topic, index }, i) => {
-      const partition = this.replicas.find(topic!, index);
-      if (partition === undefined) return this.complete();
-      this.watched.set(partition, i);
-      this.bytes += this.bytesThere[i];
-      partition.watch(this);
-    });
-    if (this.done) this.unwatch();
+  watch({ reads }: FetchReads): void {
+    const { idle } = this;
+    if (idle?.isSuperseded) this.complete();
+    for (const { partition, source, changeCount, info } of reads) {
+      if (this.done) return;
+      if (idle?.has(partition)) continue;
+      this.add(source!, partition, info?.slice?.byteLength ?? 0);
+      if (source!.changeCount !== changeCount) this.partitionChanged(source!);
+    }
+    if (idle === null || this.done) return;
+    idle.waiter = this;
+    for (const partition of idle.activated) this.partitionActivated(partition);
+  }
+
+  partitionActivated(partition: FetchPartition): void {
+    if (this.done) return;
+    const source = this.replicas.find(partition.topic!, partition.index);
+    if (source === undefined) return this.complete();
+    if (!this.watched.has(source)) this.add(source, partition, 0);
+    this.partitionChanged(source);
+  }
+
+  superseded(): void {
+    this.complete();
+  }
+
+  private add(source: Partition, partition: FetchPartition, bytes: number): void {
+    this.watched.set(source, { partition, bytes });
+    this.bytes += bytes;
+    source.watch(this);
   }
 
   /** Reads the partition anew; the others have what they had. */
-  partitionChanged(partition: Partition): void {
-    const i = this.watched.get(partition);
-    if (i === undefined || this.done) return;
-    const { partitions, params, bytesThere } = this;
-    const { bytes, urgent } = readPartitions(this.replicas, [partitions[i]], params, () => {});
-    this.bytes += bytes - bytesThere[i];
-    bytesThere[i] = bytes;
-    if (urgent || this.bytes >= params.minBytes) this.complete();
+  partitionChanged(source: Partition): void {
+    const watched = this.watched.get(source);
+    if (watched === undefined || this.done) return;
+    const { bytes, urgent } = probePartition(this.replicas, watched.partition, this.params);
+    this.bytes += bytes - watched.bytes;
+    watched.bytes = bytes;
+    if (urgent || this.bytes >= this.params.minBytes) this.complete();
   }
 
   complete(): void {
     if (this.done) return;
     this.done = true;
-    this.unwatch();
+    if (this.idle !== null) this.idle.waiter = null;
+    for (const source of this.watched.keys()) source.unwatch(this);
     this.onComplete();
-  }
-
-  private unwatch(): void {
-    for (const partition of this.watched.keys()) partition.unwatch(this);
   }
 }

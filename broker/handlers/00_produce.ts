@@ -6,6 +6,7 @@ import {
   type ProduceResponse,
 } from "../../protocol/messages/00_produce.ts";
 import { apiHandler, type RequestContext } from "../api_handler.ts";
+import { inSteps } from "../in_steps.ts";
 import { LeaderHints } from "../leader_hints.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import { acknowledged } from "../produce/acknowledgement.ts";
@@ -122,26 +123,35 @@ function finish(
 }
 
 /** Appends once it is known that the topics take the records, and that their transaction knows of them. */
-async function finishLater(
+async function verifyAndAppend(
   wanted: readonly PartitionRecords[],
+  request: ProduceRequest,
+  context: RequestContext,
+): Promise<PartitionAppend[]> {
+  const before = context.client.appending;
+  const accepted = wanted.filter(({ refusal }) => refusal === ErrorCode.NONE);
+  // Requests that follow each other look schemas up at the same time, but append in their order.
+  const lookUp = context.services.validatedTopics.verify(accepted);
+  await Promise.allSettled([lookUp, before]);
+  const refused = await lookUp;
+  const others = accepted.filter((each) => !refused.has(each));
+  const verified = await verifyTransactions(others, request, context);
+  const verifications = new Map([...verified, ...refused]);
+  return await inSteps(context, appendAll(wanted, verifications, request, context));
+}
+
+/** Holds back the appends of the connection's later requests until `appending` has settled. */
+async function finishLater(
+  appending: Promise<PartitionAppend[]>,
   request: ProduceRequest,
   context: RequestContext,
 ): Promise<ProduceResponse | null> {
   const { client } = context;
-  keepRecords(wanted);
-  const before = client.appending;
   const { promise, resolve } = Promise.withResolvers<void>();
   client.appending = promise;
   let appends: PartitionAppend[];
   try {
-    const accepted = wanted.filter(({ refusal }) => refusal === ErrorCode.NONE);
-    // Requests that follow each other look schemas up at the same time, but append in their order.
-    const lookUp = context.services.validatedTopics.verify(accepted);
-    await Promise.allSettled([lookUp, before]);
-    const refused = await lookUp;
-    const others = accepted.filter((each) => !refused.has(each));
-    const verified = await verifyTransactions(others, request, context);
-    appends = appendAll(wanted, new Map([...verified, ...refused]), request, context);
+    appends = await appending;
   } finally {
     resolve();
     if (client.appending === promise) client.appending = null;
@@ -161,9 +171,13 @@ export const produce = apiHandler({
       client.appending !== null || needsVerification(wanted, context) ||
       validatedTopics.haveToAsk(wanted)
     ) {
-      return finishLater(wanted, request, context);
+      keepRecords(wanted);
+      return finishLater(verifyAndAppend(wanted, request, context), request, context);
     }
-    return finish(appendAll(wanted, NOTHING_VERIFIED, request, context), request, context);
+    const appends = inSteps(context, appendAll(wanted, NOTHING_VERIFIED, request, context));
+    if (!(appends instanceof Promise)) return finish(appends, request, context);
+    keepRecords(wanted);
+    return finishLater(appends, request, context);
   },
   throttleMs: (throttle, answer) => throttle.produced(answer !== null),
   failed({ code: errorCode, message: errorMessage }, request) {

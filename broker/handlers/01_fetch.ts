@@ -15,8 +15,11 @@ import {
   type FetchReads,
   type PartitionRead,
   readPartitions,
+  type ReportError,
 } from "../fetch/read_partitions.ts";
 import { preferredReplica, RACK_AWARE_SELECTOR } from "../fetch/replica_selector.ts";
+import type { IdlePartitions } from "../fetch/session_partitions.ts";
+import { inSteps } from "../in_steps.ts";
 import { LeaderHints } from "../leader_hints.ts";
 import { messageBytes } from "../network/response.ts";
 import { fetchMetadata } from "../quorum_handler.ts";
@@ -93,8 +96,17 @@ function failedPartition(index: number, errorCode: number): PartitionData {
   return { partitionIndex: index, errorCode, highWatermark: -1, records: NO_RECORDS };
 }
 
+interface SortedPartitions {
+  readonly readable: readonly FetchPartition[];
+  readonly failed: FetchResult[];
+}
+
 /** Partitions that can be read, and answers for the others. */
-function sort(partitions: Iterable<FetchPartition>, context: RequestContext, isReplica: boolean) {
+function sort(
+  partitions: Iterable<FetchPartition>,
+  context: RequestContext,
+  isReplica: boolean,
+): SortedPartitions {
   const { services } = context;
   const access = Access.of(Fetch.name, context);
   const mayRead = (topic: string) =>
@@ -119,24 +131,78 @@ function sort(partitions: Iterable<FetchPartition>, context: RequestContext, isR
   return { readable, failed };
 }
 
-async function read(
+/**
+ * Reads the partitions, and waits for data if there is too little. Returns null after a wait, because the
+ * partitions must then be read again.
+ */
+async function readOrWait(
   partitions: readonly FetchPartition[],
+  idle: IdlePartitions | null,
   params: FetchParams,
-  { services, client, throttle }: RequestContext,
-): Promise<FetchReads> {
-  const { replicas, waitingFetches, logger, counts: { topics } } = services;
-  const report = (error: unknown, topic: string) => {
-    topics.of(topic).fetchFailed();
+  context: RequestContext,
+): Promise<FetchReads | null> {
+  const { services: { replicas, waitingFetches, counts }, client } = context;
+  const mayWait = params.maxWaitMs > 0;
+  const steps = readPartitions(replicas, partitions, params, reporter(context), true, idle);
+  const reading = inSteps(context, steps);
+  let wait = mayWait && reading instanceof Promise
+    ? waitingFetches.begin(params, idle, client)
+    : null;
+  try {
+    const first = reading instanceof Promise ? await reading : reading;
+    countReads(first.reads, counts.topics);
+    if (!mayWait || first.urgent || first.bytes >= params.minBytes) return first;
+    wait ??= waitingFetches.begin(params, idle, client);
+    wait.watch(first);
+    await wait.completed;
+    return null;
+  } finally {
+    wait?.complete();
+  }
+}
+
+function reporter({ services: { logger, counts } }: RequestContext): ReportError {
+  return (error, topic) => {
+    counts.topics.of(topic).fetchFailed();
     logger.error("fetch failed", { error: String(error) });
   };
-  const readAll = () => readPartitions(replicas, partitions, params, report);
-  const first = readPartitions(replicas, partitions, params, report, true);
-  countReads(first.reads, topics);
-  const atOnce = params.maxWaitMs <= 0 || first.urgent || first.bytes >= params.minBytes;
-  if (atOnce) return first;
-  const there = first.reads.map(({ info }) => info?.slice?.byteLength ?? 0);
-  await waitingFetches.wait(partitions, params, there, client);
-  return throttle === null ? readAll() : throttle.measure(readAll);
+}
+
+/** Reads the partitions of a fetch. Adds partitions that became active meanwhile, but are unreadable, to `failed`. */
+async function read(
+  { readable, failed }: SortedPartitions,
+  idle: IdlePartitions | null,
+  params: FetchParams,
+  context: RequestContext,
+): Promise<FetchReads> {
+  const first = await readOrWait(readable, idle, params, context);
+  if (first !== null) return first;
+  let partitions = readable;
+  if (idle !== null) {
+    const activated = sort(idle.activated, context, params.replicaId >= 0);
+    for (const result of activated.failed) failed.push(result);
+    partitions = readable.filter((each) => !idle.has(each) && !idle.activated.has(each))
+      .concat(activated.readable).sort((a, b) => a.rank - b.rank);
+  }
+  const { services: { replicas }, throttle } = context;
+  const readAll = () =>
+    inSteps(context, readPartitions(replicas, partitions, params, reporter(context)));
+  return await (throttle === null ? readAll() : throttle.measure(readAll));
+}
+
+/** The values that affect the read of every partition, apart from the state of the partition itself. */
+function readConditions(request: FetchRequest, context: RequestContext): unknown[] {
+  const { services, client, version } = context;
+  return [
+    version,
+    replicaIdOf(request, version),
+    replicaEpochOf(request, version),
+    request.isolationLevel,
+    request.rackId,
+    client.principal,
+    client.host,
+    services.authorizer?.acls.version,
+  ];
 }
 
 function partitionData(
@@ -187,21 +253,23 @@ export const fetch = apiHandler({
       version,
       isReplica,
       (topicId) => topicNameOf(services.image, topicId),
+      readConditions(request, context),
     );
-    const { readable, failed } = sort(session.partitions, context, isReplica);
+    const { idle = null } = session;
+    const sorted = sort(session.partitions, context, isReplica);
     const hints = new LeaderHints(services, client.listener);
     const results: FetchResult[] = [];
     let reads: readonly PartitionRead[] = [];
-    if (readable.length > 0) {
+    if (sorted.readable.length > 0 || idle?.isEmpty === false) {
       const params = paramsOf(request, context);
-      ({ reads } = await read(readable, params, context));
+      ({ reads } = await read(sorted, idle, params, context));
       if (!isReplica) reads = openReads(reads, services.logs.logEnvironment.cipher);
       for (const each of reads) {
         const data = partitionData(each, params, hints, version);
         results.push({ partition: each.partition, data });
       }
     }
-    const all = [...results, ...failed];
+    const all = [...results, ...sorted.failed];
     const { nodeEndpoints } = hints;
     if (throttle !== null) {
       if (isReplica) throttle.exempt();

@@ -11,6 +11,8 @@ import type { LogManager } from "../../storage/log_manager.ts";
 export interface Write {
   readonly partition: Partition;
   readonly endOffset: number;
+  /** The leader epoch of the append. Required if the wait starts in a later event loop iteration than the append. */
+  readonly leaderEpoch?: number;
 }
 
 /**
@@ -32,44 +34,68 @@ export function acknowledged(
 /** What has become of a write so far: an error code, or null where it is not decided. */
 type ResultOf = (write: Write) => number | null;
 
-const replicated: ResultOf = ({ partition, endOffset }) => partition.replicationResult(endOffset);
-const written: ResultOf = ({ partition, endOffset }) => partition.localResult(endOffset);
+/** If this node has been a follower since the append, other records may have replaced the write. */
+function hasLostLeadership({ partition, leaderEpoch }: Write): boolean {
+  return leaderEpoch !== undefined && !partition.log.isOffline &&
+    !partition.hasLedSince(leaderEpoch);
+}
 
-class WaitingWrites implements PartitionWatcher {
-  private readonly results: (number | null)[];
-  private timer: Timer | null = null;
+const replicated: ResultOf = (write) =>
+  hasLostLeadership(write)
+    ? ErrorCode.NOT_LEADER_OR_FOLLOWER
+    : write.partition.replicationResult(write.endOffset);
 
-  constructor(
-    private readonly writes: readonly Write[],
-    private readonly resultOf: ResultOf,
-    private readonly resolve: (codes: number[]) => void,
-  ) {
-    this.results = writes.map(() => null);
-  }
+const written: ResultOf = (write) =>
+  write.partition.localResult(write.endOffset) ??
+    (hasLostLeadership(write) ? ErrorCode.NOT_LEADER_OR_FOLLOWER : null);
 
-  start(clock: Clock, timeoutMs: number): void {
-    if (this.update()) return;
-    this.timer = clock.schedule(timeoutMs, () => this.finish());
-    for (const { partition } of this.writes) partition.watch(this);
+/** Each write watches its own partition, so that a change costs the same however many writes a request has. */
+class WaitingWrite implements PartitionWatcher {
+  result: number | null;
+
+  constructor(private readonly write: Write, private readonly request: WaitingWrites) {
+    this.result = request.resultOf(write);
+    if (this.result === null) write.partition.watch(this);
   }
 
   partitionChanged(): void {
-    this.update();
+    this.result = this.request.resultOf(this.write);
+    if (this.result === null) return;
+    this.unwatch();
+    this.request.writeDecided();
   }
 
-  /** Returns whether all are decided. */
-  private update(): boolean {
-    this.writes.forEach((write, i) => {
-      this.results[i] ??= this.resultOf(write);
-    });
-    if (this.results.includes(null)) return false;
-    this.finish();
-    return true;
+  unwatch(): void {
+    this.write.partition.unwatch(this);
+  }
+}
+
+class WaitingWrites {
+  private readonly writes: readonly WaitingWrite[];
+  private undecided = 0;
+  private timer: Timer | null = null;
+
+  constructor(
+    writes: readonly Write[],
+    readonly resultOf: ResultOf,
+    private readonly resolve: (codes: number[]) => void,
+  ) {
+    this.writes = writes.map((write) => new WaitingWrite(write, this));
+    for (const { result } of this.writes) if (result === null) this.undecided++;
+  }
+
+  start(clock: Clock, timeoutMs: number): void {
+    if (this.undecided === 0) this.finish();
+    else this.timer = clock.schedule(timeoutMs, () => this.finish());
+  }
+
+  writeDecided(): void {
+    if (--this.undecided === 0) this.finish();
   }
 
   private finish(): void {
     this.timer?.cancel();
-    for (const { partition } of this.writes) partition.unwatch(this);
-    this.resolve(this.results.map((code) => code ?? ErrorCode.REQUEST_TIMED_OUT));
+    for (const write of this.writes) if (write.result === null) write.unwatch();
+    this.resolve(this.writes.map(({ result }) => result ?? ErrorCode.REQUEST_TIMED_OUT));
   }
 }

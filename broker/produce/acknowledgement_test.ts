@@ -136,3 +136,19 @@ Deno.test("acknowledgement: a partition that loses its leader has failed, the ot
   b.advance(5);
   assertEquals(await waiting.codes(), [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE]);
 });
+
+Deno.test("acknowledgement: a change of one partition checks only that partition", async () => {
+  let checks = 0;
+  class Counted extends Replicated {
+    override replicationResult(offset: number): number | null {
+      checks++;
+      return super.replicationResult(offset);
+    }
+  }
+  const partitions = Array.from({ length: 100 }, () => new Counted());
+  const waiting = write(partitions, partitions.map(() => 1));
+  waiting.flush();
+  for (const partition of partitions) partition.advance(1);
+  assertEquals(await waiting.codes(), partitions.map(() => ErrorCode.NONE));
+  assertEquals(checks, 2 * partitions.length);
+});

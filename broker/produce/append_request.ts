@@ -4,6 +4,7 @@
  */
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
 import type { Partition } from "../../cluster/partition.ts";
+import type { Steps } from "../../lib/pacer.ts";
 import type { TopicTraffic } from "../../metrics/topic_traffic.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00_produce.ts";
@@ -14,6 +15,7 @@ import { RecordValidationError } from "../../storage/record_validator.ts";
 import { isInternalTopic } from "../../storage/topic_partition.ts";
 import type { RequestContext } from "../api_handler.ts";
 import { CloseConnectionError } from "../network/connection.ts";
+import type { Write } from "./acknowledgement.ts";
 import type { Verification, Verifications } from "./verify_transactions.ts";
 
 /** From this version on batches may be compressed with zstd (KIP-110). */
@@ -24,6 +26,8 @@ const TOPIC_IDS_VERSION = 13;
 /** The client id with which tools may write to internal topics. */
 const ADMIN_CLIENT_ID = "__admin_client";
 
+const NO_RECORDS = new Uint8Array(0);
+
 type TopicAnswer = NonNullable<ProduceResponse["responses"]>[number];
 export type PartitionAnswer = NonNullable<TopicAnswer["partitionResponses"]>[number];
 
@@ -33,7 +37,7 @@ export interface PartitionAppend {
   readonly topicId: string;
   readonly answer: PartitionAnswer;
   /** Set where something was appended: the partition, and the offset after it. */
-  readonly appended: { readonly partition: Partition; readonly endOffset: number } | null;
+  readonly appended: Write | null;
 }
 
 /** Errors that say all by their code; others come with where the log begins. */
@@ -119,19 +123,21 @@ export interface PartitionRecords {
  * Appends everything; errors are told by partition. Of a partition named twice the later counts, but
  * a refusal is told even where something was appended, as in Kafka.
  */
-export function appendAll(
+export function* appendAll(
   wanted: readonly PartitionRecords[],
   verified: Verifications,
   request: ProduceRequest,
   context: RequestContext,
-): PartitionAppend[] {
+): Steps<PartitionAppend[]> {
   const accepted = wanted.filter(({ refusal }) => refusal === ErrorCode.NONE);
   const appends: PartitionAppend[] = [];
   for (const each of lastOfEach(accepted)) {
+    if (appends.length > 0) yield;
     const append = appendPartition(each, verified.get(each), request, context);
     if (append.appended !== null) {
       context.client.activity.produced.add(append.topic, each.records.length);
     }
+    each.records = NO_RECORDS; // `keepRecords` need not copy them.
     appends.push(append);
   }
   if (accepted.length === wanted.length) return appends;
@@ -139,9 +145,9 @@ export function appendAll(
   for (const each of lastOfEach(wanted.filter(({ refusal }) => refusal !== ErrorCode.NONE))) {
     refusals.push(notAppended(each, plainAnswer(each.index, each.refusal)));
   }
-  const isRefused = ({ topic, answer }: PartitionAppend) =>
-    refusals.some((other) => other.topic === topic && other.answer.index === answer.index);
-  return [...appends.filter((append) => !isRefused(append)), ...refusals];
+  const keyOf = ({ topic, answer }: PartitionAppend) => `${topic}/${answer.index}`;
+  const refused = new Set(refusals.map(keyOf));
+  return [...appends.filter((append) => !refused.has(keyOf(append))), ...refusals];
 }
 
 function notAppended(
@@ -232,6 +238,10 @@ function appendPartition(
   let partition: Partition | undefined;
   try {
     partition = services.replicas.require(topic, index);
+    // The topic may have been re-created under the same name while the request was waiting.
+    if (topicId !== ZERO_UUID && topicId !== partition.topicId) {
+      return refused(ErrorCode.UNKNOWN_TOPIC_ID);
+    }
     if (verification !== undefined && "error" in verification) throw verification.error;
     const transaction = verification && { guard: verification.guard, markerVersion: 0 };
     const info = partition.append(records, "client", acks, transaction);
@@ -241,7 +251,9 @@ function appendPartition(
       logAppendTimeMs: info.logAppendTimeMs,
       logStartOffset: info.logStartOffset,
     };
-    return { topic, topicId, answer, appended: { partition, endOffset: info.lastOffset + 1 } };
+    const { leaderEpoch } = partition;
+    const appended = { partition, endOffset: info.lastOffset + 1, leaderEpoch };
+    return { topic, topicId, answer, appended };
   } catch (error) {
     if (codeOf(error) === ErrorCode.UNKNOWN_SERVER_ERROR) {
       const level = error instanceof KafkaError ? "warn" : "error";

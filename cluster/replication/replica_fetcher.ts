@@ -209,6 +209,7 @@ export class ReplicaFetcher implements PartitionWatcher {
   ): Steps<void> {
     for (const { topicId, partitions } of responses) {
       for (const data of partitions) {
+        if (this.isStopped) return;
         const followed = this.session.find(topicId, data.partitionIndex);
         if (followed?.isAnsweredBy(request) !== true) continue;
         if (data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) outOfRange.push(followed);
@@ -281,13 +282,22 @@ export class ReplicaFetcher implements PartitionWatcher {
       for (const followed of all) this.fail(followed, error);
       return;
     }
+    await this.options.pacer.run(this.moveAllInto(ranges, all));
+  }
+
+  private *moveAllInto(
+    ranges: ReadonlyMap<FollowedPartition, LeaderRange>,
+    all: readonly FollowedPartition[],
+  ): Steps<void> {
     for (const followed of all) {
+      if (this.isStopped) return;
       const range = ranges.get(followed);
       if (!this.isWanted(followed)) continue;
       // What is out of range again waits until it is moved again.
       if (range === undefined || followed.hasMoved) this.fail(followed, "OFFSET_OUT_OF_RANGE");
       else this.moveInto(range, followed);
       followed.hasMoved = !followed.hasMoved;
+      yield;
     }
   }
 

@@ -48,7 +48,7 @@ export class Replication implements PartitionHost {
   private readonly silence: Silence;
   /** What this node sends as a leader. */
   readonly leaderThrottle: ReplicationThrottle;
-  private isStopped = false;
+  isStopped = false;
   private timers: readonly Timer[] = [];
   private wasOutOfSession = false;
   isLongAway = false;
@@ -157,7 +157,7 @@ export class Replication implements PartitionHost {
 
   /** The partition is not this node's any more. */
   forget(partition: Partition): void {
-    partition.dropProposal();
+    partition.markRemoved();
     this.fetchers.forget(partition);
     this.comparison.forget(partition);
   }
