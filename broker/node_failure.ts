@@ -19,6 +19,16 @@ export function metadataFailure(directories: OpenDirectories, cause: unknown): E
   return new Error(`failed to process the metadata log: ${reason}`, { cause });
 }
 
+/**
+ * A running node cannot apply recovered metadata: its registration may be lost, and it would delete the logs
+ * of topics that the recovery lost. A start registers again and sets such logs aside.
+ */
+export function restartAfterRecovery(): Error {
+  return new Error(
+    "the metadata was replaced by takhin cluster recover while this node was running; restart the node",
+  );
+}
+
 /** Why a node must end, now that a directory has failed, or null: it goes on with the others. */
 export function fatalLoss(directories: OpenDirectories): Error | null {
   const { logDirectories, metadataDirectory } = directories;

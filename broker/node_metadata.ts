@@ -1,6 +1,7 @@
 /** The cluster's metadata at this node: its log, the controller that writes it, and what it comes to. */
 import { Controller } from "../cluster/controller/controller.ts";
 import { MetadataLoader } from "../cluster/metadata_loader.ts";
+import { spansRecovery } from "../cluster/metadata_recovery.ts";
 import { SnapshotGenerator } from "../cluster/snapshot_generator.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";
@@ -10,7 +11,7 @@ import { metadataLogConfigOf } from "../raft/metadata_log_config.ts";
 import type { PeerTransport, QuorumPeers } from "../raft/peers.ts";
 import { RaftNode } from "../raft/raft_node.ts";
 import type { LogManager } from "../storage/log_manager.ts";
-import { metadataFailure } from "./node_failure.ts";
+import { metadataFailure, restartAfterRecovery } from "./node_failure.ts";
 import type { OpenDirectories } from "./open_directories.ts";
 import type { World } from "./world.ts";
 
@@ -61,6 +62,8 @@ export class NodeMetadata {
   readonly raft: RaftNode;
   readonly controller: Controller;
   readonly snapshots: SnapshotGenerator;
+  /** Whether this process has applied records that a leader committed, which a recovery may have discarded. */
+  private hasFollowedLog = false;
 
   constructor(options: NodeMetadataOptions) {
     const { config, directories, world, pacer, logs, controllers, onLost } = options;
@@ -110,7 +113,9 @@ export class NodeMetadata {
       bytesMax: config.number("metadata.log.max.record.bytes.between.snapshots"),
       intervalMs: config.number("metadata.log.max.snapshot.interval.ms"),
     });
-    this.loader.onImage((image, _changes, _before, origin) => {
+    this.loader.onImage((image, _changes, before, origin) => {
+      if (origin.kind === "log") this.hasFollowedLog = true;
+      else if (this.hasFollowedLog && spansRecovery(before, image)) throw restartAfterRecovery();
       this.snapshots.handleImage(image, origin);
     });
   }

@@ -1,15 +1,15 @@
-/**
- * Has a stopped member decide alone from now on. Its log names it as the only voter, in an epoch of its own: what
- * the others have decided without it is given up, and whoever follows it cuts that off.
- */
+/** Rewrites the metadata log of a stopped member so that it is the only voter (`cluster recover`). */
 import { silentLog } from "../lib/log_output.ts";
 import { environmentOfOneLog, type OneLogOptions } from "../storage/one_log.ts";
+import type { ReplicaKey } from "./consensus/messages.ts";
 import { Delivery } from "./delivery.ts";
 import { DEFAULT_METADATA_LOG_CONFIG } from "./metadata_log_config.ts";
 import { QuorumHistory } from "./quorum_history.ts";
-import { readElectionState, writeElectionState } from "./quorum_state.ts";
+import { readElectionState, type StoredElectionState, writeElectionState } from "./quorum_state.ts";
 import { RaftLog } from "./raft_log.ts";
 import { ReplicatedLog } from "./replicated_log.ts";
+import type { SnapshotId } from "./snapshot.ts";
+import { SnapshotWriter } from "./snapshot_writer.ts";
 import type { VoterEntry } from "./voter_set.ts";
 
 export interface StoppedMemberOptions extends OneLogOptions {
@@ -23,6 +23,8 @@ export interface KnownQuorum {
   readonly endOffset: number;
   /** Null where the log does not name them: they are fixed (kraft.version 0). */
   readonly voters: readonly VoterEntry[] | null;
+  /** The ids of the voters, whether they are dynamic or static. */
+  readonly voterIds: readonly number[];
 }
 
 export class StoppedMember {
@@ -45,34 +47,69 @@ export class StoppedMember {
 
   get known(): KnownQuorum {
     const { files: { lastEpoch: epoch, endOffset }, log: { history } } = this;
-    return { epoch, endOffset, voters: history.latest.voters };
+    const { voters } = history.latest;
+    const voterIds = voters?.map(({ voterId }) => voterId) ?? this.stored?.voterIds ?? [];
+    return { epoch, endOffset, voters, voterIds };
   }
 
-  /** Makes one of the voters the only one. It is on the device when this fulfils. */
-  async leaveOnly(voter: VoterEntry): Promise<void> {
-    const { options: { files, directory, clock }, log } = this;
-    const { voterId: id, voterDirectoryId: directoryId } = voter;
-    const stored = readElectionState(files, directory);
-    const epoch = Math.max(this.files.lastEpoch, stored?.leaderEpoch ?? 0) + 1;
-    const self = { id, directoryId };
+  private get stored(): StoredElectionState | null {
+    return readElectionState(this.options.files, this.options.directory);
+  }
+
+  /** The highest epoch that the member has seen, in its log or in an election. */
+  get highestEpoch(): number {
+    return Math.max(this.files.lastEpoch, this.stored?.leaderEpoch ?? 0);
+  }
+
+  /**
+   * Replaces the whole log with a snapshot. The snapshot keeps the current voters, because a node with an
+   * empty disk rejoins only if the log shows that its id was a voter.
+   */
+  async restartAt(id: SnapshotId, values: readonly Uint8Array[]): Promise<void> {
+    const { files, directory, clock } = this.options;
+    const nowMs = clock.now();
+    const writer = new SnapshotWriter({
+      files,
+      directory,
+      id,
+      nowMs,
+      lastContainedLogTimestamp: nowMs,
+      quorum: this.log.history.latest,
+      onFrozen() {},
+    });
+    try {
+      for (const value of values) writer.append(value);
+      await writer.freeze();
+    } finally {
+      writer.discard();
+    }
+    // The snapshot is fsynced before the log is truncated, so a crash loses neither.
+    await this.files.restartFrom(id, () => Promise.resolve());
+  }
+
+  /** Makes this member the only voter, in the epoch of `restartAt`. Resolves once that is fsynced. */
+  async leaveOnly({ id, directoryId }: ReplicaKey): Promise<void> {
+    const { options: { files, directory, clock }, log, known: { epoch, voters } } = this;
+    const entry = voters?.find(({ voterId }) => voterId === id);
+    // If the disk was replaced, the log still has the directory id of the old one.
+    const self = {
+      id,
+      directoryId: entry === undefined ? "" : directoryId || entry.voterDirectoryId,
+    };
     const change = { leaderId: id, epoch, voters: [self], grantingVoters: [self] };
     log.appendLeaderChange(change, clock.now());
-    log.appendVoters([voter], epoch, clock.now());
+    if (entry !== undefined) {
+      log.appendVoters([{ ...entry, voterDirectoryId: self.directoryId }], epoch, clock.now());
+    }
     await this.files.sync();
     await writeElectionState(files, directory, {
       leaderId: -1,
       leaderEpoch: epoch,
       votedId: id,
-      votedDirectoryId: directoryId,
-      dataVersion: 1,
-      voterIds: null,
+      votedDirectoryId: self.directoryId || undefined,
+      dataVersion: entry === undefined ? 0 : 1,
+      voterIds: entry === undefined ? [id] : null,
     });
-  }
-
-  /** Appends decisions of its own, once it is the only voter. They are on the device when this fulfils. */
-  async decide(values: readonly Uint8Array[]): Promise<void> {
-    this.log.append(values, this.files.lastEpoch, this.options.clock.now());
-    await this.files.sync();
   }
 
   async close(): Promise<void> {

@@ -34,10 +34,10 @@ Deno.test("one of three controllers goes on alone where the others have lost the
   const recover = (...args: string[]) =>
     runProgram(["cluster", "recover", cluster.folderOf(1), ...args]);
   const shown = await recover();
-  assertStringIncludes(shown.stdout, "It has a vote beside 2, 3.");
+  assertStringIncludes(shown.stdout, "The other voters are 2, 3.");
   assertStringIncludes(shown.stdout, "Nothing was changed");
   assertEquals((await recover("--apply")).code, 0);
-  assertStringIncludes((await recover()).stderr, "node 1 is the only voter already");
+  assertStringIncludes((await recover()).stderr, "node 1 is already the only voter");
 
   const log = `${cluster.folderOf(1)}/__cluster_metadata-0`;
   assertEquals(readStoredImage(systemFiles, log).topicsByName.get(TOPIC)!.partitions[0].isr, [1]);

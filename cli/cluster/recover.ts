@@ -1,101 +1,60 @@
-/** `cluster recover`: one controller decides alone, where most have lost their disks. */
-import { fenceBroker } from "../../cluster/controller/brokers.ts";
-import { readStoredImage } from "../../cluster/stored_image.ts";
-import { BrokerConfig } from "../../config/broker_config.ts";
+/** `cluster recover`: makes one controller the only voter after the majority has lost its disks. */
+import { MetadataRecovery } from "../../cluster/metadata_recovery.ts";
 import { ArgumentError } from "../../lib/args.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { lockFile } from "../../lib/file_lock.ts";
-import { joinPath, systemFiles } from "../../lib/files.ts";
-import { atOnce } from "../../lib/pacer.ts";
+import { systemFiles } from "../../lib/files.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { encodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { type KnownQuorum, StoppedMember } from "../../raft/only_voter.ts";
 import { MalformedFileError } from "../../storage/files_format.ts";
 import { DirectoryUnusableError, lockDirectory } from "../../storage/log_directory.ts";
-import { readMetaProperties } from "../../storage/meta_properties.ts";
-import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { type Command, ExitCode, InputError, onlyArgument } from "../command.ts";
 import { printLine } from "../output.ts";
 
 const WARNING =
-  "What the others have decided without this node is lost for ever: topics, configs, users and\n" +
-  "rights, and which replicas have all records. So partitions may go on without records that\n" +
-  "were acknowledged. Of several controllers that are left, take the one with the highest epoch,\n" +
-  "then the highest offset.";
+  "Metadata changes that this node has not received are lost permanently: topics, configs, users,\n" +
+  "ACLs and ISR changes. Partitions may therefore lose acknowledged records. Stop all nodes first,\n" +
+  "including broker-only nodes. Recover only one controller: the one with the highest epoch, and\n" +
+  "then the highest offset. See docs/disaster-recovery.md.";
 
-/** The voter that the node is. Throws `InputError` where it is none, or the only one. */
-function ownVoter({ voters }: KnownQuorum, nodeId: number) {
-  if (voters === null) {
-    throw new InputError(
-      "the cluster has fixed voters: name this node alone in controller.quorum.voters, and remove " +
-        `the file quorum-state in ${CLUSTER_METADATA_TOPIC}-0`,
-    );
-  }
-  const own = voters.find(({ voterId }) => voterId === nodeId);
-  if (own === undefined) {
-    const ids = voters.map(({ voterId }) => voterId).join(", ");
-    throw new InputError(`node ${nodeId} has no vote; take the folder of one of ${ids}`);
-  }
-  if (voters.length === 1) throw new InputError(`node ${nodeId} is the only voter already`);
-  return own;
-}
-
-/**
- * Takes the broker of a lost node out of the in-sync sets. Else this node's own would leave them first, when it
- * starts, and nobody would be known to have the records that it has. One that still runs is let in again.
- */
-async function fence(member: StoppedMember, directory: string, nodeId: number, id: number) {
-  const image = readStoredImage(systemFiles, directory);
-  const epoch = image.brokers.get(id)?.epoch;
-  if (epoch === undefined) return;
-  const context = { image, nodeId, config: new BrokerConfig(new Map()), random: systemRandom };
-  const { records } = atOnce(fenceBroker(id, epoch, context));
-  if (records.length > 0) await member.decide(records.map(encodeMetadataRecord));
-}
-
-async function recover(folder: string, isApplied: boolean): Promise<number> {
-  const properties = readMetaProperties(systemFiles, folder);
-  const directory = joinPath(folder, `${CLUSTER_METADATA_TOPIC}-0`);
-  if (properties === null || !systemFiles.exists(directory)) {
-    throw new ArgumentError(`${folder} has no metadata log (metadata.log.dir, or log.dirs)`);
-  }
-  const { nodeId } = properties;
+async function recover(directory: string, isApplied: boolean): Promise<number> {
   const world = { files: systemFiles, clock: systemClock, random: systemRandom };
-  const member = new StoppedMember({ ...world, directory });
+  const recovery = new MetadataRecovery(world, directory);
   try {
-    const { known } = member;
-    const own = ownVoter(known, nodeId);
-    const others = known.voters!.filter((voter) => voter !== own).map(({ voterId }) => voterId);
-    printLine(
-      `Node ${nodeId} knows the metadata up to epoch ${known.epoch}, offset ${known.endOffset}.`,
-    );
-    printLine(`It has a vote beside ${others.join(", ")}.`);
+    const { nodeId, known: { epoch, endOffset, voters } } = recovery;
+    printLine(`Node ${nodeId} has the metadata log up to epoch ${epoch}, offset ${endOffset}.`);
+    printLine(`The other voters are ${recovery.otherVoterIds().join(", ")}.`);
     if (!isApplied) {
-      printLine(`\n${WARNING}\n\nNothing was changed; --apply has node ${nodeId} decide alone.`);
+      printLine(`\n${WARNING}\n\nNothing was changed. Add --apply to make it the only voter.`);
       return ExitCode.OK;
     }
-    await member.leaveOnly(own);
-    for (const id of others) await fence(member, directory, nodeId, id);
-    printLine(`Node ${nodeId} decides alone from now on, and can be started.`);
+    await recovery.apply();
+    printLine(`Node ${nodeId} is now the only voter. Start it first, then the broker-only nodes.`);
+    if (voters === null) {
+      printLine(
+        `The quorum is static: first remove the other voters from its controller.quorum.voters.`,
+      );
+    }
     return ExitCode.OK;
   } finally {
-    await member.close();
+    await recovery.close();
   }
 }
 
 export const clusterRecover: Command = {
   name: "cluster recover",
-  summary: "Has one controller decide alone, where most have lost their disks for good.",
+  summary: "Make one controller the only voter after most controllers have lost their disks.",
   usage: "cluster recover FOLDER [--apply]",
-  options: { apply: { summary: "Does it. Without, it shows what the node knows." } },
-  notes: `FOLDER is the data folder of a controller that is stopped.\n\n${WARNING}`,
+  options: {
+    apply: { summary: "Perform the recovery (default: only show the node's metadata state)." },
+  },
+  notes: `FOLDER is the data directory of a stopped controller.\n\n${WARNING}`,
   async run(args) {
-    const folder = systemFiles.absolutePath(onlyArgument(args, "the node's data folder"));
-    if (!systemFiles.exists(folder)) throw new ArgumentError(`${folder} does not exist`);
+    const directory = systemFiles.absolutePath(onlyArgument(args, "the node's data directory"));
+    if (!systemFiles.exists(directory)) throw new ArgumentError(`${directory} does not exist`);
     try {
-      const lock = lockDirectory(systemFiles, lockFile, folder);
+      const lock = lockDirectory(systemFiles, lockFile, directory);
       try {
-        return await recover(folder, args.has("apply"));
+        return await recover(directory, args.has("apply"));
       } finally {
         lock.release();
       }

@@ -3,6 +3,7 @@ import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts"
 import { CONNECT_OPTIONS, withCluster } from "../connect.ts";
 import { complain, counted, printLine } from "../output.ts";
 import { table } from "../table.ts";
+import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
 import {
   type ClusterNode,
   type ClusterPartition,
@@ -81,6 +82,7 @@ export const clusterStatus: Command = {
     return withCluster(args, async (cluster) => {
       const { clusterId, nodes } = await readNodes(cluster);
       const partitions = await readPartitions(cluster);
+      const minIsrOneTopics = await readMinIsrOneTopics(cluster, partitions);
       // Last, since nothing is answered behind it on the connection where it waits for a leader.
       const quorum = await readQuorum(cluster);
       const states = nodes.map((node) => statusOf(node, partitions, quorum));
@@ -98,6 +100,7 @@ export const clusterStatus: Command = {
           underReplicated,
           offline,
           votersNotFetching,
+          minIsrOneTopics,
         };
         printLine(JSON.stringify({ clusterId, controller, epoch, nodes: states, ...counts }));
         return ExitCode.OK;
@@ -136,6 +139,7 @@ export const clusterStatus: Command = {
       }
       printPartitions("offline partitions", offline);
       printPartitions("under-replicated partitions", underReplicated);
+      printMinIsrOneTopics(minIsrOneTopics);
       return ExitCode.OK;
     });
   },

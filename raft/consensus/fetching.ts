@@ -114,13 +114,19 @@ export class Fetching {
     this.isStoring = true;
     this.nextMs = nowMs;
     if (outcome.kind === "records") return { kind: "appendFetched" };
-    if (outcome.kind === "snapshot") return { kind: "fetchSnapshot", from, end: outcome.end };
-    const endOffset = cutBefore(this.options.log, outcome.end);
-    if (endOffset >= committed) return { kind: "truncate", endOffset };
-    throw new Error(
-      `The leader ${from} lacks what is committed: its log agrees with this one up to offset ` +
-        `${endOffset}, and everything before ${committed} is committed`,
-    );
+    const endOffset = outcome.kind === "snapshot"
+      ? outcome.end.endOffset
+      : cutBefore(this.options.log, outcome.end);
+    if (endOffset < committed) {
+      throw new Error(
+        `the leader ${from} lacks committed records: its metadata log diverges from this node's at or ` +
+          `before offset ${endOffset}, but this node has committed up to offset ${committed}; ` +
+          'see "Diverged metadata log" in docs/disaster-recovery.md',
+      );
+    }
+    return outcome.kind === "snapshot"
+      ? { kind: "fetchSnapshot", from, end: outcome.end }
+      : { kind: "truncate", endOffset };
   }
 
   noteStored(): void {
