@@ -52,6 +52,10 @@ export class MemoryFiles implements FileSystem {
   /** What syncs off the event loop wait for while the device is slow; null lets them end at once. */
   slowness: Promise<void> | null = null;
 
+  /** Called for every fsync that would block the event loop. */
+  onBlockingSync: (path: string) => void = () => {};
+  private isInBackground = false;
+
   /** What files are being replaced by off the event loop, by path. */
   private readonly replacements = new Map<string, Uint8Array>();
 
@@ -185,8 +189,9 @@ export class MemoryFiles implements FileSystem {
         if (this.slowness !== null) await this.slowness;
         end();
       },
-      sync() {
+      sync: () => {
         enter("sync");
+        this.onBlockingSync(path);
         file.sync();
       },
       close: () => {
@@ -231,6 +236,7 @@ export class MemoryFiles implements FileSystem {
   writeFileAtomic(path: string, content: Uint8Array, sync: boolean | "content"): void {
     this.ask("write", path);
     if (sync) this.ask("sync", path);
+    if (sync && !this.isInBackground) this.onBlockingSync(path);
     this.requireParent(path);
     const file = new MemoryFile();
     file.write(content, 0);
@@ -254,13 +260,15 @@ export class MemoryFiles implements FileSystem {
   /** At once where the device is not slow. */
   async replaceInBackground(path: string, content: Uint8Array): Promise<boolean> {
     if (this.slowness !== null) {
+      const directory = this.directories.get(parentOf(path));
+      if (directory === undefined) throw new FileSystemError("ENOENT", path);
       this.replacements.set(path, content);
       await this.slowness;
       if (this.replacements.get(path) !== content) return false;
       this.replacements.delete(path);
-      if (!this.directories.has(parentOf(path))) return false;
+      if (this.directories.get(parentOf(path)) !== directory) return false;
     }
-    this.writeFileAtomic(path, content, true);
+    this.inBackground(() => this.writeFileAtomic(path, content, true));
     return true;
   }
 
@@ -284,8 +292,18 @@ export class MemoryFiles implements FileSystem {
     }
   }
 
+  private inBackground(run: () => void): void {
+    this.isInBackground = true;
+    try {
+      run();
+    } finally {
+      this.isInBackground = false;
+    }
+  }
+
   syncDirectory(path: string): void {
     this.ask("sync", path);
+    if (!this.isInBackground) this.onBlockingSync(path);
     const directory = this.directories.get(path);
     if (directory === undefined) return;
     const entries = [...this.directories, ...this.files]
@@ -300,12 +318,12 @@ export class MemoryFiles implements FileSystem {
     this.ask("sync", path);
     if (this.slowness !== null) await this.slowness;
     for (const file of this.files.values()) file.sync();
-    for (const directory of this.directories.keys()) this.syncDirectory(directory);
+    this.inBackground(() => this.directories.forEach((_, each) => this.syncDirectory(each)));
   }
 
   async syncDirectoryInBackground(path: string): Promise<void> {
     if (this.slowness !== null) await this.slowness;
-    this.syncDirectory(path);
+    this.inBackground(() => this.syncDirectory(path));
   }
 
   rename(from: string, to: string): void {

@@ -58,6 +58,11 @@ export class DeviceProgress {
     return this.untouched;
   }
 
+  /** The log has files that must be fsynced on shutdown, although nothing was appended. */
+  noteTouched(): void {
+    this.untouched = false;
+  }
+
   /** Something was appended. The clock is only asked where nothing waits yet: that costs a call. */
   noteAppend(clock: Clock): void {
     this.untouched = false;

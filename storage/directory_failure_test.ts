@@ -167,7 +167,19 @@ const FAILURES: Record<string, Failure> = {
     operation: "write",
     part: "/one/log-start-offset-checkpoint",
     code: "ENOSPC",
-    work: (node) => node.test.clock.advance(START_CHECKPOINT_MS),
+    work: (node) => {
+      node.a.raiseLogStart(1);
+      node.test.clock.advance(START_CHECKPOINT_MS);
+    },
+  },
+  "checkpointing cleaner offsets": {
+    operation: "sync",
+    part: "/one/cleaner-offset-checkpoint",
+    code: "EIO",
+    work: ({ a, test: { manager } }) => {
+      manager.directories[0].noteCleaned(a, 1);
+      manager.io.checkpoint("cleanedOffsets");
+    },
   },
   "making a partition": {
     operation: "open",
@@ -334,6 +346,7 @@ Deno.test("directory failure: too few descriptors are not the disk's failure", a
   assertEquals(node.test.lines.at(-1)?.message, "work in a log directory failed");
   node.files.failure = () => null;
   node.test.clock.advance(HIGH_WATERMARK_MS);
+  await node.settle();
   assertMatch(node.files.readText("/one/replication-offset-checkpoint"), /a 0 3/);
 });
 

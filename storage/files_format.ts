@@ -36,7 +36,7 @@ function readEntries(files: FileSystem, path: string): string[][] | null {
 }
 
 /** The common form of checkpoints as a file has it. */
-const entryBytes = (entries: readonly string[]) =>
+export const entryBytes = (entries: readonly string[]): Uint8Array =>
   encoder.encode(["0", String(entries.length), ...entries, ""].join("\n"));
 
 /** The number that a text is, or NaN where it is no safe whole number. */
@@ -79,14 +79,13 @@ export function offsetCheckpointBytes(
   return entryBytes(lines);
 }
 
-/** `sync` is that of `writeFileAtomic`. */
+/** Blocks on fsync: for offline tools. A running node uses `CheckpointFile`. */
 export function writeOffsetCheckpoint(
   files: FileSystem,
   path: string,
   offsets: Iterable<{ partition: TopicPartition; offset: number }>,
-  sync: true | "content" = true,
 ): void {
-  files.writeFileAtomic(path, offsetCheckpointBytes(offsets), sync);
+  files.writeFileAtomic(path, offsetCheckpointBytes(offsets), true);
 }
 
 /** When a leader epoch began: the offset of its first record. */
@@ -132,17 +131,34 @@ export function readPartitionMetadata(files: FileSystem, directory: string): str
   return topicId[1];
 }
 
-/** Its name is on the device with those of the log's segments, before anything counts on them. */
+const partitionMetadataText = (topicId: string): string => `version: 0\ntopic_id: ${topicId}`;
+
+/** The length of a topic ID in base64. */
+const TOPIC_ID_LENGTH = 22;
+
+/**
+ * Whether the file looks like an interrupted write: a proper prefix of valid content, optionally
+ * followed by zeros.
+ */
+export function isPartitionMetadataTorn(files: FileSystem, directory: string): boolean {
+  const bytes = files.readFile(joinPath(directory, PARTITION_METADATA));
+  const text = decoder.decode(bytes.subarray(0, bytes.findLastIndex((byte) => byte !== 0) + 1));
+  const header = partitionMetadataText("");
+  return header.startsWith(text) ||
+    (text.startsWith(header) && text.length < header.length + TOPIC_ID_LENGTH);
+}
+
+/** Does not fsync: the log does that before it fsyncs any record (see `LogSync`). */
 export function writePartitionMetadata(
   files: FileSystem,
   directory: string,
   topicId: string,
 ): void {
-  const content = encoder.encode(`version: 0\ntopic_id: ${topicId}`);
-  files.writeFileAtomic(joinPath(directory, PARTITION_METADATA), content, "content");
+  const content = encoder.encode(partitionMetadataText(topicId));
+  files.writeFile(joinPath(directory, PARTITION_METADATA), content);
 }
 
-const CLEAN_SHUTDOWN = ".kafka_cleanshutdown";
+export const CLEAN_SHUTDOWN = ".kafka_cleanshutdown";
 
 /** Whether the folder was closed in order, and the broker's epoch then (-1 where unknown). */
 export interface CleanShutdown {
@@ -161,13 +177,17 @@ export function readCleanShutdown(files: FileSystem, directory: string): CleanSh
   }
 }
 
+export function cleanShutdownBytes(brokerEpoch: number): Uint8Array {
+  return encoder.encode(JSON.stringify({ version: 0, brokerEpoch }));
+}
+
+/** Blocks on fsync: for offline tools. A running node uses `LogDirectory.markClean`. */
 export function writeCleanShutdown(
   files: FileSystem,
   directory: string,
   brokerEpoch: number,
 ): void {
-  const text = JSON.stringify({ version: 0, brokerEpoch });
-  files.writeFileAtomic(joinPath(directory, CLEAN_SHUTDOWN), encoder.encode(text), true);
+  files.writeFileAtomic(joinPath(directory, CLEAN_SHUTDOWN), cleanShutdownBytes(brokerEpoch), true);
 }
 
 export function removeCleanShutdown(files: FileSystem, directory: string): void {

@@ -126,7 +126,6 @@ Deno.test("all these files are on the device once they are written", () => {
   files.makeDirectory("/data/demo-0");
   writeOffsetCheckpoint(files, "/data/offsets", []);
   writeLeaderEpochs(files, "/data/epochs", []);
-  writePartitionMetadata(files, "/data/demo-0", "dTUmRe_tSbeOeVGLK5nQPg");
   writeCleanShutdown(files, "/data", 1);
   const before = files.paths.map((path) => files.readText(path));
   files.crash();

@@ -9,6 +9,7 @@
  */
 import { type FileSystem, isDiskFailure, joinPath } from "../lib/files.ts";
 import type { Random } from "../lib/random.ts";
+import type { DirectoryIo } from "./directory_io.ts";
 import type { PartitionLog } from "./log.ts";
 import { type LogDirectory, partitionPath } from "./log_directory.ts";
 import type { LogFolder } from "./log_folders.ts";
@@ -29,6 +30,7 @@ export interface PlacedLog {
 export interface FutureLogsOptions {
   readonly files: FileSystem;
   readonly random: Random;
+  readonly io: DirectoryIo;
   readonly open: (log: LogToOpen) => PartitionLog;
   /** Where a log lies that is in use. */
   readonly directoryOf: (log: PartitionLog) => LogDirectory | undefined;
@@ -82,7 +84,7 @@ export class FutureLogs {
     const wanted = { partition, topicId, config, directory, path, baseOffset };
     const log = this.within(directory, () => this.options.open(wanted));
     this.logs.set(log.name, { log, directory });
-    directory.logs.add(log);
+    this.options.io.add(log, directory);
     return log;
   }
 
@@ -107,18 +109,48 @@ export class FutureLogs {
     if (this.logs.get(log.name)?.log === log) this.logs.delete(log.name);
   }
 
+  /** Whether a crash would leave as much of the future log as of the current one. */
+  isReplaceable(log: PartitionLog): boolean {
+    const { log: copy, directory } = this.of(log.partition)!;
+    return copy.durableOffset >= log.durableOffset && !copy.syncs.blocksAcks &&
+      copy.leaderEpochs.hasWritten(log.leaderEpochs.all) &&
+      this.options.io.checkpointsOf(directory).hasLogStart(copy);
+  }
+
   /**
-   * Puts the copy of a log, which has everything, in the log's place. Returns the new log. Throws what
-   * the disk throws; then nothing has changed.
+   * Fsyncs a future log that has caught up, with its leader epochs and log start offset, and then calls
+   * `onSynced`. The fsyncs of the current log wait until that returns, or the future log of a topic with
+   * `flush.messages=1` might never become replaceable.
+   */
+  syncCopy(log: PartitionLog, onSynced: () => void): Promise<void> {
+    const { log: copy, directory } = this.of(log.partition)!;
+    const checkpoints = this.options.io.checkpointsOf(directory);
+    copy.leaderEpochs.copyFrom(log.leaderEpochs);
+    const done = Promise.all([
+      copy.sync(),
+      copy.syncs.leaderEpochs(),
+      checkpoints.hasLogStart(copy) ? null : checkpoints.write("logStartOffsets"),
+    ]).then(onSynced);
+    log.syncs.delayUntil(done.catch(() => {})); // A failed copy must not fail the current log.
+    return done;
+  }
+
+  /**
+   * Puts a future log that has caught up, and is replaceable, in the log's place. Returns the new log.
+   * Throws what the disk throws; then nothing has changed.
    */
   replace(log: PartitionLog): PartitionLog {
     const current = { log, directory: this.options.directoryOf(log)! };
     const future = this.of(log.partition)!;
     future.log.takeOver(log);
-    if (future.log.logStartOffset > future.log.firstSegmentOffset) {
-      this.within(future.directory, () => future.directory.checkpoint("logStartOffsets"));
+    if (!this.options.io.checkpointsOf(future.directory).hasLogStart(future.log)) {
+      void this.options.io.checkpointsOf(future.directory).write("logStartOffsets");
     }
+    if (!future.log.leaderEpochs.isWritten) future.log.leaderEpochs.persist();
     const oldFolder = this.rename(current, future);
+    // If a power failure undid both renames, the old log would return without later records.
+    const renamed = [current, future].map(({ directory }) => this.options.io.sync(directory));
+    future.log.syncs.delayUntil(Promise.all(renamed));
     this.logs.delete(log.name);
     this.options.onReplaced(current, oldFolder, future);
     return future.log;

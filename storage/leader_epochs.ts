@@ -5,6 +5,7 @@
  * adds what batches past the recovery point say, and loading shortens it to what the log has.
  */
 import { type FileSystem, joinPath } from "../lib/files.ts";
+import { MissingDirectoryError } from "./checkpoint_file.ts";
 import {
   type EpochEntry,
   LEADER_EPOCH_CHECKPOINT,
@@ -32,8 +33,9 @@ export class LeaderEpochs {
   /** Whether a file that is to take the place of the history's own is there. */
   private isBeside = false;
 
-  constructor(private readonly files: FileSystem, private directory: string) {
-    this.entries = readLeaderEpochs(files, this.path);
+  /** @param isNew Whether the file was just created empty, so that it need not be read. */
+  constructor(private readonly files: FileSystem, private directory: string, isNew = false) {
+    this.entries = isNew ? [] : readLeaderEpochs(files, this.path);
     this.written = this.entries;
   }
 
@@ -89,10 +91,9 @@ export class LeaderEpochs {
     this.directory = directory;
   }
 
-  /** Takes over the history of another log, of which this one is a copy. */
+  /** Takes over the history of another log, of which this one is a copy. Writes nothing. */
   copyFrom(other: LeaderEpochs): void {
-    this.entries = [...other.entries];
-    this.write();
+    this.entries = other.entries;
   }
 
   /** Drops epochs that begin at or after `endOffset`; `persist` is to follow. */
@@ -101,8 +102,19 @@ export class LeaderEpochs {
     if (kept.length < this.entries.length) this.entries = kept;
   }
 
-  private get isWritten(): boolean {
-    const { entries, written } = this;
+  /** Whether the log start offset has moved past epochs that the file may still have. */
+  get isStartRaised(): boolean {
+    return this.startRaised;
+  }
+
+  /** Whether the history is fsynced. */
+  get isWritten(): boolean {
+    return this.hasWritten(this.entries);
+  }
+
+  /** Whether the file is fsynced with exactly these entries. */
+  hasWritten(entries: readonly EpochEntry[]): boolean {
+    const { written } = this;
     return entries.length === written?.length &&
       entries.every(({ epoch, startOffset }, i) =>
         epoch === written[i].epoch && startOffset === written[i].startOffset
@@ -121,7 +133,7 @@ export class LeaderEpochs {
     this.holds--;
   }
 
-  /** Brings the history to the device, where the file has another one. */
+  /** Fsyncs the history if it has changed. Blocks, so only recovery may call it. */
   persist(): void {
     if (!this.isWritten && this.holds === 0) this.write();
   }
@@ -130,8 +142,7 @@ export class LeaderEpochs {
   async persistInBackground(): Promise<void> {
     while (this.replacing !== null) await this.replacing;
     if (this.isWritten || this.isAbandoned || this.holds > 0) return;
-    // The log is being closed, and nobody waits any more for what goes on beside that.
-    if (this.isBeside) return this.write();
+    this.isBeside = false; // The write below uses the same temporary file.
     this.replacing = this.replace();
     try {
       await this.replacing;
@@ -141,10 +152,13 @@ export class LeaderEpochs {
   }
 
   private async replace(): Promise<void> {
-    const { entries } = this;
+    const { entries, path } = this;
     this.written = null;
-    const isWritten = await this.files.replaceInBackground(this.path, leaderEpochBytes(entries));
+    const isWritten = await this.files.replaceInBackground(path, leaderEpochBytes(entries));
     if (isWritten) this.written ??= entries; // Unless `write` has come after it.
+    else if (this.isAbandoned || this.written !== null) return;
+    else if (path !== this.path) await this.replace(); // The log has moved meanwhile.
+    else throw new MissingDirectoryError(path);
   }
 
   /** The same where the log's start was raised since, and not for what was only assigned. */
@@ -160,26 +174,20 @@ export class LeaderEpochs {
   }
 
   /**
-   * The log is closed in order and ends at `endOffset`. An epoch without a record is no history: the next
-   * start would drop it, and write the files of thousands of idle partitions anew.
-   */
-  async close(endOffset: number): Promise<void> {
-    this.truncateFromEnd(endOffset);
-    await this.persistInBackground();
-  }
-
-  /**
-   * The same in two steps for thousands of logs: writes the history to a file beside its own, which takes
-   * that one's place with `endClosing`, once the device has it. To replace a file by one that the device
-   * does not have takes the system milliseconds, and may leave none.
+   * First step of closing a log that ends at `endOffset`. An epoch without records is dropped, or the
+   * next start would rewrite the files of thousands of idle partitions. The history goes to a temporary
+   * file, which `endClosing` renames after one fsync of the whole disk.
    */
   beginClosing(endOffset: number): void {
     this.truncateFromEnd(endOffset);
-    // Else the file that is being written now, which has the same name, could come last.
-    if (this.replacing !== null) this.write();
-    this.isBeside = !this.isWritten;
+    this.isBeside = !this.isWritten && this.replacing === null && this.holds === 0;
     if (!this.isBeside) return;
     this.files.writeFile(this.path + TEMPORARY_SUFFIX, leaderEpochBytes(this.entries));
+  }
+
+  /** False if a background write has interfered; then `persistInBackground` must follow. */
+  get canEndClosing(): boolean {
+    return this.isBeside || this.isWritten;
   }
 
   endClosing(): void {

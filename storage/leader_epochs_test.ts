@@ -62,10 +62,12 @@ Deno.test("leader epochs: one that ends without a record leaves the file as it w
   const { files, epochs } = historyOf([1, 0], [2, 7]);
   files.failure = (operation) => new Error(`nothing is to ${operation} here`);
   epochs.assign(3, 9);
-  epochs.close(9);
+  epochs.beginClosing(9);
+  epochs.endClosing();
   assertEquals(entriesOf(epochs), [[1, 0], [2, 7]]);
   files.failure = () => null;
-  epochs.close(7);
+  epochs.beginClosing(7);
+  epochs.endClosing();
   assertEquals(files.readText(PATH), "0\n1\n1 0\n");
 });
 
@@ -149,9 +151,11 @@ Deno.test("leader epochs: what is on its way to the disk when the log is closed 
   const persisted = epochs.persistInBackground();
   epochs.assign(3, 20);
   epochs.beginClosing(30);
-  epochs.endClosing();
+  assertEquals(epochs.canEndClosing, false);
   device.resolve();
   await persisted;
+  assertEquals(epochs.canEndClosing, false);
+  await epochs.persistInBackground();
   assertEquals(files.readText(PATH), "0\n3\n1 0\n2 10\n3 20\n");
   assertEquals(files.exists(`${PATH}.tmp`), false);
 });

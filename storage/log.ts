@@ -12,6 +12,7 @@ import type { AppendInfo, LogEnvironment, LogState } from "./log_environment.ts"
 import { LogHealth } from "./log_health.ts";
 import { LogParts } from "./log_parts.ts";
 import type { LogSlice } from "./log_slice.ts";
+import type { LogSync } from "./log_sync.ts";
 import { beginAt, deleteExpired, trim } from "./log_trimming.ts";
 import { LogTruncation } from "./log_truncation.ts";
 import { requireCommitted, requireInRange } from "./offset_checks.ts";
@@ -66,6 +67,11 @@ export class PartitionLog {
     return this.parts.leaderEpochs;
   }
 
+  /** The log's background fsyncs. */
+  get syncs(): LogSync {
+    return this.parts.syncs;
+  }
+
   get producerState(): ProducerState {
     return this.parts.producerState;
   }
@@ -96,17 +102,20 @@ export class PartitionLog {
     return this.parts.device.recoveryPoint;
   }
 
-  /** Whether so much was appended that it has to be on the device before it is acknowledged. */
+  /** Everything before it is fsynced, except for the indexes of the active segment. */
+  get durableOffset(): number {
+    return this.parts.device.durableOffset;
+  }
+
+  /** Whether appended records may be acknowledged only after an fsync. */
   get mustSync(): boolean {
-    const { endOffset, device } = this.parts;
-    return endOffset - device.endOffset >= this.config.flushMessages;
+    const { endOffset, device, syncs } = this.parts;
+    return endOffset - device.endOffset >= this.config.flushMessages || syncs.blocksAcks;
   }
 
   /** Whether something has waited longer than `flush.ms` to go to the device. */
   get isSyncDue(): boolean {
-    const { sinceMs } = this.parts.device;
-    return sinceMs !== null &&
-      this.environment.clock.monotonic() - sinceMs >= this.config.flushMs;
+    return this.parts.isSyncDue;
   }
 
   /** Whether nothing was written since the log was opened, and everything is on the device. */
@@ -147,17 +156,13 @@ export class PartitionLog {
    * and gives it up, where one of them is gone or the log is not compacted any more.
    */
   replaceSegments(replaced: readonly Segment[]): boolean {
-    return this.guard(() => {
+    return this.health.guard(() => {
       const { segments, producerState, syncs } = this.parts;
       if (!segments.replace(replaced)) return false;
       producerState.removeStraySnapshots(new Set(segments.baseOffsets));
       syncs.namesSoon();
       return true;
     });
-  }
-
-  private guard<T>(run: () => T): T {
-    return this.health.guard(run);
   }
 
   /** From now on the log answers KAFKA_STORAGE_ERROR; its files are closed, nothing is written. */
@@ -178,7 +183,7 @@ export class PartitionLog {
     const nowMs = this.environment.clock.now();
     const { parts, name } = this;
     const batch = assignBatch(parts, name, bytes, { leaderEpoch, origin, nowMs });
-    return this.guard(() => {
+    return this.health.guard(() => {
       const info = appendOnce(parts, batch, origin, transaction, nowMs);
       if (!info.duplicate) this.environment.onDirty(this);
       return info;
@@ -188,7 +193,7 @@ export class PartitionLog {
   /** Appends whole batches that have their offsets and epochs already, as a follower does. */
   appendAssigned(bytes: Uint8Array): void {
     this.environment.onDirty(this);
-    this.guard(() => appendAssigned(this.parts, bytes));
+    this.health.guard(() => appendAssigned(this.parts, bytes));
   }
 
   /**
@@ -201,13 +206,13 @@ export class PartitionLog {
 
   /** The aborted transactions of which records may lie in a slice that was read from `offset` on. */
   abortedTransactions(slice: LogSlice, offset: number): AbortedTransaction[] {
-    return this.guard(() => this.parts.segments.abortedIn(slice, offset, this.logEndOffset));
+    return this.health.guard(() => this.parts.segments.abortedIn(slice, offset, this.logEndOffset));
   }
 
   /** Writes what was appended to the file, and keeps it in memory unless no reader comes for it. */
   flush(keepsTail = true): void {
     const { segments } = this.parts;
-    this.guard(() => segments.active.flush());
+    this.health.guard(() => segments.active.flush());
     if (!keepsTail) { for (const segment of segments) segment.releaseTail(); }
   }
 
@@ -248,18 +253,20 @@ export class PartitionLog {
     const { endOffset, segments } = this.parts;
     requireInRange(this, offset);
     if (offset >= upperOffset) return null;
-    return this.guard(() => segments.slice(offset, bytesMax, upperOffset, endOffset, minOneBatch));
+    return this.health.guard(() =>
+      segments.slice(offset, bytesMax, upperOffset, endOffset, minOneBatch)
+    );
   }
 
   /** The first record at or after a time; null where there is none. */
   findByTimestamp(timestamp: number): TimestampedOffset | null {
     const { segments, startOffset } = this.parts;
-    return this.guard(() => segments.findByTimestamp(timestamp, startOffset));
+    return this.health.guard(() => segments.findByTimestamp(timestamp, startOffset));
   }
 
   /** The first record with the largest timestamp; null where no record has one. */
   findMaxTimestamp(): TimestampedOffset | null {
-    return this.guard(() => this.parts.segments.findMaxTimestamp());
+    return this.health.guard(() => this.parts.segments.findMaxTimestamp());
   }
 
   /**
@@ -269,13 +276,13 @@ export class PartitionLog {
   raiseLogStart(offset: number): void {
     requireCommitted(this, offset);
     if (offset <= this.parts.startOffset) return;
-    this.guard(() => beginAt(this.parts, offset));
+    this.health.guard(() => beginAt(this.parts, offset));
     if (!this.parts.isTrimming) trim(this.parts, this.health);
   }
 
   /** Where the log begins is known for good: its history of epochs needs nothing from before. */
   noteStartKept(): void {
-    this.leaderEpochs.persistStart().catch((error) => this.health.fail(error));
+    this.syncs.leaderEpochsStartSoon();
   }
 
   /**
@@ -283,7 +290,7 @@ export class PartitionLog {
    * returns none. Returns how many went, for each reason.
    */
   enforceRetention(): readonly Expired[] {
-    const expired = this.guard(() => deleteExpired(this.parts));
+    const expired = this.health.guard(() => deleteExpired(this.parts));
     if (expired.length > 0) this.onRetention?.();
     return expired;
   }
@@ -314,12 +321,12 @@ export class PartitionLog {
   /** The next record gets `offset`, as in a log from whose end compaction has removed some. */
   skipTo(offset: number): void {
     this.parts.endOffset = offset;
-    this.guard(() => this.parts.roll(offset));
+    this.health.guard(() => this.parts.roll(offset));
   }
 
   /** Takes over what another log, of which this is a copy, knows besides records, and is as durable. */
   takeOver({ parts: original }: PartitionLog): void {
-    this.guard(() => this.parts.takeOver(original));
+    this.health.guard(() => this.parts.takeOver(original));
     this.raiseLogStart(original.startOffset);
   }
 
@@ -334,7 +341,8 @@ export class PartitionLog {
     if (this.isOffline) return this.abandon();
     const { leaderEpochs, endOffset, device } = this.parts;
     this.parts.isClosing = true;
-    await this.health.guardLater(leaderEpochs.close(endOffset));
+    leaderEpochs.truncateFromEnd(endOffset);
+    if (!leaderEpochs.isWritten) await this.health.guardLater(this.syncs.leaderEpochs());
     this.finish();
     if (!device.isUntouched) await this.sync();
     this.closeFinished();
@@ -344,7 +352,7 @@ export class PartitionLog {
   finish(): void {
     this.parts.isClosing = true;
     const { segments, producerState, leaderEpochs, endOffset } = this.parts;
-    this.guard(() => {
+    this.health.guard(() => {
       segments.active.seal();
       producerState.takeSnapshot();
       leaderEpochs.beginClosing(endOffset);
@@ -354,7 +362,7 @@ export class PartitionLog {
   /** Closes the log after `finish`, once everything is on the device but, perhaps, the name of a file. */
   closeFinished(): void {
     const { parts } = this;
-    this.guard(() => parts.leaderEpochs.endClosing());
+    this.health.guard(() => parts.leaderEpochs.endClosing());
     parts.device.noteClosed(parts.endOffset);
     parts.isReleased = true;
     parts.segments.close();

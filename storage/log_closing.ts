@@ -1,7 +1,7 @@
 /** Closing the logs of a directory in order, thousands of them within seconds. */
-import { inLaterTurn } from "../lib/clock.ts";
 import type { FileSystem } from "../lib/files.ts";
 import type { LogOutput } from "../lib/log_output.ts";
+import type { Pacer, Steps } from "../lib/pacer.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogDirectory } from "./log_directory.ts";
 
@@ -11,27 +11,41 @@ const LOGS_AT_ONCE = 32;
 /** From so many logs on that were written, it costs less to force the whole disk to the device once. */
 const TOGETHER_MIN = 100;
 
-/** How many logs are written in one turn of the event loop. */
-const LOGS_PER_TURN = 20;
-
 export class LogClosing {
-  constructor(private readonly files: FileSystem, private readonly logger: LogOutput) {}
+  constructor(
+    private readonly files: FileSystem,
+    private readonly logger: LogOutput,
+    private readonly pacer: Pacer,
+  ) {}
 
   /** Closes the logs of a directory. Returns whether all of them are whole, on the device too. */
   async close(directory: LogDirectory): Promise<boolean> {
     const logs = new Set(directory.logs);
-    const written = [...logs].filter((log) => !log.isOffline && !log.isUntouched);
+    const open = [...logs].filter((log) => !log.isOffline);
+    // A log that still waits for its topic ID or a checkpoint is closed individually, after that.
+    const written = open.filter((log) => !log.isUntouched && !log.syncs.blocksAcks);
     let isWhole = true;
     if (this.files.canSyncDisk && written.length >= TOGETHER_MIN) {
       const records = this.syncDisk(directory); // The device has work while the small files are written.
-      const finished = await this.inSteps(written, (log) => log.finish());
+      const finished = await this.pacer.run(this.forEach(written, (log) => log.finish()));
       if (await records && await this.syncDisk(directory)) { // Else each log says for itself whether it can.
-        for (const log of await this.inSteps(finished, (log) => log.closeFinished())) {
+        await this.pacer.run(this.forEach(finished, (log) => {
+          if (!log.leaderEpochs.canEndClosing) return;
+          log.closeFinished();
           logs.delete(log);
-        }
+        }));
         isWhole = await this.syncDisk(directory); // Files have taken the place of others.
       }
     }
+    // An untouched log closes without waiting for the disk, and so would never yield the event loop.
+    await this.pacer.run(this.forEach(open, (log) => {
+      if (!logs.has(log) || !log.isUntouched) return;
+      log.leaderEpochs.truncateFromEnd(log.logEndOffset);
+      if (!log.leaderEpochs.isWritten) return;
+      log.finish();
+      log.closeFinished();
+      logs.delete(log);
+    }));
     const left = logs.values();
     const closings = Array.from({ length: LOGS_AT_ONCE }, () => this.closeEach(left));
     return (await Promise.all(closings)).every((each) => each) && isWhole;
@@ -47,15 +61,15 @@ export class LogClosing {
     }
   }
 
-  /** Does something to each log, some in a turn of the event loop. Returns those where it went well. */
-  private async inSteps(
+  /** Runs `run` on each log, incrementally. Returns the logs for which it succeeded. */
+  private *forEach(
     logs: readonly PartitionLog[],
     run: (log: PartitionLog) => void,
-  ): Promise<PartitionLog[]> {
+  ): Steps<PartitionLog[]> {
     const done: PartitionLog[] = [];
-    for (const [i, log] of logs.entries()) {
-      if (i % LOGS_PER_TURN === 0) await new Promise<void>(inLaterTurn);
+    for (const log of logs) {
       if (this.attempt(log, () => run(log))) done.push(log);
+      yield;
     }
     return done;
   }

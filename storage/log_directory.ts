@@ -4,27 +4,23 @@
 import { type DiskSpace, type FileSystem, joinPath, parentPath } from "../lib/files.ts";
 import type { FileLock } from "../lib/file_lock.ts";
 import { KafkaError } from "../protocol/errors.ts";
+import { replaceFile } from "./checkpoint_file.ts";
 import {
+  CLEAN_SHUTDOWN,
   CLEANER_CHECKPOINT,
+  cleanShutdownBytes,
   HIGH_WATERMARK_CHECKPOINT,
   LOG_START_CHECKPOINT,
   MalformedFileError,
-  offsetCheckpointBytes,
   type OffsetsByPartition,
   readCleanShutdown,
   readOffsetCheckpoint,
   RECOVERY_POINT_CHECKPOINT,
   removeCleanShutdown,
-  writeCleanShutdown,
-  writeOffsetCheckpoint,
 } from "./files_format.ts";
 import type { PartitionLog } from "./log.ts";
 import type { MetaProperties } from "./meta_properties.ts";
-import {
-  CLUSTER_METADATA_TOPIC,
-  partitionDirectoryName,
-  type TopicPartition,
-} from "./topic_partition.ts";
+import { CLUSTER_METADATA_TOPIC, partitionDirectoryName } from "./topic_partition.ts";
 
 /** The file whose lock says that a process uses the folder. */
 export const LOCK_FILE = ".lock";
@@ -139,34 +135,13 @@ const UNKNOWN_STATE: DirectoryState = {
   problems: [],
 };
 
-/** What is kept of all logs of a directory, a file for each: see `LogDirectory.checkpoint`. */
-const KEPT_OFFSETS = {
-  /** Up to where each log is known to be on the device. */
-  recoveryPoints: {
-    file: RECOVERY_POINT_CHECKPOINT,
-    offsetOf: (log: PartitionLog) => log.recoveryPoint,
-  },
-  /** Where logs begin that do not begin with their first segment. */
-  logStartOffsets: {
-    file: LOG_START_CHECKPOINT,
-    offsetOf: (log: PartitionLog) =>
-      log.logStartOffset > log.firstSegmentOffset ? log.logStartOffset : null,
-  },
-  highWatermarks: {
-    file: HIGH_WATERMARK_CHECKPOINT,
-    offsetOf: (log: PartitionLog) => log.highWatermark,
-  },
-};
-
-export type KeptOffsets = keyof typeof KEPT_OFFSETS;
-
 export class LogDirectory {
   readonly state: DirectoryState;
   /** The logs that lie in it and are open. */
   readonly logs = new Set<PartitionLog>();
   private isLocked = true;
-  /** Whether checkpoints may have offsets of logs that are gone. */
-  private isOutdated = false;
+  /** The removal of the clean-shutdown marker, once it has started. */
+  private inUse: Promise<void> | null = null;
   /** Gets no new replicas while others can take them (KIP-1066). */
   isCordoned = false;
 
@@ -205,6 +180,11 @@ export class LogDirectory {
     return this.failure !== null;
   }
 
+  /** False once the directory is offline or its lock is released. */
+  get isWritable(): boolean {
+    return this.isLocked && !this.isOffline;
+  }
+
   /** Why the folder is not used any more, or null. */
   get failureCause(): Error | null {
     return this.failure;
@@ -223,42 +203,17 @@ export class LogDirectory {
     return lost;
   }
 
-  /** From now on a crash is an unclean stop. */
-  markInUse(): void {
+  /**
+   * Removes the clean-shutdown marker. No log may be modified before this resolves, or a power failure
+   * could leave the marker next to torn logs. The fsync also covers renames of a killed process.
+   */
+  markInUse(): Promise<void> {
+    return this.inUse ??= this.removeMarker();
+  }
+
+  private async removeMarker(): Promise<void> {
     removeCleanShutdown(this.files, this.path);
-    const cleaner = joinPath(this.path, CLEANER_CHECKPOINT);
-    if (!this.files.exists(cleaner)) writeOffsetCheckpoint(this.files, cleaner, []);
-  }
-
-  /** Writes the checkpoint of some offsets of all logs; `sync` is that of `writeFileAtomic`. */
-  checkpoint(kept: KeptOffsets, sync: true | "content" = true): void {
-    const starts = this.startsOf(kept);
-    writeOffsetCheckpoint(this.files, this.checkpointPath(kept), this.offsetsToKeep(kept), sync);
-    this.noteStartsKept(starts);
-  }
-
-  /** The same off the event loop; one that is written at once meanwhile counts. */
-  async checkpointInBackground(kept: KeptOffsets): Promise<void> {
-    const starts = this.startsOf(kept);
-    const bytes = offsetCheckpointBytes(this.offsetsToKeep(kept));
-    const isWritten = await this.files.replaceInBackground(this.checkpointPath(kept), bytes);
-    if (isWritten) this.noteStartsKept(starts);
-  }
-
-  private checkpointPath(kept: KeptOffsets): string {
-    return joinPath(this.path, KEPT_OFFSETS[kept].file);
-  }
-
-  /** Where logs begin, where that is what is kept. */
-  private startsOf(kept: KeptOffsets): ReadonlyMap<PartitionLog, number> {
-    const logs = kept === "logStartOffsets" ? [...this.logs] : [];
-    return new Map(logs.map((log) => [log, log.logStartOffset]));
-  }
-
-  private noteStartsKept(starts: ReadonlyMap<PartitionLog, number>): void {
-    for (const [log, start] of starts) {
-      if (!log.isOffline && log.logStartOffset === start) log.noteStartKept();
-    }
+    await this.files.syncDirectoryInBackground(this.path);
   }
 
   /** Up to where a log is compacted; undefined where it never was. */
@@ -266,10 +221,9 @@ export class LogDirectory {
     return this.state.cleanedOffsets.get(log.name)?.offset;
   }
 
-  /** Notes that a log is compacted up to `offset`. */
+  /** Notes that a log is compacted up to `offset`, for the next write of the cleaner checkpoint. */
   noteCleaned(log: PartitionLog, offset: number): void {
     this.state.cleanedOffsets.set(log.name, { partition: log.partition, offset });
-    this.checkpointCleaned();
   }
 
   /** Nothing of a log from `offset` on is compacted. */
@@ -280,62 +234,19 @@ export class LogDirectory {
   /** The log does not lie here any more. The next checkpoints forget it. */
   forget(log: PartitionLog): void {
     this.logs.delete(log);
-    this.isOutdated = true;
+    this.forgetCleaned(log.name);
   }
 
   /** The log's offsets begin anew: it is not compacted. */
   forgetCleaned(name: string): void {
-    if (this.state.cleanedOffsets.delete(name)) this.checkpointCleaned();
+    this.state.cleanedOffsets.delete(name);
   }
 
-  /**
-   * A partition of this name is new. Returns whether checkpoints may have offsets of an earlier one, of
-   * which it must find none after a crash.
-   */
-  beginAnew(name: string): boolean {
-    this.forgetCleaned(name);
-    return this.isOutdated;
-  }
-
-  /** Up to where each log that is there is compacted. */
-  checkpointCleaned(): void {
-    const { cleanedOffsets } = this.state;
-    for (const name of [...cleanedOffsets.keys()]) {
-      if (!this.files.exists(joinPath(this.path, name))) cleanedOffsets.delete(name);
-    }
-    const path = joinPath(this.path, CLEANER_CHECKPOINT);
-    writeOffsetCheckpoint(this.files, path, cleanedOffsets.values());
-  }
-
-  /** Writes all checkpoints. */
-  checkpointAll(): void {
-    this.isOutdated = false;
-    for (const kept of Object.keys(KEPT_OFFSETS)) this.checkpoint(kept as KeptOffsets, "content");
-    this.checkpointCleaned(); // With the names of all of them.
-  }
-
-  /**
-   * What is to be kept of each log, and what was kept of those that are there but could not be opened.
-   * Forgets the latter of what is open or gone.
-   */
-  private offsetsToKeep(kept: KeptOffsets): { partition: TopicPartition; offset: number }[] {
-    const unopened = this.state[kept];
-    const offsets: { partition: TopicPartition; offset: number }[] = [];
-    for (const log of this.logs) {
-      if (unopened.size > 0) unopened.delete(log.name);
-      const offset = KEPT_OFFSETS[kept].offsetOf(log);
-      if (offset !== null) offsets.push({ partition: log.partition, offset });
-    }
-    for (const [name, known] of unopened) {
-      if (this.files.exists(joinPath(this.path, name))) offsets.push(known);
-      else unopened.delete(name);
-    }
-    return offsets;
-  }
-
-  /** Notes an orderly stop; all logs must be closed. */
-  markClean(brokerEpoch: number): void {
-    writeCleanShutdown(this.files, this.path, brokerEpoch);
+  /** Notes an orderly stop; all logs must be closed, and all checkpoints written. */
+  markClean(brokerEpoch: number): Promise<void> {
+    this.inUse = null;
+    const path = joinPath(this.path, CLEAN_SHUTDOWN);
+    return replaceFile(this.files, path, cleanShutdownBytes(brokerEpoch));
   }
 
   /** Gives the lock up; a second call does nothing. */

@@ -91,17 +91,14 @@ Deno.test("log directory: leftovers of checkpoints that were being written do no
   assertEquals(state.problems, []);
 });
 
-Deno.test("log directory: in use it has no clean marker, and a cleaner checkpoint for Kafka", () => {
+Deno.test("log directory: markInUse durably removes the clean-shutdown marker", async () => {
   const files = new MemoryFiles();
   const directory = openDirectory(files);
-  directory.markClean(4);
+  await directory.markClean(4);
   assertEquals(files.readText("/data/.kafka_cleanshutdown"), '{"version":0,"brokerEpoch":4}');
-  directory.markInUse();
-  assertEquals(files.exists("/data/.kafka_cleanshutdown"), false);
-  assertEquals(files.readText("/data/cleaner-offset-checkpoint"), "0\n0\n");
-  files.putText("/data/cleaner-offset-checkpoint", "0\n1\ndemo 0 5\n");
-  directory.markInUse();
-  assertEquals(files.readText("/data/cleaner-offset-checkpoint"), "0\n1\ndemo 0 5\n");
+  files.syncDirectory("/");
+  await directory.markInUse();
+  assertEquals(files.withSyncedNames().list("/data"), []);
 });
 
 Deno.test("log directory: its id is that of meta.properties, empty in folders without", () => {

@@ -1,4 +1,5 @@
 /** What a log is opened with and lives in, and what it answers to an append. */
+import type { ConcurrencyLimit } from "../lib/concurrency_limit.ts";
 import type { LeaderEpochs } from "./leader_epochs.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogSegments, SegmentEnvironment } from "./log_segments.ts";
@@ -10,6 +11,13 @@ export interface LogEnvironment extends SegmentEnvironment {
   readonly onDirty: (log: PartitionLog) => void;
   /** Called once when a log cannot be used any more, by its own work on the disk. */
   readonly onFailure: (log: PartitionLog, error: Error) => void;
+  /** The limit on concurrent fsyncs for the log at `path`. The metadata log has none. */
+  readonly syncLimitOf?: (path: string) => ConcurrencyLimit | undefined;
+  /**
+   * Called when the directory of a new log is created at `path`. If checkpoints still have offsets of
+   * an earlier partition with this name, returns a promise that resolves once they no longer do.
+   */
+  readonly onCreate?: (path: string, name: string) => Promise<unknown> | null;
 }
 
 /** What loading found out about a log. */
@@ -21,6 +29,8 @@ export interface LogState {
   readonly highWatermark: number;
   readonly leaderEpochs: LeaderEpochs;
   readonly producerState: ProducerState;
+  /** Whether `partition.metadata` and the log's directory entry are known to be fsynced. */
+  readonly isTopicIdDurable: boolean;
 }
 
 /** What became of an append. */

@@ -108,8 +108,8 @@ export class LogFlusher {
   }
 
   /** Forces to the device what has waited for it long enough (`flush.ms`). */
-  syncDue(logs: Iterable<PartitionLog>): void {
-    for (const log of logs) if (log.isSyncDue && !log.isOffline) this.sync(log);
+  syncIfDue(log: PartitionLog): void {
+    if (log.isSyncDue && !log.isOffline) this.sync(log);
   }
 
   /** The log is gone: nothing of it is written any more. */

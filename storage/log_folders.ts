@@ -4,7 +4,11 @@
  */
 import { type FileSystem, joinPath } from "../lib/files.ts";
 import type { Random } from "../lib/random.ts";
-import { MalformedFileError, readPartitionMetadata } from "./files_format.ts";
+import {
+  isPartitionMetadataTorn,
+  MalformedFileError,
+  readPartitionMetadata,
+} from "./files_format.ts";
 import { type FolderKind, foldersOf, type LogDirectory } from "./log_directory.ts";
 import {
   asideDirectoryName,
@@ -69,8 +73,8 @@ export class LogFolders {
   }
 
   /**
-   * Whether a folder says that it is this topic's. One that says nothing is not, since the id is on the
-   * device before the first record is; but that of a future log may have been begun just so.
+   * Whether a directory belongs to this topic. One whose topic ID is missing or torn does not: the ID is
+   * fsynced before any record, so it holds nothing durable. A future log may lack the ID, as in Kafka.
    */
   belongsTo(folder: LogFolder, topicId: string): boolean {
     let belongs = true; // Where that cannot be read, opening the log says what is wrong with it.
@@ -81,9 +85,18 @@ export class LogFolders {
         belongs = recorded === topicId || (recorded === null && isFuture);
       } catch (error) {
         if (!(error instanceof MalformedFileError)) throw error;
+        belongs = !this.wasTornByCrash(folder);
       }
     });
     return belongs;
+  }
+
+  /** In a log that is known to have been fsynced, the same content is corruption, for the operator. */
+  private wasTornByCrash(folder: LogFolder): boolean {
+    const { clean, problems, recoveryPoints } = folder.directory.state;
+    const recoveryPoint = recoveryPoints.get(folder.partition)?.offset ?? 0;
+    return !clean && problems.length === 0 && recoveryPoint === 0 &&
+      isPartitionMetadataTorn(this.files, folderPath(folder));
   }
 
   /** Gives the folder of a future log, where there is no current one, the partition's own name. */

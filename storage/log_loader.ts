@@ -11,16 +11,18 @@ import { CorruptBatchError } from "../protocol/records/batch.ts";
 import { CorruptIndexError } from "./index_entries.ts";
 import { LeaderEpochs } from "./leader_epochs.ts";
 import { PartitionLog } from "./log.ts";
-import type { LogEnvironment } from "./log_environment.ts";
+import type { LogEnvironment, LogState } from "./log_environment.ts";
 import type { LogConfig } from "./log_config.ts";
 import { LogSegments } from "./log_segments.ts";
 import {
+  isPartitionMetadataTorn,
   LEADER_EPOCH_CHECKPOINT,
   MalformedFileError,
   PARTITION_METADATA,
   readPartitionMetadata,
   writePartitionMetadata,
 } from "./files_format.ts";
+import { createLog } from "./new_log.ts";
 import { ProducerState } from "./producer_state.ts";
 import { DamagedLogError, remedyFor } from "./recovery/damage.ts";
 import { recoverLog } from "./recovery/recover_log.ts";
@@ -36,7 +38,11 @@ import {
 import { describeRebuild } from "./segment_indexes.ts";
 import { readEnd, readNextOffset, type SegmentEnd } from "./segment_scan.ts";
 import { completeSwaps, isLeftover } from "./swap_recovery.ts";
-import { partitionDirectoryName, type TopicPartition } from "./topic_partition.ts";
+import {
+  CLUSTER_METADATA_TOPIC,
+  partitionDirectoryName,
+  type TopicPartition,
+} from "./topic_partition.ts";
 
 export interface LoadOptions {
   readonly partition: TopicPartition;
@@ -72,7 +78,12 @@ export function tryLoadLog(
   environment: LogEnvironment,
   options: LoadOptions,
 ): PartitionLog | RecoveryJob {
-  const folder = openFolder(environment, options);
+  const { files } = environment;
+  files.makeDirectory(options.directory);
+  // Files are asked for by this list: one that is not there costs much more to look for.
+  const names = fileNames(files, options.directory);
+  if (names.size === 0) return createLog(environment, options);
+  const folder = openFolder(environment, options, names);
   const { unsafe, end } = checkFolder(folder, options);
   if (unsafe.length > 0) return recoveryJob(environment, folder, options, unsafe);
   const state = completeState(environment, folder, options, end);
@@ -80,7 +91,7 @@ export function tryLoadLog(
   if (state.producerState.endOffset < state.logEndOffset) {
     return recoveryJob(environment, folder, options, []);
   }
-  return new PartitionLog(environment, options.partition, options.topicId, state);
+  return openLog(environment, options, state);
 }
 
 /**
@@ -93,10 +104,22 @@ export function loadRecovered(
 ): PartitionLog {
   if (damage !== null) throw new DamagedLogError(damage);
   for (const report of reports) options.report(report);
-  const folder = openFolder(environment, options, rewritten);
+  const names = fileNames(environment.files, options.directory);
+  const folder = openFolder(environment, options, names, rewritten);
   const state = completeState(environment, folder, options);
   state.producerState.remember(recalled);
-  return new PartitionLog(environment, options.partition, options.topicId, state);
+  return openLog(environment, options, state);
+}
+
+function openLog(
+  environment: LogEnvironment,
+  { partition, topicId }: LoadOptions,
+  state: LogState & { readonly hasLostEpochs: boolean },
+): PartitionLog {
+  const log = new PartitionLog(environment, partition, topicId, state);
+  if (state.hasLostEpochs) log.syncs.leaderEpochsBeforeAcks();
+  else log.noteStartKept();
+  return log;
 }
 
 /** A partition's folder without leftovers, its segments in order, and what is odd about them. */
@@ -105,20 +128,20 @@ interface LogFolder {
   readonly leaderEpochs: LeaderEpochs;
   /** The base offsets of segments whose indexes are missing or no indexes. */
   readonly unindexed: readonly number[];
+  /** Whether `partition.metadata` was there already. */
+  readonly hadTopicId: boolean;
 }
 
 /** `rewritten` are the base offsets of segments whose indexes are known to be right. */
 function openFolder(
   environment: LogEnvironment,
   options: LoadOptions,
+  names: ReadonlySet<string>,
   rewritten: readonly number[] = [],
 ): LogFolder {
-  const { directory, topicId, config, report } = options;
+  const { directory, config, report } = options;
   const { files } = environment;
-  files.makeDirectory(directory);
-  // Files are asked for by this list: one that is not there costs much more to look for.
-  let names = fileNames(files, directory);
-  claimDirectory(files, directory, names, topicId);
+  const hadTopicId = claimDirectory(files, names, options);
   if (!names.has(LEADER_EPOCH_CHECKPOINT)) {
     files.openWrite(joinPath(directory, LEADER_EPOCH_CHECKPOINT)).close();
   }
@@ -132,7 +155,7 @@ function openFolder(
   }
   removeOrphanedIndexes(files, directory, names);
   const unindexed = openSegments(names, segments, options, rewritten);
-  return { segments, leaderEpochs, unindexed };
+  return { segments, leaderEpochs, unindexed, hadTopicId };
 }
 
 function fileNames(files: FileSystem, directory: string): Set<string> {
@@ -149,20 +172,26 @@ function withRemedy<T>(directory: string, read: () => T): T {
   }
 }
 
-/** Checks that the folder belongs to the topic, or notes that it does from now on. */
+/** Checks that the directory belongs to the topic and returns true, or records that it now does. */
 function claimDirectory(
   files: FileSystem,
-  directory: string,
   names: ReadonlySet<string>,
-  topicId: string,
-): void {
-  if (!names.has(PARTITION_METADATA)) return writePartitionMetadata(files, directory, topicId);
+  { directory, topicId, partition }: LoadOptions,
+): boolean {
+  // No other topic ever has the metadata log's name, so its topic ID can always be restored.
+  const isMissing = !names.has(PARTITION_METADATA) ||
+    (partition.topic === CLUSTER_METADATA_TOPIC && isPartitionMetadataTorn(files, directory));
+  if (isMissing) {
+    writePartitionMetadata(files, directory, topicId);
+    return false;
+  }
   const recorded = withRemedy(directory, () => readPartitionMetadata(files, directory));
   if (recorded !== topicId) {
     throw new MalformedFileError(
       `${directory} belongs to topic id ${recorded}, not ${topicId}; move it away to start anew`,
     );
   }
+  return true;
 }
 
 const INDEX_NAME = /^(\d{20})\.(?:index|timeindex|txnindex)$/;
@@ -322,7 +351,7 @@ function recoveryJob(
 /** What a log is made of whose files are as they have to be. */
 function completeState(
   { files, clock }: LogEnvironment,
-  { segments, leaderEpochs }: LogFolder,
+  { segments, leaderEpochs, hadTopicId }: LogFolder,
   options: LoadOptions,
   end?: SegmentEnd,
 ) {
@@ -339,8 +368,8 @@ function completeState(
   }
   const logStartOffset = Math.max(options.logStartOffset, segments.first.baseOffset);
   leaderEpochs.truncateFromEnd(logEndOffset);
+  const hasLostEpochs = !leaderEpochs.isWritten;
   leaderEpochs.truncateFromStart(logStartOffset);
-  leaderEpochs.persist();
   const producerState = new ProducerState(files, directory, partitionDirectoryName(partition));
   producerState.removeStraySnapshots(new Set(segments.baseOffsets));
   producerState.reload(logStartOffset, logEndOffset, clock.now(), config.producerIdExpirationMs);
@@ -352,5 +381,8 @@ function completeState(
     highWatermark: options.highWatermark,
     leaderEpochs,
     producerState,
+    hasLostEpochs,
+    isTopicIdDurable: hadTopicId &&
+      (options.clean || options.recoveryPoint > segments.first.baseOffset),
   };
 }

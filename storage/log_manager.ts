@@ -1,16 +1,18 @@
 /**
  * All logs of a node: where they lie, opening and deleting them, periodic work, and closing in order.
  */
-import type { Clock } from "../lib/clock.ts";
+import { afterSockets, type Clock } from "../lib/clock.ts";
 import { type CleanerOptions, LogCleaner } from "./cleaner/log_cleaner.ts";
 import { type FileSystem, isDiskFailure, joinPath } from "../lib/files.ts";
 import { Listeners } from "../lib/listeners.ts";
 import type { LogOutput } from "../lib/log_output.ts";
+import { Pacer } from "../lib/pacer.ts";
 import type { Random } from "../lib/random.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { CheckpointedCuts } from "./checkpointed_cuts.ts";
 import { DeletedLogs } from "./deleted_logs.ts";
 import { DirectoryFailures } from "./directory_failures.ts";
+import { DirectoryIo } from "./directory_io.ts";
 import { FutureLogs, type PlacedLog } from "./future_logs.ts";
 import type { PartitionLog } from "./log.ts";
 import { LogClosing } from "./log_closing.ts";
@@ -65,8 +67,8 @@ export class LogManager {
   private readonly deleted: DeletedLogs;
   /** Copies that are on their way to other directories (KIP-113). */
   readonly futures: FutureLogs;
-  /** Directories whose checkpoints know partitions that left them in this turn. */
-  private readonly outdated = new Set<LogDirectory>();
+  readonly io: DirectoryIo;
+  private readonly pacer: Pacer;
   private readonly failures: DirectoryFailures;
   readonly cuts: CheckpointedCuts;
   private readonly flushed = new Listeners<[log: PartitionLog, endOffset: number]>();
@@ -94,18 +96,28 @@ export class LogManager {
       options.logger,
       (log, endOffset) => this.flushed.tell(log, endOffset),
     );
-    this.opener = new LogOpener(this.environment, options.recovery, options.logger);
+    const pacer = this.pacer = new Pacer(clock, (run) => afterSockets(clock, run));
+    const files = openFiles.sparing;
+    const io = this.io = new DirectoryIo({
+      ...options,
+      files,
+      pacer,
+      onFailure: takeOffline,
+      onRetry: failedIn,
+    });
+    const environment = { ...this.environment, syncLimitOf: io.syncLimitOf, onCreate: io.onCreate };
+    this.opener = new LogOpener(environment, options.recovery, options.logger);
     this.folders = new LogFolders(options.files, random, options.directories, within);
     this.cuts = new CheckpointedCuts({
       directoryOf: (log) => this.directoryOf.get(log),
-      within,
-      onFailure: failedIn,
+      checkpointsOf: io.checkpointsOf,
       stopCleaning: (log) => this.cleaner?.forget(log),
     });
     this.deleted = new DeletedLogs({ files: options.files, clock, onFailure: failedIn });
     this.futures = new FutureLogs({
       files: options.files,
       random,
+      io,
       open: (log) => this.opener.open(log),
       directoryOf: (log) => this.directoryOf.get(log),
       onBegin: (log) => this.cleaner?.forget(log),
@@ -116,16 +128,19 @@ export class LogManager {
     this.work = new PeriodicWork(options, {
       clock,
       logger: options.logger,
-      directories: options.directories,
+      pacer,
       logs: () => this.logs.values(),
-      failedIn,
-      syncDue: () => this.flusher.syncDue(this.withFutures()),
+      logsAndFutures: () => this.withFutures(),
+      checkpoint: (kind) => io.checkpoint(kind),
+      syncIfDue: (log) => this.flusher.syncIfDue(log),
     });
     this.cleaner = options.cleaner === null ? null : new LogCleaner(options.cleaner, {
       clock,
       logger: options.cleaner.logger ?? options.logger,
+      pacer,
       logs: () => this.cleanable(),
-      directoryOf: (log) => this.directoryOf.get(log),
+      directoryOf: (log) => this.futures.of(log.partition) ? undefined : this.directoryOf.get(log),
+      checkpointsOf: io.checkpointsOf,
       enforceRetention: (log) => this.work.enforceRetentionOf(log),
       onDiskFailure: takeOffline,
       cipher: options.cipher,
@@ -191,8 +206,10 @@ export class LogManager {
    * Recovers the logs that are about to be opened, off the event loop, where an unclean stop or damage
    * made that necessary. Throws `JobAbortedError` where `stopRecovery` was called before the end.
    */
-  recover(logs: readonly LogToOpen[]): ReturnType<LogOpener["recover"]> {
-    return this.opener.recover(logs);
+  async recover(logs: readonly LogToOpen[]): ReturnType<LogOpener["recover"]> {
+    const result = await this.opener.recover(logs);
+    await this.io.markInUse();
+    return result;
   }
 
   /** Ends recovery soon; every log stays as recoverable as it was. */
@@ -234,13 +251,11 @@ export class LogManager {
   ): PartitionLog {
     const name = partitionDirectoryName(partition);
     this.unopened.set(name, directory);
-    const isThere = this.options.files.exists(partitionPath(directory, partition));
-    if (!isThere && directory.beginAnew(name)) this.checkpointSoon(directory);
     const log = this.opener.open({ partition, topicId, config, directory });
     this.unopened.delete(name);
     this.logs.set(name, log);
     this.directoryOf.set(log, directory);
-    directory.logs.add(log);
+    this.io.add(log, directory);
     return log;
   }
 
@@ -309,19 +324,6 @@ export class LogManager {
     this.cleaner?.forget(log);
   }
 
-  /** At the end of this turn: before anybody knows of a log that has just come, or begun anew. */
-  private checkpointSoon(directory: LogDirectory): void {
-    if (this.outdated.size === 0) this.whenFlushed(() => this.checkpointOutdated());
-    this.outdated.add(directory);
-  }
-
-  private checkpointOutdated(): void {
-    for (const directory of this.outdated) {
-      this.failures.within(directory, () => directory.checkpointAll());
-    }
-    this.outdated.clear();
-  }
-
   /** A copy has taken a log's place; the old log's folder, which has its last name, goes a little later. */
   private install(old: PlacedLog, oldFolder: string, now: PlacedLog): void {
     const cleanedOffset = old.directory.cleanedOffset(old.log);
@@ -329,24 +331,19 @@ export class LogManager {
     this.deleted.add(old.log, old.directory, oldFolder);
     this.logs.set(now.log.name, now.log);
     this.directoryOf.set(now.log, now.directory);
-    for (const { directory } of [old, now]) this.checkpointSoon(directory);
     if (cleanedOffset !== undefined) {
-      this.failures.within(now.directory, () => now.directory.noteCleaned(now.log, cleanedOffset));
+      now.directory.noteCleaned(now.log, Math.min(cleanedOffset, now.log.activeSegmentOffset));
+      void this.io.checkpointsOf(now.directory).write("cleanedOffsets");
     }
     // Whoever waits for what the old log was to bring to file or device is told of the new one.
     this.flusher.markDirty(now.log);
   }
 
-  /** Begins the periodic work. */
-  start(): void {
-    for (const directory of this.options.directories) {
-      this.failures.within(directory, () => {
-        directory.markInUse();
-        directory.checkpointAll();
-      });
-    }
+  /** Starts the periodic work. Resolves once the checkpoints match the open logs; never rejects. */
+  start(): Promise<void> {
     this.work.start();
     this.cleaner?.start();
+    return this.io.start();
   }
 
   /** The broker's settings of the cleaner have changed. */
@@ -359,7 +356,6 @@ export class LogManager {
     for (const log of logs) this.forget(log);
     this.deleted.abandon(directory);
     this.opener.abandon(directory);
-    this.outdated.delete(directory);
   }
 
   /** Says which directories could not be opened. */
@@ -374,13 +370,10 @@ export class LogManager {
     this.deleted.abandon();
     this.flusher.flush();
     const incomplete = new Set(this.unopened.values());
-    const closing = new LogClosing(this.options.files, this.options.logger);
+    const closing = new LogClosing(this.options.files, this.options.logger, this.pacer);
     await Promise.all(this.options.directories.map(async (directory) => {
       if (await closing.close(directory) && !incomplete.has(directory)) {
-        this.failures.within(directory, () => {
-          directory.checkpointAll();
-          directory.markClean(brokerEpoch);
-        });
+        await this.io.markClean(directory, brokerEpoch);
       }
       directory.release();
     }));

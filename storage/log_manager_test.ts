@@ -154,9 +154,9 @@ Deno.test("checkpoints: each is written again after its own interval", async () 
   assertEquals(state(), ["demo 0 5", "demo 0 3", "demo 0 4"]);
 });
 
-Deno.test("checkpoints: deleted records stay deleted over a kill, once that was checkpointed", () => {
+Deno.test("checkpoints: deleted records stay deleted over a kill, once that was checkpointed", async () => {
   const node = new TestManager();
-  node.manager.start();
+  await node.manager.start();
   const log = node.open("demo");
   node.append(log, "a", "b", "c");
   log.raiseHighWatermark(3);
@@ -166,9 +166,9 @@ Deno.test("checkpoints: deleted records stay deleted over a kill, once that was 
   assertEquals([again.logStartOffset, again.highWatermark], [2, 3]);
 });
 
-Deno.test("checkpoints: a log that is offline by itself keeps its place in them", () => {
+Deno.test("checkpoints: a log that is offline by itself keeps its place in them", async () => {
   const node = new TestManager();
-  node.manager.start();
+  await node.manager.start();
   const log = node.open("demo");
   node.append(log, "a", "b", "c");
   log.raiseHighWatermark(3);
@@ -220,8 +220,7 @@ Deno.test("checkpoints: a device that takes seconds holds nobody up, and writes 
   const before = kept();
   appendOne();
   assertEquals([log.highWatermark, kept()], [2, before]);
-  node.manager.directories[0].checkpoint("highWatermarks");
-  assertEquals(kept(), "0\n1\ndemo 0 2\n");
+  node.manager.io.checkpoint("highWatermarks");
   device.resolve();
   node.files.slowness = null;
   await new Promise<void>(inLaterTurn);

@@ -44,7 +44,8 @@ export class LogParts {
     this.producerState = state.producerState;
     const nowMs = environment.clock.monotonic();
     this.device = new DeviceProgress(state.recoveryPoint, state.logEndOffset, nowMs);
-    this.syncs = new LogSync(this, onFailure);
+    if (!state.isTopicIdDurable) this.device.noteTouched();
+    this.syncs = new LogSync(this, state.isTopicIdDurable, onFailure);
     this.startOffset = state.logStartOffset;
     this.endOffset = state.logEndOffset;
     this.highWatermark = Math.min(Math.max(state.highWatermark, this.startOffset), this.endOffset);
@@ -61,6 +62,15 @@ export class LogParts {
   /** Whether the log may still be shortened. */
   get isInUse(): boolean {
     return !this.isClosing && !this.isReleased;
+  }
+
+  /** Whether something has waited longer than `flush.ms` for an fsync. */
+  get isSyncDue(): boolean {
+    const { sinceMs } = this.device;
+    const { flushMs } = this.segments.config;
+    // The clock is the costly part of a scan over thousands of logs, and `flush.ms` is rarely set.
+    if (sinceMs === null || flushMs >= Number.MAX_SAFE_INTEGER) return false;
+    return this.environment.clock.monotonic() - sinceMs >= flushMs;
   }
 
   /** What there is to be brought to the device. */
@@ -80,7 +90,7 @@ export class LogParts {
     producerState.takeSnapshot();
   }
 
-  /** Takes over what another log, of which this is a copy, knows besides records, and is as durable. */
+  /** Takes over what another log, of which this is a copy, knows besides records. */
   takeOver(original: LogParts): void {
     const { durableOffset } = this.device;
     if (durableOffset < original.device.durableOffset) {

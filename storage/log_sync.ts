@@ -3,12 +3,18 @@
  * device up to" never skips one. What there is to do is looked up when its turn comes: however many
  * segments are rolled, and deleted again, while the device is busy, one sync is to come for all of them
  * (`UnifiedLog.flushUptoOffsetExclusive` in Kafka).
+ *
+ * `partition.metadata` is fsynced before any record counts as durable. So a log whose topic ID was lost
+ * in a power failure holds only records that the same failure was allowed to lose.
  */
 import { pause } from "../lib/clock.ts";
+import type { ConcurrencyLimit } from "../lib/concurrency_limit.ts";
 import { OneAtATime } from "../lib/one_at_a_time.ts";
-import { isOutOfDescriptors, parentPath } from "../lib/files.ts";
+import { isOutOfDescriptors, joinPath, parentPath } from "../lib/files.ts";
+import { PARTITION_METADATA, writePartitionMetadata } from "./files_format.ts";
 import type { LogParts } from "./log_parts.ts";
 import type { Segment } from "./segment.ts";
+import { syncFile } from "./sync_file.ts";
 
 /** After how long it is tried again where descriptors were short, in milliseconds. */
 const RETRY_MS = 100;
@@ -19,15 +25,75 @@ export class LogSync {
   private isWaiting = false;
   /** Up to this segment the log's folder is on the device, with the names of all files; -1: nothing is. */
   private namedOffset: number;
+  /** How many writes must complete before appended records may be acknowledged. */
+  private blockers = 0;
+  private readonly limit: ConcurrencyLimit | undefined;
 
   /** @param onFailure Told of what fails where nobody waits for it. */
   constructor(
     private readonly parts: LogParts,
+    private isTopicIdDurable: boolean,
     private readonly onFailure: (error: unknown) => void,
   ) {
     const { segments, device } = parts;
     const { baseOffset } = segments.active;
     this.namedOffset = device.recoveryPoint > baseOffset ? baseOffset : -1;
+    this.limit = parts.environment.syncLimitOf?.(segments.directory);
+  }
+
+  /** Whether appended records must not be acknowledged yet. */
+  get blocksAcks(): boolean {
+    return this.blockers > 0;
+  }
+
+  /** Later fsyncs of this log wait for `ready`. The log goes offline if it rejects. */
+  delayUntil(ready: Promise<unknown>): Promise<unknown> {
+    ready.catch(() => {}); // The queue may reach it only after it has rejected.
+    const reached = this.queue.run(() => ready);
+    reached.catch(this.onFailure);
+    return reached;
+  }
+
+  /** The same, and no record is acknowledged until then. */
+  blockAcksUntil(ready: Promise<unknown>): void {
+    this.block(this.delayUntil(ready));
+  }
+
+  private block(done: Promise<unknown>): void {
+    this.blockers++;
+    done.then(() => this.blockers--, this.onFailure);
+  }
+
+  /**
+   * Writes `partition.metadata` once the checkpoints have dropped an earlier partition with this name.
+   * Until then a restart treats the directory as a stray, so their offsets never apply to this log.
+   */
+  writeTopicIdAfter(checkpointed: Promise<unknown>, topicId: string): void {
+    const { parts } = this;
+    const ready = this.delayUntil(checkpointed);
+    this.block(this.run(async () => {
+      await ready;
+      if (parts.isReleased) return;
+      writePartitionMetadata(parts.environment.files, parts.segments.directory, topicId);
+    }));
+  }
+
+  /** Fsyncs the leader epoch checkpoint, if it has changed. */
+  leaderEpochs(): Promise<void> {
+    return this.run(() => this.parts.leaderEpochs.persistInBackground());
+  }
+
+  /** The same, and no record is acknowledged until then: the file has epochs that the log has lost. */
+  leaderEpochsBeforeAcks(): void {
+    this.block(this.leaderEpochs());
+  }
+
+  /** The same if the log start offset has moved past epochs in the file. */
+  leaderEpochsStartSoon(): void {
+    const { leaderEpochs } = this.parts;
+    if (leaderEpochs.isStartRaised) {
+      this.run(() => leaderEpochs.persistStart()).catch(this.onFailure);
+    }
   }
 
   /**
@@ -38,7 +104,7 @@ export class LogSync {
     const { environment: { clock } } = this.parts;
     const attempt = async (): Promise<void> => {
       try {
-        await work();
+        await (this.limit === undefined ? work() : this.limit.run(work));
       } catch (error) {
         if (!isOutOfDescriptors(error)) throw error;
         await pause(clock, RETRY_MS);
@@ -110,12 +176,14 @@ export class LogSync {
   private async bringNames(): Promise<void> {
     const { segments, environment: { files }, isReleased } = this.parts;
     const { baseOffset } = segments.active;
-    if (baseOffset <= this.namedOffset || isReleased) return;
-    const isNew = this.namedOffset < 0;
+    const isNew = !this.isTopicIdDurable;
+    if ((baseOffset <= this.namedOffset && !isNew) || isReleased) return;
     this.namedOffset = baseOffset;
     try {
+      if (isNew) await syncFile(files, joinPath(segments.directory, PARTITION_METADATA));
       await files.syncDirectoryInBackground(segments.directory);
       if (isNew) await files.syncDirectoryInBackground(parentPath(segments.directory));
+      this.isTopicIdDurable = true;
     } catch (error) {
       this.namedOffset = -1;
       throw error;

@@ -44,7 +44,9 @@ export class LogTruncation {
       return true;
     }
     await this.run(cut);
-    await this.settle(parts.leaderEpochs.persistInBackground(), waitsForDevice);
+    if (!parts.leaderEpochs.isWritten) {
+      await this.settle(parts.syncs.leaderEpochs(), waitsForDevice);
+    }
     return false;
   }
 
@@ -64,7 +66,7 @@ export class LogTruncation {
       throw error;
     }
     const onDevice = syncs.activeSegment().finally(() => leaderEpochs.release());
-    await this.settle(onDevice.then(() => leaderEpochs.persistInBackground()), waitsForDevice);
+    await this.settle(onDevice.then(() => syncs.leaderEpochs()), waitsForDevice);
   }
 
   private async settle(work: Promise<void>, isAwaited: boolean): Promise<void> {

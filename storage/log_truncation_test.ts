@@ -196,8 +196,8 @@ Deno.test("truncation: no checkpoint of the node knows what was cut", async () =
   await log.sync();
   log.raiseHighWatermark(4);
   log.raiseLogStart(3);
-  directory.checkpointAll();
   directory.noteCleaned(log, 3);
+  await node.manager.io.checkpointsOf(directory).writeAll();
   assertEquals(await node.manager.truncateTo(log, 2), true);
   assertEquals(directory.cleanedOffset(log), 2);
   const { state } = node.crashed().manager.directories[0];

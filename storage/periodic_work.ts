@@ -4,9 +4,13 @@
  */
 import { type Clock, every, type Timer } from "../lib/clock.ts";
 import type { LogOutput } from "../lib/log_output.ts";
+import type { Pacer, Steps } from "../lib/pacer.ts";
+import type { CheckpointKind } from "./directory_checkpoints.ts";
 import type { PartitionLog } from "./log.ts";
-import type { KeptOffsets, LogDirectory } from "./log_directory.ts";
 import { RetentionWork } from "./retention_work.ts";
+
+/** A visit usually costs less than yielding does. */
+const LOGS_PER_STEP = 16;
 
 /** How often what is done, in milliseconds. */
 export interface WorkIntervals {
@@ -24,16 +28,18 @@ export interface WorkIntervals {
 export interface PeriodicWorkContext {
   readonly clock: Clock;
   readonly logger: LogOutput;
-  readonly directories: readonly LogDirectory[];
+  readonly pacer: Pacer;
   readonly logs: () => Iterable<PartitionLog>;
-  /** Something could not be done in a directory. */
-  readonly failedIn: (directory: LogDirectory, error: unknown) => void;
-  /** Forces to the device what has waited for it long enough. */
-  readonly syncDue: () => void;
+  readonly logsAndFutures: () => Iterable<PartitionLog>;
+  /** Starts writing a checkpoint in every directory that is online. */
+  readonly checkpoint: (kind: CheckpointKind) => void;
+  /** Fsyncs the log if it has waited for `flush.ms`. */
+  readonly syncIfDue: (log: PartitionLog) => void;
 }
 
 export class PeriodicWork {
   private timers: Timer[] = [];
+  private isStopped = false;
   private readonly retention: RetentionWork;
 
   constructor(
@@ -44,16 +50,14 @@ export class PeriodicWork {
   }
 
   start(): void {
-    const { clock, logs, syncDue } = this.context;
+    const { clock, logs, logsAndFutures, syncIfDue } = this.context;
     const { intervals } = this;
     this.timers = [
       this.checkpoint(intervals.checkpointIntervalMs, "recoveryPoints"),
       this.checkpoint(intervals.startCheckpointIntervalMs, "logStartOffsets"),
       this.checkpoint(intervals.highWatermarkIntervalMs, "highWatermarks"),
-      every(clock, intervals.producerExpiryIntervalMs, () => {
-        for (const log of logs()) log.expireProducers();
-      }),
-      every(clock, intervals.flushCheckIntervalMs, syncDue),
+      this.scan(intervals.producerExpiryIntervalMs, logs, (log) => log.expireProducers()),
+      this.scan(intervals.flushCheckIntervalMs, logsAndFutures, syncIfDue),
       clock.schedule(intervals.initialTaskDelayMs, () => {
         this.enforceRetention();
         const { retentionCheckIntervalMs } = intervals;
@@ -62,19 +66,34 @@ export class PeriodicWork {
     ];
   }
 
-  /** Where the device takes longer than the interval, the next time is left out. */
-  private checkpoint(intervalMs: number, kept: KeptOffsets): Timer {
-    const { clock, directories, failedIn } = this.context;
-    const underWay = new Set<LogDirectory>();
+  private checkpoint(intervalMs: number, kind: CheckpointKind): Timer {
+    return every(this.context.clock, intervalMs, () => this.context.checkpoint(kind));
+  }
+
+  /** Visits all logs periodically and incrementally. A scan is skipped while the last one runs. */
+  private scan(
+    intervalMs: number,
+    logs: () => Iterable<PartitionLog>,
+    visit: (log: PartitionLog) => void,
+  ): Timer {
+    const { clock, pacer } = this.context;
+    let isRunning = false;
     return every(clock, intervalMs, () => {
-      for (const directory of directories) {
-        if (directory.isOffline || underWay.has(directory)) continue;
-        underWay.add(directory);
-        directory.checkpointInBackground(kept)
-          .catch((error) => failedIn(directory, error))
-          .finally(() => underWay.delete(directory));
-      }
+      if (isRunning) return;
+      const running = pacer.run(this.visitAll(logs(), visit));
+      isRunning = running instanceof Promise;
+      if (running instanceof Promise) running.finally(() => isRunning = false);
     });
+  }
+
+  private *visitAll(logs: Iterable<PartitionLog>, visit: (log: PartitionLog) => void): Steps<void> {
+    let visited = 0;
+    for (const log of logs) {
+      visit(log);
+      if (++visited % LOGS_PER_STEP !== 0) continue;
+      yield;
+      if (this.isStopped) return;
+    }
   }
 
   /** Deletes what the logs no longer keep; that of compacted ones is deleted by their cleaner. */
@@ -92,6 +111,7 @@ export class PeriodicWork {
   }
 
   stop(): void {
+    this.isStopped = true;
     for (const timer of this.timers) timer.cancel();
   }
 }

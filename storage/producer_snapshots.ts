@@ -21,8 +21,8 @@ export class ProducerSnapshots {
   /** Ascending. */
   private offsets: number[];
 
-  constructor(private readonly files: FileSystem, public directory: string) {
-    this.offsets = files.list(directory)
+  constructor(private readonly files: FileSystem, public directory: string, offsets?: number[]) {
+    this.offsets = offsets ?? files.list(directory)
       .filter(({ name }) => /^\d{20}\.snapshot$/.test(name))
       .map(({ name }) => Number(name.slice(0, 20)))
       .sort((a, b) => a - b);

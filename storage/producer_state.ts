@@ -53,8 +53,14 @@ export class ProducerState {
   endOffset = 0;
   private readonly snapshots: ProducerSnapshots;
 
-  constructor(files: FileSystem, directory: string, private readonly partitionName: string) {
-    this.snapshots = new ProducerSnapshots(files, directory);
+  /** @param snapshotOffsets Saves listing the directory if the caller knows them. */
+  constructor(
+    files: FileSystem,
+    directory: string,
+    private readonly partitionName: string,
+    snapshotOffsets?: number[],
+  ) {
+    this.snapshots = new ProducerSnapshots(files, directory, snapshotOffsets);
   }
 
   get entries(): ReadonlyMap<number, ProducerEntry> {

@@ -4,6 +4,7 @@
  */
 import type { Clock } from "../lib/clock.ts";
 import type { LogOutput } from "../lib/log_output.ts";
+import { STEP_MS_MAX } from "../lib/pacer.ts";
 import type { PartitionLog } from "./log.ts";
 import type { Expired, RetentionReason } from "./retention.ts";
 
@@ -14,6 +15,7 @@ export class RetentionWork {
   /** Logs of which more is to be deleted than one turn allows, and how many segments have gone. */
   private readonly underWay = new Map<PartitionLog, Map<RetentionReason, number>>();
   private isPassing = false;
+  private isResumeScheduled = false;
 
   constructor(private readonly clock: Clock, private readonly logger: LogOutput) {}
 
@@ -25,7 +27,8 @@ export class RetentionWork {
   }
 
   private pass(logs: Iterator<PartitionLog>): void {
-    for (let i = 0; i < LOGS_PER_TURN; i++) {
+    const untilMs = this.clock.monotonic() + STEP_MS_MAX;
+    for (let i = 0; i < LOGS_PER_TURN && this.clock.monotonic() < untilMs; i++) {
       const next = logs.next();
       if (next.done) {
         this.isPassing = false;
@@ -41,13 +44,27 @@ export class RetentionWork {
     if (!this.underWay.has(log)) this.step(log, new Map());
   }
 
+  /** One timer serves all logs, so that their deletions do not add up in one event loop iteration. */
+  private resumeSoon(): void {
+    if (this.isResumeScheduled) return;
+    this.isResumeScheduled = true;
+    this.clock.schedule(0, () => {
+      this.isResumeScheduled = false;
+      const untilMs = this.clock.monotonic() + STEP_MS_MAX;
+      for (const [log, gone] of this.underWay.entries().take(LOGS_PER_TURN)) {
+        this.step(log, gone);
+        if (this.clock.monotonic() >= untilMs) break;
+      }
+      if (this.underWay.size > 0) this.resumeSoon();
+    });
+  }
+
   private step(log: PartitionLog, gone: Map<RetentionReason, number>): void {
     const expired = this.deleteSome(log);
     for (const { reason, count } of expired) gone.set(reason, (gone.get(reason) ?? 0) + count);
     if (expired.length > 0) {
       this.underWay.set(log, gone);
-      this.clock.schedule(0, () => this.step(log, gone));
-      return;
+      return this.resumeSoon();
     }
     this.underWay.delete(log);
     for (const [because, segments] of gone) {

@@ -11,6 +11,7 @@ import type { BatchView } from "../protocol/records/batch.ts";
 import type { SendFile } from "../protocol/schema/schema.ts";
 import { type FirstBatch, firstBatchOf, NO_BATCH, readFirstBatch } from "./first_batch.ts";
 import { SegmentIndexes, type SegmentIndexOptions } from "./segment_indexes.ts";
+import { syncFile } from "./sync_file.ts";
 import type { TailCache, TailChunk } from "./tail.ts";
 import { TransactionIndex } from "./transaction_index.ts";
 
@@ -25,6 +26,8 @@ const WRITTEN_THROUGH_BYTES = 256 << 10;
 
 /** A relative offset is an int32 in the indexes. */
 const RELATIVE_OFFSET_MAX = 0x7fffffff;
+
+const NO_BYTES = new Uint8Array(0);
 
 export const LOG_SUFFIX = ".log";
 export const INDEX_SUFFIX = ".index";
@@ -105,25 +108,19 @@ export class Segment {
 
   /** Makes the files of a new segment. What an earlier one of that name left is lost. */
   create(preallocatedBytes = this.options.preallocatedBytes ?? 0): this {
-    const [log, index, timeIndex, transactionIndex] = this.paths;
-    this.createFile(log, preallocatedBytes);
-    this.preallocated = preallocatedBytes > 0;
-    this.createFile(index);
-    this.createFile(timeIndex);
-    this.options.files.remove(transactionIndex);
-    this.indexes.reset();
+    this.createFirst(preallocatedBytes);
+    this.options.files.remove(this.paths[3]);
     return this;
   }
 
-  /** Not kept open: most partitions of a large broker are idle, and each handle counts. */
-  private createFile(path: string, length = 0): void {
-    const file = this.options.files.openWrite(path);
-    try {
-      file.truncate(0);
-      if (length > 0) file.truncate(length);
-    } finally {
-      file.close();
-    }
+  /** The same in an empty directory. The files are not kept open, since most logs are idle. */
+  createFirst(preallocatedBytes = this.options.preallocatedBytes ?? 0): this {
+    const { files } = this.options;
+    for (const path of this.paths.slice(0, 3)) files.writeFile(path, NO_BYTES);
+    this.preallocated = preallocatedBytes > 0;
+    if (this.preallocated) preallocate(files, this.logPath, preallocatedBytes);
+    this.indexes.reset();
+    return this;
   }
 
   /** Takes over the files that are there. */
@@ -389,11 +386,10 @@ export class Segment {
   }
 }
 
-async function syncFile(files: FileSystem, path: string): Promise<void> {
-  if (!files.exists(path)) return;
-  const file = files.openWrite(path);
+function preallocate(files: FileSystem, path: string, length: number): void {
+  const file = files.openExisting(path);
   try {
-    await file.syncData();
+    file.truncate(length);
   } finally {
     file.close();
   }

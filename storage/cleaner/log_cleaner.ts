@@ -9,6 +9,8 @@ import type { Clock, Timer } from "../../lib/clock.ts";
 import { isDiskFailure, isOutOfDescriptors } from "../../lib/files.ts";
 import { JobAbortedError } from "../../lib/jobs.ts";
 import type { LogOutput } from "../../lib/log_output.ts";
+import type { Pacer, Steps } from "../../lib/pacer.ts";
+import type { DirectoryCheckpoints } from "../directory_checkpoints.ts";
 import type { BatchCipher } from "../encryption/batch_cipher.ts";
 import { type EncryptionKeys, NO_KEYS } from "../encryption/encryption_keys.ts";
 import type { PartitionLog } from "../log.ts";
@@ -36,8 +38,11 @@ export interface CleanerOptions {
 export interface CleanerContext {
   readonly clock: Clock;
   readonly logger: LogOutput;
+  readonly pacer: Pacer;
   readonly logs: () => Iterable<PartitionLog>;
+  /** Undefined if the log must not be compacted, because it is deleted or being moved. */
   readonly directoryOf: (log: PartitionLog) => LogDirectory | undefined;
+  readonly checkpointsOf: (directory: LogDirectory) => DirectoryCheckpoints;
   /** Deletes what a log's retention no longer keeps. */
   readonly enforceRetention: (log: PartitionLog) => void;
   readonly onDiskFailure: (directory: LogDirectory, error: Error) => void;
@@ -130,23 +135,30 @@ export class LogCleaner {
 
   /** Compacts one log after the other until none is dirty enough. */
   private async cleanAll(): Promise<void> {
+    const { pacer } = this.context;
     for (let cleaned = true; cleaned && !this.stopped;) {
-      const target = this.chooseDirtiest();
+      const choice = pacer.run(this.chooseDirtiest());
+      const log = choice instanceof Promise ? await choice : choice;
+      // The log may have changed while the others were inspected.
+      const target = log === null || this.stopped ? null : this.targetOf(log);
       cleaned = target !== null && await this.clean(target);
-      if (!this.stopped) this.deleteOld();
+      const deletion = pacer.run(this.deleteOld());
+      if (deletion instanceof Promise) await deletion;
     }
     this.wait();
   }
 
-  private chooseDirtiest(): Target | null {
+  private *chooseDirtiest(): Steps<PartitionLog | null> {
     let dirtiest: Target | null = null;
     for (const log of this.context.logs()) {
+      if (this.stopped) return null;
       const target = this.targetOf(log);
-      if (target === null) continue;
-      const isDirtier = dirtiest === null || target.range.dirtyRatio > dirtiest.range.dirtyRatio;
-      if (isDirtier) dirtiest = target;
+      if (target !== null && target.range.dirtyRatio > (dirtiest?.range.dirtyRatio ?? -1)) {
+        dirtiest = target;
+      }
+      yield;
     }
-    return dirtiest;
+    return dirtiest?.log ?? null;
   }
 
   /** What is to be compacted of a log, or null. */
@@ -165,6 +177,7 @@ export class LogCleaner {
           log: log.name,
         });
         directory.noteCleaned(log, firstDirtyOffset);
+        void this.context.checkpointsOf(directory).write("cleanedOffsets");
       }
       return needsCleaning(range, log.config) ? { log, directory, range } : null;
     } catch (error) {
@@ -205,11 +218,14 @@ export class LogCleaner {
       const job = this.jobOf(target);
       // What takes the place of something must not be lost with the power when that is gone.
       await log.sync();
+      // Recovery takes a gap above the checkpointed recovery point for lost records.
+      await this.context.checkpointsOf(directory).writeRecoveryPoint(log);
       if (underWay.isUnwanted || this.stopped) return false;
       underWay.cleaning = this.options.runner.run({ ...job, settings: this.settings }, onCleaned);
       const result = await underWay.cleaning.done;
       if (underWay.isUnwanted || log.isOffline) return false;
       directory.noteCleaned(log, result.endOffset);
+      void this.context.checkpointsOf(directory).write("cleanedOffsets");
       this.announce(target, result);
       return result.endOffset > range.firstDirtyOffset;
     } catch (error) {
@@ -298,9 +314,11 @@ export class LogCleaner {
   }
 
   /** Retention of compacted logs, which must not come in the way of their compaction. */
-  private deleteOld(): void {
+  private *deleteOld(): Steps<void> {
     for (const log of this.context.logs()) {
+      if (this.stopped) return;
       if (log.config.compact && !this.isUncleanable(log)) this.context.enforceRetention(log);
+      yield;
     }
   }
 }

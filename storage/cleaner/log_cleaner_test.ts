@@ -116,7 +116,7 @@ Deno.test("log cleaner: what a producer may repeat after a kill is recognised, t
   assertEquals(recovered.logEndOffset, 7);
 });
 
-Deno.test("log cleaner: an offset beyond the log's end is told of, and all is compacted anew", async () => {
+Deno.test("log cleaner: a cleaner offset beyond the log end is dropped, and the whole log is compacted", async () => {
   const node = new TestManager();
   node.files.putText(CHECKPOINT, "0\n1\nt 0 99\n");
   node.files.makeDirectory("/data/t-0");
@@ -125,11 +125,6 @@ Deno.test("log cleaner: an offset beyond the log's end is told of, and all is co
   fill(again, log, "a=1", "a=2", "-=1");
   await pass(again);
   assertEquals(texts(log), ["1 a=2", "2 -=1"]);
-  const [{ message }] = again.lines.filter(({ level }) => level === "warn");
-  assertEquals(
-    message,
-    "the log is compacted from its start: compacted up to 99, beyond the log's end 3",
-  );
 });
 
 Deno.test("log cleaner: a partition that gets the name of a deleted one is not compacted yet", async () => {

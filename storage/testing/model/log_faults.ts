@@ -127,7 +127,11 @@ export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
     "truncateFromEnd",
     () => () => {},
   ),
-  "leader epochs do not reach the disk": method(LeaderEpochs, "persist", () => () => {}),
+  "leader epochs do not reach the disk": method(
+    LeaderEpochs,
+    "persistInBackground",
+    () => () => Promise.resolve(),
+  ),
   "a log that is cut counts as compacted as before": method(
     LogDirectory,
     "lowerCleaned",

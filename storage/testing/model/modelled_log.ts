@@ -6,6 +6,7 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import type { PartitionLog } from "../../log.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../log_config.ts";
 import type { LogManager } from "../../log_manager.ts";
+import { TEST_TOPIC_ID } from "../test_log.ts";
 import { checkLog } from "./log_checks.ts";
 import { type LogView, retainedFrom, viewLog } from "./log_view.ts";
 import { ModelLog } from "./model_log.ts";
@@ -51,6 +52,7 @@ export class ModelledLog {
   /** What was wrong where nobody would have heard it. */
   private readonly complaints: string[] = [];
   private turn = 0;
+  private incarnation = 0;
 
   constructor(readonly world: World, readonly topic: string, config: Partial<LogConfig>) {
     this.config = { ...DEFAULT_LOG_CONFIG, ...config };
@@ -254,14 +256,24 @@ export class ModelledLog {
     model.openUpTo(end, world.clock.now(), world.clock.now() + ms);
   }
 
-  /** The partition is deleted, and made anew with its name. */
-  recreate(open: () => PartitionLog): void {
-    const { manager } = this.world;
-    manager.delete(this.log.partition);
-    this.attach(open());
-    this.world.endTurn();
+  /** Changes each time the topic is re-created. */
+  get topicId(): string {
+    return `${this.incarnation}`.padStart(TEST_TOPIC_ID.length, "A");
+  }
+
+  open(): PartitionLog {
+    return this.world.manager.open({ topic: this.topic, partition: 0 }, this.topicId, this.config);
+  }
+
+  /** The topic is deleted and created again. The controller has decided that before the node acts. */
+  recreate(): void {
+    this.incarnation++;
     this.model = new ModelLog();
     this.leaderEpoch = 0;
+    this.view = { batches: [], segments: [], records: [] };
+    this.world.manager.delete(this.log.partition);
+    this.attach(this.open());
+    this.world.endTurn();
     this.view = viewLog(this.log, null);
   }
 

@@ -11,7 +11,6 @@ import { ENTRY_BYTES } from "../../cleaner/offset_map.ts";
 import type { LogConfig } from "../../log_config.ts";
 import type { LogManager } from "../../log_manager.ts";
 import { TEST_TIME_MS } from "../batches.ts";
-import { TEST_TOPIC_ID } from "../test_log.ts";
 import { FLUSH_CHECK_MS, START_CHECKPOINT_MS, TestManager } from "../test_manager.ts";
 import { type Ending, ModelledLog, type World } from "./modelled_log.ts";
 import { findByTime, findLargestTime, readFrom } from "./modelled_reads.ts";
@@ -34,6 +33,12 @@ const CUTTING: ReadonlySet<string> = new Set<SimpleStep["do"]>([
   "kill",
   "lose power",
 ]);
+
+const CHECKPOINT_KINDS = {
+  "recovery points": "recoveryPoints",
+  "high watermarks": "highWatermarks",
+  "log starts": "logStartOffsets",
+} as const;
 
 /** How often each thing was done. */
 export type Counts = Map<string, number>;
@@ -181,7 +186,7 @@ export class ModelledNode implements World {
       case "configure":
         return log.configure(step.change);
       case "recreate":
-        return log.recreate(() => this.node.open(log.topic, 0, log.config));
+        return log.recreate();
     }
   }
 
@@ -255,17 +260,14 @@ export class ModelledNode implements World {
     };
   }
 
-  private checkpoint(which: (NodeStep & { do: "checkpoint" })["which"]): void {
-    const [directory] = this.manager.directories;
-    switch (which) {
-      case "recovery points":
-        return directory.checkpoint("recoveryPoints");
-      case "high watermarks":
-        return directory.checkpoint("highWatermarks");
-      case "log starts":
-        directory.checkpoint("logStartOffsets");
-        for (const { model } of this.logs) model.checkpointedStart = model.startOffset;
-    }
+  private async checkpoint(which: (NodeStep & { do: "checkpoint" })["which"]): Promise<void> {
+    const { io, directories: [directory] } = this.manager;
+    const starts = this.logs.map(({ model }) => model.startOffset);
+    const written = io.checkpointsOf(directory).write(CHECKPOINT_KINDS[which]);
+    if (this.isSlow) return;
+    await written;
+    if (which !== "log starts" || this.isDead) return;
+    this.logs.forEach(({ model }, i) => model.checkpointedStart = starts[i]);
   }
 
   private async restart(): Promise<void> {
@@ -315,14 +317,21 @@ export class ModelledNode implements World {
     manager.reconfigureCleaner();
     manager.removeDeletedFolders(0);
     const [directory] = manager.directories;
-    await manager.recover(this.logs.map(({ topic, config }) => ({
+    for (const folder of manager.folders.current()) {
+      const { topicId } = this.logs.find(({ topic }) => folder.name === `${topic}-0`)!;
+      if (manager.folders.belongsTo(folder, topicId)) continue;
+      manager.folders.putAside(folder);
+      this.count("stray after a crash");
+    }
+    const existing = this.logs.filter(({ topic }) => files.exists(`/data/${topic}-0`));
+    await manager.recover(existing.map(({ topic, topicId, config }) => ({
       partition: { topic, partition: 0 },
-      topicId: TEST_TOPIC_ID,
+      topicId,
       config,
       directory,
     })));
-    for (const log of this.logs) log.attach(this.node.open(log.topic, 0, log.config));
-    manager.start();
+    for (const log of this.logs) log.attach(log.open());
+    await manager.start();
     if (this.isDead) return;
     for (const log of this.logs) log.noteRestarted(ending);
   }
