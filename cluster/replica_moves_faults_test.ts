@@ -61,6 +61,28 @@ function holdAssignments(node: TestReplicas): () => void {
   return resolve;
 }
 
+Deno.test("a move stops a compaction that is in progress, so a deleted key stays deleted", async () => {
+  const node = nodeWith(COMPACTED);
+  node.logs.manager.start();
+  put(node, "kept", "value");
+  put(node, "deleted", "value");
+  put(node, "deleted", null);
+  put(node, "last", "value");
+  const slowDisk = Promise.withResolvers<void>();
+  node.files.slowness = slowDisk.promise;
+  await compact(node);
+  const { size } = logOf(node);
+  move(node, "/b");
+  const release = holdAssignments(node);
+  node.files.slowness = null;
+  slowDisk.resolve();
+  await endTurns(node);
+  assertEquals(logOf(node).size, size);
+  release();
+  await node.until(isMoved(node, "/b"));
+  assertEquals(liveKeys(node), ["kept", "last"]);
+});
+
 Deno.test("a copy that missed a compaction is not resumed, so a deleted key stays deleted", async () => {
   const node = nodeWith(COMPACTED);
   put(node, "deleted", "value");

@@ -66,6 +66,7 @@ export class FutureLogs {
    */
   create(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
     const name = futureDirectoryName(log.partition, this.options.random);
+    this.options.onBegin(log);
     return this.openIn(directory, name, log, baseOffset);
   }
 

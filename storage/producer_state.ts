@@ -339,6 +339,9 @@ export class ProducerState {
   /** Nothing before `offset` is cut any more. */
   commit(offset: number): void {
     this.journal?.commit(offset);
+    // Without this, a replica that no consumer reads would keep an entry for every transaction.
+    const { undelivered } = this;
+    while (undelivered.length > 0 && undelivered[0].lastOffset < offset) undelivered.shift();
   }
 
   /** Forgets what was written from `offset` on. Returns false where that is not known any more. */
