@@ -38,6 +38,8 @@ export class LogFolders {
     private readonly random: Random,
     private readonly directories: readonly LogDirectory[],
     private readonly inDirectory: InDirectory,
+    /** Removes a directory in the background. */
+    private readonly remove: (directory: LogDirectory, path: string) => void,
   ) {}
 
   private inEach(find: (path: string) => Omit<LogFolder, "directory">[]): LogFolder[] {
@@ -77,15 +79,18 @@ export class LogFolders {
    * fsynced before any record, so it holds nothing durable. A future log may lack the ID, as in Kafka.
    */
   belongsTo(folder: LogFolder, topicId: string): boolean {
+    const isFuture = folder.name !== folder.partition;
     let belongs = true; // Where that cannot be read, opening the log says what is wrong with it.
     this.inDirectory(folder.directory, () => {
       try {
         const recorded = readPartitionMetadata(this.files, folderPath(folder));
-        const isFuture = folder.name !== folder.partition;
-        belongs = recorded === topicId || (recorded === null && isFuture);
+        belongs = recorded === topicId ||
+          (isFuture &&
+            (recorded === null || isPartitionMetadataTorn(this.files, folderPath(folder))));
       } catch (error) {
         if (!(error instanceof MalformedFileError)) throw error;
-        belongs = !this.wasTornByCrash(folder);
+        // A future log that cannot be opened is deleted and copied again.
+        belongs = isFuture || !this.wasTornByCrash(folder);
       }
     });
     return belongs;
@@ -110,9 +115,10 @@ export class LogFolders {
     return this.rename(folder, asideDirectoryName(folder.partition, "stray", this.random));
   }
 
-  /** Renames a folder of which nothing is needed any more; a later start removes it. */
+  /** Renames a directory that is no longer needed, and removes it in the background. */
   giveUp(folder: LogFolder): void {
-    this.rename(folder, asideDirectoryName(folder.partition, "delete", this.random));
+    const name = this.rename(folder, asideDirectoryName(folder.partition, "delete", this.random));
+    if (!folder.directory.isOffline) this.remove(folder.directory, folderPath({ ...folder, name }));
   }
 
   private rename(folder: LogFolder, name: string): string {

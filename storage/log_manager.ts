@@ -107,7 +107,13 @@ export class LogManager {
     });
     const environment = { ...this.environment, syncLimitOf: io.syncLimitOf, onCreate: io.onCreate };
     this.opener = new LogOpener(environment, options.recovery, options.logger);
-    this.folders = new LogFolders(options.files, random, options.directories, within);
+    this.folders = new LogFolders(
+      options.files,
+      random,
+      options.directories,
+      within,
+      (directory, path) => this.deleted.addFolder(directory, path, 0),
+    );
     this.cuts = new CheckpointedCuts({
       directoryOf: (log) => this.directoryOf.get(log),
       checkpointsOf: io.checkpointsOf,
@@ -332,9 +338,9 @@ export class LogManager {
     this.logs.set(now.log.name, now.log);
     this.directoryOf.set(now.log, now.directory);
     if (cleanedOffset !== undefined) {
-      now.directory.noteCleaned(now.log, Math.min(cleanedOffset, now.log.activeSegmentOffset));
-      void this.io.checkpointsOf(now.directory).write("cleanedOffsets");
+      now.directory.noteCleaned(now.log, cleanedOffset);
     }
+    for (const { directory } of [old, now]) void this.io.checkpointsOf(directory).writeAll();
     // Whoever waits for what the old log was to bring to file or device is told of the new one.
     this.flusher.markDirty(now.log);
   }
