@@ -3,6 +3,8 @@ import { assertEquals } from "../../../lib/assert.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
+import { CLUSTER_METADATA_TOPIC } from "../../../storage/topic_partition.ts";
 import { Life } from "../cluster_simulation/life.ts";
 import { CLIENT_PORT, Machine } from "../cluster_simulation/machine.ts";
 import { Network } from "../cluster_simulation/network.ts";
@@ -104,6 +106,13 @@ export class ScriptedCluster {
     const request = { topics: [{ name }], allowAutoTopicCreation: false };
     const { topics: [topic] } = await client.request(Metadata, 12, request);
     return topic.errorCode === ErrorCode.NONE ? topic.partitions[0] : undefined;
+  }
+
+  async activeController(): Promise<number> {
+    using client = await this.connect(NODE_IDS[0]);
+    const topics = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
+    const response = await client.request(DescribeQuorum, 2, { topics });
+    return response.topics[0].partitions[0].leaderId;
   }
 
   async until(description: string, isMet: () => boolean | Promise<boolean>): Promise<void> {
