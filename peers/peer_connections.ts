@@ -71,6 +71,8 @@ export interface PeerConnectionsOptions {
 interface Link {
   readonly nodeId: number;
   readonly opening: Promise<PeerConnection>;
+  /** Rejects `opening` unless it has settled. */
+  readonly abort: (reason: Error) => void;
   connection: PeerConnection | null;
   /** When it may be tried again, if it could not be opened. */
   retryMs: number;
@@ -131,14 +133,21 @@ export class PeerConnections {
 
   private open(to: number, patienceMs: number): Link {
     const { connect, clock } = this.options;
-    const opening = connect(to);
-    const link: Link = { nodeId: to, opening, connection: null, retryMs: Infinity, patienceMs };
-    opening.then((connection) => {
-      link.connection = connection;
-      if (this.isClosed) connection.close();
-    }, () => {
-      link.retryMs = clock.monotonic() + BACKOFF_MS;
-    });
+    const { promise: opening, resolve, reject } = Promise.withResolvers<PeerConnection>();
+    const abort = (reason: Error) => {
+      if (link.retryMs === Infinity) link.retryMs = clock.monotonic() + BACKOFF_MS;
+      reject(reason);
+    };
+    const link: Link = {
+      ...{ nodeId: to, opening, abort, patienceMs },
+      ...{ connection: null, retryMs: Infinity },
+    };
+    connect(to).then((connection) => {
+      const isAborted = link.retryMs !== Infinity;
+      if (!isAborted) link.connection = connection;
+      if (isAborted || this.isClosed) connection.close();
+      resolve(connection);
+    }, abort);
     return link;
   }
 
@@ -147,8 +156,10 @@ export class PeerConnections {
    * everybody waiting who has asked it.
    */
   leave(isGone: (nodeId: number) => boolean): void {
-    for (const { nodeId, connection } of this.links.values()) {
-      if (isGone(nodeId)) connection?.close();
+    for (const { nodeId, connection, abort } of this.links.values()) {
+      if (!isGone(nodeId)) continue;
+      if (connection === null) abort(new Error("it was fenced while connecting"));
+      else connection.close();
     }
   }
 

@@ -162,3 +162,18 @@ Deno.test("peers: whoever waits beside a question that ends in silence does not 
   await again;
   peers.close();
 });
+
+Deno.test("peers: leaving a node fails a request that is still connecting, and closes the late connection", async () => {
+  const connecting = Promise.withResolvers<PeerConnection>();
+  const peers = new PeerConnections({
+    clock: new ManualClock(),
+    connect: () => connecting.promise,
+  });
+  const request = peers.ask(2, Vote, {});
+  peers.leave((nodeId) => nodeId === 2);
+  await assertRejects(() => request, PeerGoneError);
+  const connection = new TestConnection();
+  connecting.resolve(connection as unknown as PeerConnection);
+  await turn();
+  assertEquals([connection.isClosed, connection.asked], [true, []]);
+});

@@ -110,6 +110,8 @@ function begin(
   if (!isTransactional) return null;
   try {
     const partition = replicas.require(topic!, index);
+    // A failed verification is retried on the same broker, so an isolated leader must redirect first.
+    partition.requireInTouch();
     return { guard: partition.beginVerification(new BatchView(records), bumpsEpoch(support)) };
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;

@@ -17,9 +17,6 @@ import type { WireClient } from "../testing/wire_client.ts";
 /** The failure detector needs 1.5 s, and a connection attempt up to 2 s. In virtual milliseconds. */
 const RESPONSE_MS_MAX = 4_000;
 
-/** The isolated node may also be the active controller, which must be replaced first. */
-const FAILOVER_MS_MAX = 6_000;
-
 const [GROUP_KEY, TRANSACTION_KEY] = [0, 1];
 
 /** The node that initially coordinates transactions, coordinates groups, and leads the topic. */
@@ -170,6 +167,18 @@ scenario(
   },
 );
 
+scenario("an isolated leader that cannot verify a transaction redirects the producer", async (
+  cluster,
+  producer,
+) => {
+  const error = await errorOfIsolated(
+    cluster,
+    LEADER_NODE,
+    (to) => retryOn(cluster, ErrorCode.NOT_ENOUGH_REPLICAS, () => produce(to, producer)),
+  );
+  assertEquals(error, "NOT_LEADER_OR_FOLLOWER");
+});
+
 for (const [keyType, id] of [[GROUP_KEY, GROUP_NODE], [TRANSACTION_KEY, TRANSACTION_NODE]]) {
   scenario(`an isolated node stops naming itself the coordinator of key type ${keyType}`, async (
     cluster,
@@ -201,7 +210,7 @@ scenario("markers that were sent to an isolated leader reach its successor", asy
     return await commit(coordinator, producer) === ErrorCode.NONE;
   });
   const tookMs = cluster.world.nowMs - startMs;
-  assert(tookMs <= FAILOVER_MS_MAX, `${tookMs} virtual ms`);
+  assert(tookMs <= RESPONSE_MS_MAX, `${tookMs} virtual ms`);
 });
 
 scenario("a coordinator that was isolated serves again once it leads again", async (
