@@ -11,7 +11,7 @@ import { Network } from "../cluster_simulation/network.ts";
 import { WireClient } from "../wire_client.ts";
 import { drive, World } from "./world.ts";
 
-const NODE_IDS = [1, 2, 3];
+export const NODE_IDS = [1, 2, 3];
 const CLIENT_ADDRESS = 101;
 
 /** How often `until` checks its condition, and for how long, in virtual milliseconds. */
