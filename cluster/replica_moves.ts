@@ -291,9 +291,19 @@ export class ReplicaMoves {
       );
   }
 
+  /** The next step runs while the log's own fsyncs are still delayed, so that the copy keeps up. */
+  private syncCopy(move: Move): void {
+    this.options.logs.futures.syncCopy(move.log, () => this.step(move)).catch((error) => {
+      if (move.isOver) return;
+      this.noteProblem(move, error);
+      this.continueLater(move);
+    });
+  }
+
   private replace(move: Move): void {
     const { logs, logger, onReplaced } = this.options;
     const { log, directory } = move;
+    if (!logs.futures.isReplaceable(log)) return this.syncCopy(move);
     const from = log.directory;
     const moved = logs.futures.replace(log);
     this.end(move);
