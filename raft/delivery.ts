@@ -51,9 +51,15 @@ export class Delivery {
   /** No more records will be committed, so every current and future waiter is rejected. */
   fail(error: unknown): void {
     this.later(() => {
-      this.failure ??= { error };
+      this.failure = { error };
       for (const { reject } of this.takeWaiters(() => true)) reject(error);
     });
+  }
+
+  /** The node is gone, so whatever waits in `reached` must not wait forever. */
+  abandon(): void {
+    const { error } = this.failure ??= { error: new Error("the metadata log is closed") };
+    for (const { reject } of this.takeWaiters((each) => !each.needsSameLeader)) reject(error);
   }
 
   private waitFor(offset: number, needsSameLeader: boolean): Promise<void> {

@@ -1,8 +1,10 @@
 /** A process with a voter's node id and another disk is either a replaced disk or a duplicate. */
 import { ConfigError } from "../config/parse.ts";
 import { assert, assertEquals, assertStringIncludes } from "../lib/assert.ts";
+import { patchMethod } from "../lib/patches.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { type TestMember, TestQuorum } from "./testing/test_quorum.ts";
+import { VoterChanges } from "./voter_changes.ts";
 
 /** Whether the leader's log names this disk as a voter. */
 function isVoter({ leader }: TestQuorum, { directoryId }: TestMember): boolean {
@@ -85,4 +87,18 @@ Deno.test("a voter rejoins if a duplicate dies in the middle of displacing it", 
   quorum.crash(duplicate);
   await quorum.start(follower);
   await quorum.until("the original is a voter again", () => isVoter(quorum, follower));
+});
+
+Deno.test("a replaced disk removes the old voter itself if the leader, like Kafka, does not", async () => {
+  using test = await started(5);
+  const { quorum, follower } = test;
+  const undo = patchMethod(VoterChanges, "isFetching", () => () => true)();
+  try {
+    quorum.crash(follower);
+    quorum.wipe(follower);
+    await quorum.start(follower);
+    await quorum.until("it is a voter", () => isVoter(quorum, follower));
+  } finally {
+    undo();
+  }
 });

@@ -1,10 +1,13 @@
 /** A Raft member either works or reports a fatal error, and a slow disk never blocks the event loop. */
 import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
 import { FileSystemError } from "../lib/memory_files.ts";
+import { patchMethod } from "../lib/patches.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { readElectionState } from "./quorum_state.ts";
+import { RaftLog } from "./raft_log.ts";
+import { listSnapshots } from "./snapshot.ts";
 import { type TestMember, TestQuorum } from "./testing/test_quorum.ts";
-import { METADATA_DIRECTORY } from "./testing/test_voter.ts";
+import { METADATA_DIRECTORY, TestVoter } from "./testing/test_voter.ts";
 
 async function commit(quorum: TestQuorum, leader: TestMember, value: string): Promise<void> {
   void quorum.write(leader, value);
@@ -105,4 +108,32 @@ Deno.test("a member neither grants nor requests a vote before quorum-state is fs
     fsync.resolve();
     await commit(quorum, await quorum.elected(), "a");
   }
+});
+
+Deno.test("waiting for an offset fails once the member is abandoned, so that a start cannot hang", async () => {
+  const { node } = await TestVoter.started();
+  const waiting = node.reached(100);
+  node.abandon();
+  await assertRejects(() => waiting, Error, "closed");
+  await assertRejects(() => node.reached(100), Error, "closed");
+});
+
+Deno.test("a local snapshot that completes after the leader's was installed is discarded", async () => {
+  const { quorum, lagging } = await withLaggingMember();
+  using _ = quorum;
+  const { highWatermark: endOffset, leaderAndEpoch: { epoch } } = lagging.node!;
+  const outdated = lagging.node!.createSnapshot({ endOffset, epoch }, 0)!;
+  const successor = () => quorum.members.find((member) => member !== lagging && member.leads);
+  await quorum.until("a successor is elected", () => successor() !== undefined);
+  for (const value of ["b", "c"]) {
+    await commit(quorum, successor()!, value);
+    await successor()!.snapshot();
+  }
+  quorum.cut.clear();
+  await quorum.until("it has caught up", () => lagging.values.join() === "a,b,c");
+  const installed = listSnapshots(lagging.files, METADATA_DIRECTORY);
+  // Without retention, the outdated snapshot would give the log start a wrong epoch.
+  const undo = patchMethod(RaftLog, "clean", () => () => {})();
+  await outdated.freeze().finally(undo);
+  assertEquals(listSnapshots(lagging.files, METADATA_DIRECTORY), installed);
 });

@@ -250,6 +250,8 @@ export class RaftLog {
       quorum,
       nowMs: clock.now(),
       onFrozen: () => {
+        // The leader's snapshot may have replaced the log while this one was being written.
+        if (id.endOffset < this.log.logStartOffset) return this.markDeleted(id);
         this.snapshots = [...this.snapshots, id].sort(compareSnapshots);
         this.clean();
       },

@@ -359,6 +359,7 @@ export class RaftNode {
     // Disk operations that are still in progress now fail, which is not worth reporting.
     this.isStarted = false;
     this.stopTimers();
+    this.delivery.abandon();
     this.files.abandon();
   }
 
