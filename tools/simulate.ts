@@ -3,6 +3,7 @@
  * seed, by which `broker/cluster_simulation_test.ts` does it again.
  */
 import { ArgumentError, readArguments } from "../lib/args.ts";
+import { SCENARIO_NAMES } from "../broker/testing/cluster_simulation/simulation.ts";
 import type { HistoryDone, HistoryWanted } from "../broker/testing/cluster_simulation/worker.ts";
 
 const OPTIONS = {
@@ -10,6 +11,7 @@ const OPTIONS = {
   long: { value: "N", summary: "long histories; none unless given" },
   seed: { value: "N", summary: "the first seed; 1 unless given" },
   threads: { value: "N", summary: "one for each processor unless given" },
+  scenario: { value: "NAME", summary: `run only one of ${SCENARIO_NAMES.join(", ")}` },
 } as const;
 
 /** How many troubles there are in a long history. */
@@ -72,8 +74,16 @@ class Simulations {
 function main(): Promise<boolean> {
   const given = readArguments(Deno.args, OPTIONS);
   const seed = given.integer("seed", 0) ?? 1;
+  const name = given.text("scenario");
+  const scenario = SCENARIO_NAMES.find((each) => each === name);
+  if (name !== undefined && scenario === undefined) {
+    throw new ArgumentError(`--scenario must be one of ${SCENARIO_NAMES.join(", ")}, not ${name}`);
+  }
   const histories = (count: number, troubles?: number) =>
-    Array.from({ length: count }, (_, i): HistoryWanted => ({ seed: seed + i, troubles }));
+    Array.from(
+      { length: count },
+      (_, i): HistoryWanted => ({ seed: seed + i, troubles, scenario }),
+    );
   const long = histories(given.integer("long", 0) ?? 0, LONG_TROUBLES);
   const short = histories(given.integer("runs", 0) ?? 1000);
   const threads = given.integer("threads", 1) ?? navigator.hardwareConcurrency;

@@ -3,13 +3,16 @@
  * `../replication/replication_faults.ts`, `../simulation/transaction_faults.ts`, the histories of the quorum and the
  * model of coordinators that fail over.
  */
+import { Controller } from "../../../cluster/controller/controller.ts";
 import { Partition } from "../../../cluster/partition.ts";
 import { ConsumerGroup } from "../../../coordinator/group/consumer/consumer_group.ts";
 import { TransactionShard } from "../../../coordinator/transaction/transaction_shard.ts";
 import { BrokerLifecycle } from "../../lifecycle.ts";
 import { type Patch, patchMethod, replace } from "../../../lib/patches.ts";
+import { RaftNode } from "../../../raft/raft_node.ts";
 import { PartitionLog } from "../../../storage/log.ts";
 import { asOwner } from "../simulation/transaction_faults.ts";
+import type { ScenarioName } from "./simulation.ts";
 import type { Trouble } from "./troubles.ts";
 
 interface InnerLifecycle {
@@ -34,8 +37,23 @@ function claimCleanStops(): () => void {
   });
 }
 
+const awaitOwnRecords: Controller["awaitCommit"] = ({ hasRecords, committed }) => {
+  if (hasRecords) return committed;
+  committed.catch(() => {}); // The request that appended the records reports the failure.
+  return Promise.resolve();
+};
+
+function allOf(...patches: readonly Patch[]): Patch {
+  return () => {
+    const undos = patches.map((patch) => patch());
+    return () => undos.reverse().forEach((undo) => undo());
+  };
+}
+
 interface ClusterFault {
   readonly plant: Patch;
+  /** The scenario that detects it (default: transactions). */
+  readonly scenario?: ScenarioName;
   /** What has to happen for it to show. */
   readonly kinds: readonly Trouble[];
 }
@@ -79,5 +97,18 @@ export const CLUSTER_FAULTS: Readonly<Record<string, ClusterFault>> = {
     kinds: ["killAllAndLosePower"],
     plant: () =>
       replace(Partition.prototype, "logEnd", { get: () => ({ epoch: 0, endOffset: 0 }) }),
+  },
+  "the controller acknowledges a repeated change from uncommitted state": {
+    scenario: "metadata",
+    kinds: ["isolateController"],
+    plant: allOf(
+      patchMethod(Controller, "awaitCommit", () => awaitOwnRecords),
+      patchMethod(Controller, "confirmLeadership", () => () => Promise.resolve()),
+    ),
+  },
+  "a node keeps running after its Raft member has failed": {
+    scenario: "metadata",
+    kinds: ["failIo"],
+    plant: patchMethod(RaftNode, "reportFatal", () => () => {}),
   },
 };

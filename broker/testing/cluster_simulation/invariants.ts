@@ -1,45 +1,79 @@
-/** What must hold at any moment, whatever happens, seen from within the nodes. */
-import { batchesOf } from "../../../protocol/records/read.ts";
+/** Conditions that must hold under any fault, checked by inspecting the nodes. */
+import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
+import type { MetadataLoader } from "../../../cluster/metadata_loader.ts";
 import type { Partition } from "../../../cluster/partition.ts";
 import type { ReplicaManager } from "../../../cluster/replica_manager.ts";
+import { TopicLogConfigs } from "../../../cluster/topic_log_configs.ts";
+import { BrokerConfig, checkBrokerConfigs } from "../../../config/broker_config.ts";
+import { batchesOf } from "../../../protocol/records/read.ts";
 import type { RaftNode } from "../../../raft/raft_node.ts";
 import type { PartitionLog } from "../../../storage/log.ts";
+import type { LogConfig } from "../../../storage/log_config.ts";
 import { bytesOf } from "../../../storage/testing/test_log.ts";
 import type { Broker } from "../../broker.ts";
+import { applyStoredConfigs } from "../../stored_configs.ts";
 import type { World } from "../simulation/world.ts";
 import type { Machine } from "./machine.ts";
 
 const BYTES_MAX = 1 << 20;
 
-/** What of a node is looked at. */
+/** The private parts of a node that the simulation inspects. */
 interface Inside {
   readonly replicas: ReplicaManager;
-  readonly metadata: { readonly raft: RaftNode };
+  readonly metadata: { readonly raft: RaftNode; readonly loader: MetadataLoader };
   readonly directories: { readonly metadataDirectoryId: string };
 }
 
 export const inside = (broker: Broker) => broker as unknown as Inside;
 
-/** The batches from an offset up to another one, as texts by their offset. */
-function* batchesIn(log: PartitionLog, from: number, to: number): Iterable<[number, string]> {
+/** Yields the bytes of the batches in a range of offsets, with their base offsets. */
+export function* batchesIn(
+  log: PartitionLog,
+  from: number = log.logStartOffset,
+  to: number = log.logEndOffset,
+): Generator<[number, Uint8Array]> {
   for (let offset = from; offset < to;) {
-    const batches = [...batchesOf(bytesOf(log.read(offset, BYTES_MAX, to, true)))];
-    if (batches.length === 0) return;
-    for (const batch of batches) {
-      const { baseOffset, leaderEpoch, crc, lastOffset } = batch;
-      yield [baseOffset, `${baseOffset} to ${lastOffset}, epoch ${leaderEpoch}, crc ${crc}`];
+    const start = offset;
+    for (const batch of batchesOf(bytesOf(log.read(offset, BYTES_MAX, to, true)))) {
+      yield [batch.baseOffset, batch.bytes.subarray(batch.at, batch.end)];
       offset = batch.nextOffset;
     }
+    if (offset === start) return;
   }
 }
 
+export function isSameBytes(a: Uint8Array, b: Uint8Array | undefined): boolean {
+  if (a.length !== b?.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}
+
+export function describeBatch(bytes: Uint8Array | undefined): string {
+  if (bytes === undefined) return "no batch";
+  const [batch] = batchesOf(bytes);
+  const { baseOffset, lastOffset, leaderEpoch, crc, isValid } = batch;
+  const state = isValid ? "" : ", corrupt";
+  return `batch ${baseOffset} to ${lastOffset} (epoch ${leaderEpoch}, CRC ${crc}${state})`;
+}
+
+/** Includes the topic id, because a topic may be deleted and created again. */
+const nameOf = ({ topic, index, topicId }: Partition): string => `${topic}-${index} (${topicId})`;
+
+/** The state of the checks of one replica, for the lifetime of its process. */
+interface Progress {
+  readonly name: string;
+  highWatermark: number;
+  leaderEpoch: number;
+}
+
 export class Invariants {
-  /** Who led what in which epoch: `a-0 5`. */
+  /** The leader of each partition in each epoch. */
   private readonly leaders = new Map<string, number>();
-  /** What was ever committed on any node, by partition and offset. */
-  private readonly committed = new Map<string, Map<number, string>>();
-  /** Up to where a log was looked at, as long as its process lives. */
-  private readonly seen = new WeakMap<Partition, number>();
+  /** The batches that were ever committed on any node, by partition and base offset. */
+  private readonly committed = new Map<string, Map<number, Uint8Array>>();
+  private readonly progress = new WeakMap<Partition, Progress>();
+  /** Topics whose records a scenario checks itself, because it corrupts them. */
+  readonly corruptedTopics = new Set<string>();
 
   constructor(private readonly world: World, private readonly machines: readonly Machine[]) {}
 
@@ -53,7 +87,7 @@ export class Invariants {
     }
   }
 
-  /** Nobody else leads in the same epoch. */
+  /** An epoch has at most one leader. */
   private checkLeader(what: string, epoch: number, id: number): void {
     const key = `${what} ${epoch}`;
     const known = this.leaders.get(key) ?? id;
@@ -63,64 +97,107 @@ export class Invariants {
   }
 
   private checkPartition(id: number, partition: Partition): void {
-    const { log, topic, index, leaderEpoch } = partition;
+    const { log, leaderEpoch } = partition;
     if (log.isOffline) return;
-    const name = `${topic}-${index}`;
-    if (partition.isLeader) this.checkLeader(name, leaderEpoch, id);
+    const progress = this.progress.get(partition) ?? this.checkOpened(id, partition);
+    const { name, highWatermark: seen } = progress;
+    if (partition.isLeader && progress.leaderEpoch !== leaderEpoch) {
+      progress.leaderEpoch = leaderEpoch;
+      this.checkLeader(name, leaderEpoch, id);
+    }
     const { highWatermark } = log;
-    const seen = this.seen.get(partition) ?? log.logStartOffset;
-    if (highWatermark === seen) return;
+    if (highWatermark === seen || this.corruptedTopics.has(partition.topic)) return;
     if (highWatermark < seen) {
       this.world.fail(
         `${name}: the high watermark of node ${id} goes from ${seen} to ${highWatermark}`,
       );
     }
-    this.seen.set(partition, highWatermark);
+    progress.highWatermark = highWatermark;
     this.compare(id, name, batchesIn(log, seen, highWatermark));
   }
 
-  /** What is committed is the same everywhere, and for ever. */
-  private compare(id: number, name: string, batches: Iterable<[number, string]>): void {
-    const committed = this.committed.get(name) ?? new Map<number, string>();
+  /** A replica never uses the log of another topic. */
+  private checkOpened(id: number, partition: Partition): Progress {
+    const { log, topicId } = partition;
+    const name = nameOf(partition);
+    if (log.topicId !== topicId) {
+      this.world.fail(`${name}: node ${id} uses the log of topic ${log.topicId}`);
+    }
+    const progress = { name, highWatermark: log.logStartOffset, leaderEpoch: -1 };
+    this.progress.set(partition, progress);
+    return progress;
+  }
+
+  /** A committed batch has the same bytes on all nodes, at all times. */
+  private compare(id: number, name: string, batches: Iterable<[number, Uint8Array]>): void {
+    const committed = this.committed.get(name) ?? new Map<number, Uint8Array>();
     this.committed.set(name, committed);
     for (const [offset, batch] of batches) {
       const known = committed.get(offset);
       if (known === undefined) committed.set(offset, batch);
-      else if (known !== batch) {
-        this.world.fail(`${name}: node ${id} has ${batch}, elsewhere ${known} was committed`);
+      else if (!isSameBytes(known, batch)) {
+        this.world.fail(
+          `${name}: node ${id} has ${describeBatch(batch)}, ` +
+            `but ${describeBatch(known)} was committed`,
+        );
       }
     }
   }
 
-  /** Whether all have the same, and know it to be committed. */
+  /** Whether all nodes have the same metadata and log end offsets, and everything is committed. */
   get areAtRest(): boolean {
     const ends = new Map<string, number>();
-    return this.machines.every(({ broker }) =>
-      broker !== null &&
-      [...inside(broker).replicas.openPartitions].every(({ topic, index, log }) => {
-        const name = `${topic}-${index}`;
-        const end = ends.get(name) ?? log.logEndOffset;
-        ends.set(name, end);
-        return log.logEndOffset === end && log.highWatermark === end;
-      })
-    );
+    const isAt = (name: string, end: number, committed: number) => {
+      if (!ends.has(name)) ends.set(name, end);
+      return ends.get(name) === end && committed === end;
+    };
+    return this.machines.every(({ broker }) => {
+      if (broker === null) return false;
+      const { replicas, metadata: { raft } } = inside(broker);
+      return isAt("metadata", raft.logEndOffset, raft.highWatermark) &&
+        [...replicas.openPartitions].every(({ log }) =>
+          isAt(log.name, log.logEndOffset, log.highWatermark)
+        );
+    });
   }
 
-  /** All are back and at rest: each has everything that was ever committed, and nothing else. */
+  /** In an idle cluster, each replica has exactly the committed batches and the current configs. */
   checkEnd(): void {
     this.check();
-    for (const { id, broker } of this.machines) {
-      for (const { topic, index, log } of inside(broker!).replicas.openPartitions) {
-        const name = `${topic}-${index}`;
-        const { logStartOffset, logEndOffset } = log;
-        const found = new Map(batchesIn(log, logStartOffset, logEndOffset));
-        const committed = this.committed.get(name) ?? new Map<number, string>();
-        this.compare(id, name, found);
-        for (const [offset, batch] of committed) {
-          if (offset < logStartOffset || found.has(offset)) continue;
-          this.world.fail(`${name}: node ${id} lacks ${batch}`);
-        }
+    for (const machine of this.machines) {
+      const { replicas, metadata: { loader } } = inside(machine.broker!);
+      const expected = expectedConfigs(machine, loader.image);
+      for (const partition of replicas.openPartitions) {
+        this.checkConfig(machine.id, partition, expected.of(partition.topic));
+        if (!this.corruptedTopics.has(partition.topic)) this.checkComplete(machine.id, partition);
       }
     }
   }
+
+  private checkConfig(id: number, partition: Partition, expected: LogConfig): void {
+    for (const key of Object.keys(expected) as (keyof LogConfig)[]) {
+      const [wanted, found] = [expected, partition.log.config].map((config) =>
+        JSON.stringify(config[key])
+      );
+      if (found === wanted) continue;
+      this.world.fail(`${nameOf(partition)}: node ${id} enforces ${key}=${found}, not ${wanted}`);
+    }
+  }
+
+  private checkComplete(id: number, partition: Partition): void {
+    const name = nameOf(partition);
+    const found = new Map(batchesIn(partition.log));
+    this.compare(id, name, found);
+    for (const [offset, batch] of this.committed.get(name)!) {
+      if (offset < partition.log.logStartOffset || found.has(offset)) continue;
+      this.world.fail(`${name}: node ${id} lacks ${describeBatch(batch)}`);
+    }
+  }
+}
+
+/** Computes the log configs from the configuration file and the metadata, without the node's caches. */
+function expectedConfigs({ id, properties }: Machine, image: MetadataImage): TopicLogConfigs {
+  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(properties)));
+  applyStoredConfigs(config, image, id);
+  return new TopicLogConfigs(config, () => image);
 }

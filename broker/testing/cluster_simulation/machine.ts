@@ -1,13 +1,16 @@
 /** A machine with a whole node on it: its disk stays, its processes come and go. */
+import { JobAbortedError } from "../../../lib/jobs.ts";
 import { type DiskOperation, FileSystemError, MemoryFiles } from "../../../lib/memory_files.ts";
 import { SeededRandom } from "../../../lib/random.ts";
 import type { Broker } from "../../broker.ts";
 import { startBroker } from "../../start_broker.ts";
 import { LogRecorder } from "../log_recorder.ts";
 import type { World } from "../simulation/world.ts";
+import type { DiskFailure } from "./io_errors.ts";
 import { Life } from "./life.ts";
 import type { Host, Network } from "./network.ts";
 import { SESSION_MS } from "./ownership.ts";
+import { delayLogLoading } from "./slow_startup.ts";
 
 export const CLIENT_PORT = 9092;
 export const CONTROLLER_PORT = 9093;
@@ -71,6 +74,7 @@ interface Running extends Host {
   readonly starting: Promise<Broker | null>;
   broker: Broker | null;
   readonly disk: MemoryFiles;
+  readonly faults: Set<DiskFailure>;
   readonly giveUp: AbortController;
   /** Its disk fails: it may complain. */
   isFailing: boolean;
@@ -89,6 +93,12 @@ export class Machine {
   mayExit = false;
   /** The error with which the last process exited or failed to start. Each start resets it. */
   exitError: Error | null = null;
+  /** The maximum time that a start spends loading other logs, in milliseconds. */
+  loadingMsMax = 0;
+  /** Called before each start, while no process uses the disk. */
+  beforeStart: () => void = () => {};
+  /** Selects logged errors that do not fail the history. */
+  isExpectedError: (line: string) => boolean = () => false;
 
   constructor(
     private readonly world: World,
@@ -119,7 +129,7 @@ export class Machine {
   }
 
   /** The contents of the node's configuration file. */
-  private get properties(): Record<string, string> {
+  get properties(): Record<string, string> {
     const endpoint = (address: number, port: number) => `10.0.0.${address}:${port}`;
     const listeners = [
       this.roles !== "controller" && `PLAINTEXT://${endpoint(this.address, CLIENT_PORT)}`,
@@ -143,16 +153,23 @@ export class Machine {
   /** Starts the node unless it is up. Resolves with null if it exits or is killed during startup. */
   start(): Promise<Broker | null> {
     if (this.running !== null) return this.running.starting;
-    const { world, network, id, disk, random } = this;
+    this.beforeStart();
+    const { world, network, id, disk, random, loadingMsMax } = this;
     const drift = (world.between(-100, 100) / 100) * DRIFT_MAX;
     const life = new Life(world.clock, drift, world.between(0, AHEAD_MS_MAX));
+    if (loadingMsMax > 0 && world.chance(70)) {
+      const loadingMs = world.between(0, loadingMsMax);
+      const beforeMs = world.between(0, loadingMs);
+      delayLogLoading(life, { beforeMs, afterMs: loadingMs - beforeMs });
+    }
     const host: Host = { machine: this.address, life };
     const giveUp = new AbortController();
     const killed = Promise.withResolvers<Error | null>();
     const mayFail = () => this.mayExit || running.isFailing;
     const exit = (error: Error) => {
       if (!life.isAlive) return;
-      if (!mayFail()) return world.fail(`node ${id} exits: ${error.stack}`);
+      const isAborted = giveUp.signal.aborted && error instanceof JobAbortedError;
+      if (!mayFail() && !isAborted) return world.fail(`node ${id} exits: ${error.stack}`);
       world.tell(`node ${id} exits: ${error.message}`);
       world.count("exited");
       this.exitError = error;
@@ -165,7 +182,12 @@ export class Machine {
       files: disk,
       clock: life,
       random,
-      logger: new Reporter(world, id, () => life.isAlive, mayFail),
+      logger: new Reporter(
+        world,
+        id,
+        () => life.isAlive,
+        (line) => mayFail() || this.isExpectedError(line),
+      ),
       listen: network.listen(host),
       connect: network.connect(host),
       lock: () => ({ release() {} }),
@@ -185,6 +207,7 @@ export class Machine {
       starting,
       broker: null,
       disk,
+      faults: new Set(),
       giveUp,
       isFailing: false,
       killed,
@@ -249,12 +272,12 @@ export class Machine {
     const { running } = this;
     if (running === null) return;
     let left = passed;
-    running.disk.failure = (operation) => {
+    const remove = this.intercept(running, (operation) => {
       if (CHANGES.has(operation) && left-- === 0 && this.running === running) this.end("killed");
       return null;
-    };
+    });
     await isOver;
-    running.disk.failure = () => null;
+    remove();
   }
 
   /** Nothing more can be written; a node that has no other disk ends by that. */
@@ -264,10 +287,49 @@ export class Machine {
     world.tell(`the disk of node ${this.id} is full`);
     world.count("disk full");
     running.isFailing = true;
-    running.disk.failure = (operation, path) =>
-      operation === "write" ? new FileSystemError("ENOSPC", path) : null;
+    const remove = this.intercept(
+      running,
+      (operation, path) => operation === "write" ? new FileSystemError("ENOSPC", path) : null,
+    );
     await running.killed.promise;
-    running.disk.failure = () => null;
+    remove();
+  }
+
+  /** Injects I/O errors until `isOver`. Once one has occurred, the process may log errors and exit. */
+  async failIo(failure: DiskFailure, isOver: Promise<void>): Promise<void> {
+    const { running } = this;
+    if (running === null) return await isOver;
+    const remove = this.intercept(running, (operation, path) => {
+      const error = failure(operation, path);
+      if (error !== null) running.isFailing = true;
+      return error;
+    });
+    await isOver;
+    remove();
+  }
+
+  /** Adds to the faults of a process's disk. Returns a function that removes the fault. */
+  private intercept({ disk, faults }: Running, failure: DiskFailure): () => void {
+    faults.add(failure);
+    disk.failure = (operation, path) => {
+      for (const fault of faults) {
+        const error = fault(operation, path);
+        if (error !== null) return error;
+      }
+      return null;
+    };
+    return () => void faults.delete(failure);
+  }
+
+  /** Sends SIGTERM to a node that is starting, and waits until it has shut down. */
+  async abortStartup(): Promise<void> {
+    const { running, world } = this;
+    if (running === null) return;
+    world.tell(`node ${this.id} is asked to stop during startup`);
+    world.count("startup aborted");
+    running.giveUp.abort();
+    await running.starting;
+    if (this.running === running) await this.stop();
   }
 
   /** The device takes its time: syncs off the event loop end once `until` fulfils. */
@@ -294,16 +356,23 @@ export class Machine {
 
 /** What a node tells in its log: as long as it lives, no errors. */
 class Reporter extends LogRecorder {
-  constructor(world: World, id: number, isAlive: () => boolean, isFailing: () => boolean) {
+  constructor(
+    world: World,
+    id: number,
+    isAlive: () => boolean,
+    isExpected: (line: string) => boolean,
+  ) {
     super();
     const tell = (message: string, fields?: object) => {
       if (isAlive()) world.tell(`  node ${id}: ${message} ${JSON.stringify(fields ?? {})}`);
     };
-    this.info = tell;
+    // The audit lines repeat what the admin clients report.
+    this.info = (message, fields) => message === "change" || tell(message, fields);
     this.warn = tell;
     this.error = (message, fields) => {
-      if (isFailing()) tell(message, fields);
-      else if (isAlive()) world.fail(`node ${id}: ${message}: ${JSON.stringify(fields)}`);
+      const line = `${message}: ${JSON.stringify(fields)}`;
+      if (isExpected(line)) tell(message, fields);
+      else if (isAlive()) world.fail(`node ${id}: ${line}`);
     };
   }
 }

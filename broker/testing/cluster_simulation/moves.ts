@@ -30,11 +30,11 @@ export class Moves {
   async move(place: Place, rest: () => Promise<void>): Promise<void> {
     const { client: { world } } = this;
     world.count("replicas moved");
-    await this.assign(place, this.inAnyOrder().slice(0, this.replicasMin));
+    await this.assign(place, world.shuffled(this.nodes).slice(0, this.replicasMin));
     await rest();
     // As in Kafka, what was to be removed still is if that is not taken back.
     await this.assign(place, null);
-    await this.assign(place, this.inAnyOrder());
+    await this.assign(place, world.shuffled(this.nodes));
     if (world.chance(50)) await this.electPreferred(place);
   }
 
@@ -46,11 +46,6 @@ export class Moves {
       await this.assign(place, null);
       await this.assign(place, this.nodes);
     }
-  }
-
-  private inAnyOrder(): number[] {
-    const left = [...this.nodes];
-    return this.nodes.map(() => left.splice(this.client.world.between(0, left.length - 1), 1)[0]);
   }
 
   /** Asks until it is so that the replicas shall be on these nodes; null cancels what is under way. */

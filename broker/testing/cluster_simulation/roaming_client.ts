@@ -44,6 +44,7 @@ export class RoamingClient {
     private readonly network: Network,
     machine: number,
     private readonly nodes: readonly number[],
+    private readonly timeoutMs: number = PATIENCE_MS,
   ) {
     this.host = { machine, life: new Life(world.clock) };
     this.restMsMax = world.pick(RESTS_MS_MAX);
@@ -51,7 +52,7 @@ export class RoamingClient {
 
   /** What `work` comes to, or null where it fails or takes too long. */
   private inTime<T>(work: Promise<T>): Promise<T | null> {
-    return atMost(this.world.clock, PATIENCE_MS, work.catch(() => null));
+    return atMost(this.world.clock, this.timeoutMs, work.catch(() => null));
   }
 
   private async connectionTo(node: number): Promise<WireClient | null> {
@@ -113,20 +114,27 @@ export class RoamingClient {
   }
 
   /** The leader of a partition, as far as somebody says. */
-  async leaderOf({ topic, partition }: Place): Promise<Leader> {
-    const key = `${topic}-${partition}`;
+  async leaderOf(place: Place): Promise<Leader> {
     for (;;) {
-      const known = this.leaders.get(key);
-      if (known !== undefined) return known;
-      const body = { topics: [{ name: topic }], allowAutoTopicCreation: false };
-      const [answer] = await this.ask(this.world.pick(this.nodes), Metadata, 9, [body]);
-      const found = answer?.topics[0].partitions.find((each) => each.partitionIndex === partition);
-      const { leaderId: node = -1, leaderEpoch: epoch = -1 } = found ?? {};
-      if (node >= 0 && epoch >= (this.epochs.get(key) ?? 0)) {
-        this.epochs.set(key, epoch);
-        this.leaders.set(key, { node, epoch });
-      } else await this.pause();
+      const leader = await this.findLeader(place);
+      if (leader !== null) return leader;
+      await this.pause();
     }
+  }
+
+  /** Returns the cached leader or queries one node. Returns null if that node knows no current leader. */
+  async findLeader({ topic, partition }: Place): Promise<Leader | null> {
+    const key = `${topic}-${partition}`;
+    const known = this.leaders.get(key);
+    if (known !== undefined) return known;
+    const body = { topics: [{ name: topic }], allowAutoTopicCreation: false };
+    const [response] = await this.ask(this.world.pick(this.nodes), Metadata, 9, [body]);
+    const found = response?.topics[0].partitions.find((each) => each.partitionIndex === partition);
+    const { leaderId: node = -1, leaderEpoch: epoch = -1 } = found ?? {};
+    if (node < 0 || epoch < (this.epochs.get(key) ?? 0)) return null;
+    this.epochs.set(key, epoch);
+    this.leaders.set(key, { node, epoch });
+    return { node, epoch };
   }
 
   /** Somebody was asked who does not lead it, or does not answer. */

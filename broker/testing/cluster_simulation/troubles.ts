@@ -1,9 +1,12 @@
 /** What happens to a cluster: processes die or hang, machines lose power, links are cut, connections break. */
 import type { World } from "../simulation/world.ts";
+import { inside } from "./invariants.ts";
+import { randomIoError } from "./io_errors.ts";
 import type { Machine } from "./machine.ts";
 import type { Moves } from "./moves.ts";
 import type { Network } from "./network.ts";
 import type { Place } from "./roaming_client.ts";
+import type { SimulatedCluster } from "./simulated_cluster.ts";
 import { lackingIn } from "./wholeness.ts";
 
 /** How long each trouble lasts at most, in milliseconds. */
@@ -12,8 +15,9 @@ const LONG_MS_MAX = 1500;
 
 /** How many changes of its disk a process gets past, at most, before it is killed at one. */
 const CHANGES_MAX = 100;
+const STARTUP_CHANGES_MAX = 40;
 
-const KINDS = [
+export const DEFAULT_KINDS = [
   "kill",
   "kill",
   "killAll",
@@ -31,17 +35,40 @@ const KINDS = [
   "cutLink",
   "breakConnections",
 ] as const;
-export type Trouble = typeof KINDS[number];
+
+export type Trouble =
+  | typeof DEFAULT_KINDS[number]
+  | "restartAll"
+  | "interruptStartup"
+  | "isolateController"
+  | "failIo";
+
+/** These faults cause elections, truncations and checkpoints, so an I/O fault has writes to hit. */
+const CAUSES_OF_WRITES: readonly Trouble[] = [
+  "kill",
+  "restart",
+  "isolateController",
+  "hang",
+  "move",
+];
 
 export class Troubles {
+  private readonly world: World;
+  private readonly network: Network;
+  private readonly machines: readonly Machine[];
+  private readonly moves: Moves;
+
+  /** @param places The partitions that may be reassigned. */
   constructor(
-    private readonly world: World,
-    private readonly network: Network,
-    private readonly machines: readonly Machine[],
-    private readonly moves: Moves,
+    cluster: SimulatedCluster,
     private readonly places: readonly Place[],
-    private readonly kinds: readonly Trouble[] = KINDS,
-  ) {}
+    private readonly kinds: readonly Trouble[] = DEFAULT_KINDS,
+  ) {
+    this.world = cluster.world;
+    this.network = cluster.network;
+    this.machines = cluster.machines;
+    this.moves = cluster.moves;
+  }
 
   /** Has one thing after the other happen, some at the same time. */
   async run(count: number): Promise<void> {
@@ -160,8 +187,9 @@ export class Troubles {
   }
 
   /** Replicas go elsewhere, leaders and coordinators among them. */
-  private move(): Promise<void> {
-    return this.moves.move(this.world.pick(this.places), () => this.last());
+  private async move(): Promise<void> {
+    if (this.places.length === 0) return;
+    await this.moves.move(this.world.pick(this.places), () => this.last());
   }
 
   private get areInSync(): boolean {
@@ -172,9 +200,82 @@ export class Troubles {
     const ready = this.machines.filter(({ broker }) => broker !== null);
     if (ready.length < this.machines.length) return;
     const machine = this.world.pick(ready);
+    // A slow disk prolongs the shutdown, so metadata changes arrive during it.
+    if (this.world.chance(30)) this.world.watch(machine.slowDisk(this.last()));
     await machine.stop();
     await this.last();
     machine.start();
+  }
+
+  /** Stops all nodes, each gracefully or not, and starts them in another order. */
+  private async restartAll(): Promise<void> {
+    const { world, machines } = this;
+    await this.becomeInSync();
+    const gracefulPercent = world.pick([50, 100, 100]);
+    for (const machine of world.shuffled(machines)) {
+      if (world.chance(gracefulPercent)) await machine.stop();
+      else machine.end("killed");
+    }
+    world.count("all restarted");
+    for (const machine of world.shuffled(machines)) {
+      machine.start();
+      await this.last();
+    }
+  }
+
+  /** Restarts a node, and stops it again at a random point of its startup. */
+  private async interruptStartup(): Promise<void> {
+    const { world } = this;
+    const machine = world.pick(this.machines);
+    if (world.chance(50)) await machine.stop();
+    machine.end("killed");
+    const started = machine.start().then(() => {});
+    if (world.chance(70)) {
+      const isOver = Promise.race([started, world.pause(LONG_MS_MAX)]);
+      await machine.endAtChange(world.between(0, STARTUP_CHANGES_MAX), isOver);
+    } else {
+      await world.pause(world.between(0, SHORT_MS_MAX + machine.loadingMsMax));
+      await machine.abortStartup();
+    }
+    await this.last();
+    machine.start();
+  }
+
+  /** The node must either keep working or exit. If it exits, a supervisor restarts it. */
+  private async failIo(): Promise<void> {
+    const { world } = this;
+    const machine = world.pick(this.machines);
+    if (world.chance(20)) {
+      machine.end("killed");
+      machine.start();
+    }
+    world.watch(machine.exited.then(async (error) => {
+      if (error === null) return;
+      await world.pause(world.between(1, SHORT_MS_MAX));
+      machine.start();
+    }));
+    const isOver = Promise.withResolvers<void>();
+    const failing = machine.failIo(randomIoError(world), isOver.promise);
+    await this[world.pick(CAUSES_OF_WRITES)]();
+    await this.last();
+    isOver.resolve();
+    await failing;
+  }
+
+  /** Clients still reach the active controller, but the other voters do not, and may elect another. */
+  private async isolateController(): Promise<void> {
+    const { world, machines } = this;
+    const controller = machines.find(({ id, broker }) =>
+      broker !== null && inside(broker).metadata.raft.leaderAndEpoch.leaderId === id
+    );
+    if (controller === undefined) return;
+    world.count("controller isolated");
+    for (const other of machines) this.cut(controller.id, other.id);
+    await world.pause(world.between(1, LONG_MS_MAX));
+    if (world.chance(30)) controller.end("killed");
+    this.heal();
+    await this.last();
+    controller.start();
   }
 
   private async hang(): Promise<void> {

@@ -2,12 +2,15 @@
 import { inside } from "./invariants.ts";
 import type { Machine } from "./machine.ts";
 
+/** Topics with this prefix may have fewer replicas than there are machines. */
+export const CHURN_PREFIX = "churn";
+
 /** What the cluster lacks, as far as its nodes know, in words. */
 export function lackingIn(machines: readonly Machine[]): string[] {
   return machines.flatMap((machine) => {
     const { id, broker } = machine;
     if (broker === null) return [`node ${id} does not serve`];
-    const { replicas, metadata: { raft }, directories } = inside(broker);
+    const { replicas, metadata: { raft, loader }, directories } = inside(broker);
     // Who got an empty disk is another one to the quorum (KIP-853).
     const votes = machines.every((other) =>
       other.broker !== null &&
@@ -17,12 +20,20 @@ export function lackingIn(machines: readonly Machine[]): string[] {
     );
     const missing = votes ? [] : [`node ${id} is no voter to all`];
     if (raft.leaderAndEpoch.leaderId < 0) missing.push(`node ${id} knows no controller`);
-    for (const { topic, index, image } of replicas.openPartitions) {
-      const { leader = -1, isr = [], replicas = [] } = image ?? {};
-      if (leader >= 0 && isr.length === machines.length) continue;
-      missing.push(
-        `node ${id}: ${topic}-${index} on ${replicas}, in sync ${isr}, led by ${leader}`,
-      );
+    const open = new Map(
+      Array.from(replicas.openPartitions, (each) => [each.log.name, each.image]),
+    );
+    for (const { name, partitions } of loader.image.topicsByName.values()) {
+      for (const [index, assigned] of partitions.entries()) {
+        if (!assigned.replicas.includes(id)) continue;
+        const image = open.get(`${name}-${index}`);
+        const { leader, isr, replicas } = image ?? assigned;
+        const needed = name.startsWith(CHURN_PREFIX) ? replicas.length : machines.length;
+        if (image === undefined) missing.push(`node ${id}: ${name}-${index} is not open`);
+        else if (leader < 0 || isr.length !== needed) {
+          missing.push(`node ${id}: ${name}-${index} on ${replicas}, ISR ${isr}, leader ${leader}`);
+        }
+      }
     }
     return missing;
   });

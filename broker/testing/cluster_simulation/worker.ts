@@ -1,13 +1,15 @@
 /** A thread that simulates clusters for `tools/simulate.ts`, one history after the other. */
 import { BrokenPromiseError, type Counts } from "../simulation/world.ts";
 import { prepareCluster } from "./prepared_cluster.ts";
-import { simulateCluster } from "./simulation.ts";
+import { type ScenarioName, simulateCluster } from "./simulation.ts";
 
 /** What is asked for. */
 export interface HistoryWanted {
   readonly seed: number;
   /** How many troubles there are; as many as the seed says unless given. */
   readonly troubles?: number;
+  /** The scenario to run (default: selected by the seed). */
+  readonly scenario?: ScenarioName;
 }
 
 /** What came of it. */
@@ -24,10 +26,10 @@ const scope = self as unknown as {
 
 const cluster = prepareCluster();
 
-async function simulate({ seed, troubles }: HistoryWanted): Promise<HistoryDone> {
+async function simulate({ seed, troubles, scenario }: HistoryWanted): Promise<HistoryDone> {
   const counts: Counts = new Map();
   try {
-    await simulateCluster(seed, await cluster, counts, { troubles });
+    await simulateCluster(seed, await cluster, counts, { troubles, scenario });
     return { counts, failure: null };
   } catch (error) {
     if (error instanceof BrokenPromiseError) return { counts, failure: error.message };

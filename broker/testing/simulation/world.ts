@@ -51,6 +51,11 @@ export class World {
     return choices[this.between(0, choices.length - 1)];
   }
 
+  shuffled<T>(items: readonly T[]): T[] {
+    const remaining = [...items];
+    return items.map(() => remaining.splice(this.between(0, remaining.length - 1), 1)[0]);
+  }
+
   pause(ms: number): Promise<void> {
     return new Promise((resolve) => void this.clock.schedule(ms, resolve));
   }
