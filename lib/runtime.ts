@@ -1,6 +1,6 @@
 /**
- * The oldest runtime that Takhin runs on. Imports nothing, since it is read before anything that an
- * older runtime cannot load.
+ * The oldest runtime that Takhin runs on, and why its modules may fail to load. Imports nothing, since it
+ * is read before anything that an older runtime cannot load.
  */
 
 /** The oldest version of Deno on which the tests of broker, network and clients have passed. */
@@ -18,4 +18,24 @@ export function runtimeProblem(version: string = Deno.version.deno): string | nu
   if (!isOlder(version, DENO_VERSION_MIN)) return null;
   return `Deno ${version} is too old, ${DENO_VERSION_MIN} is the oldest that Takhin runs on; ` +
     `use \`npx -y deno@${DENO_VERSION_MIN}\` in place of \`deno\``;
+}
+
+/** How many causes of an error are inspected. */
+const CAUSES_MAX = 16;
+
+/**
+ * Explains why a compiled executable failed to load a Node-API addon, or returns null for any other error.
+ * The addon's package advises reinstalling with npm, and hides the real error among its causes.
+ */
+export function addonProblem(error: unknown): string | null {
+  if (!(error instanceof Error) || !error.message.includes("native binding")) return null;
+  const messages: string[] = [];
+  let cause = error.cause;
+  for (; cause instanceof Error && messages.length < CAUSES_MAX; cause = cause.cause) {
+    messages.push(cause.message.split("\n")[0]);
+  }
+  const reason = messages.find((message) => !message.startsWith("Cannot find module"));
+  return `failed to load a native library: ${reason ?? "not found"}\n` +
+    "The executable extracts its native libraries to the temporary directory. If that directory is " +
+    "read-only, full or mounted noexec, set TMPDIR to another one.";
 }

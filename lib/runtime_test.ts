@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes } from "./assert.ts";
-import { runtimeProblem } from "./runtime.ts";
+import { addonProblem, runtimeProblem } from "./runtime.ts";
 
 Deno.test("runtime: the one that runs the tests is new enough, and so is every later one", () => {
   assertEquals(runtimeProblem(), null);
@@ -14,4 +14,21 @@ Deno.test("runtime: an older one is refused, with the command that gets the righ
     assertStringIncludes(problem, `Deno ${version} is too old`);
     assertStringIncludes(problem, "`npx -y deno@2.9.0`");
   }
+});
+
+Deno.test("addonProblem() reports the loader's error instead of the package's advice", () => {
+  const mapping = new Error("/tmp/a.node: failed to map segment from shared object\n  path: /tmp");
+  const fallback = new Error("Cannot find module './a.wasi.cjs'", { cause: mapping });
+  const error = new Error("Cannot find native binding. npm has a bug.", { cause: fallback });
+  const [reason, remedy] = addonProblem(error)!.split("\n");
+  assertEquals(
+    reason,
+    "failed to load a native library: /tmp/a.node: failed to map segment from shared object",
+  );
+  assertStringIncludes(remedy, "set TMPDIR");
+});
+
+Deno.test("addonProblem() returns null for other errors", () => {
+  assertEquals(addonProblem(new SyntaxError("Unexpected token")), null);
+  assertEquals(addonProblem("native binding"), null);
 });

@@ -2,29 +2,38 @@
  * Bundles the program into `dist/`, for where it runs below `node_modules`: Deno takes no TypeScript there.
  * Versions come from `deno.json`; native bindings stay packages of their own.
  *
- * Usage: node npm/build.js [FOLDER_OF_MODULES]; without, they are those beside `package.json`.
+ * Usage: node npm/build.js [--modules DIR] [--output DIR] [--program-only]
+ *
+ *   --modules DIR   Additional `node_modules` directory to resolve packages from
+ *   --output DIR    Directory to replace with the result (default: dist)
+ *   --program-only  Omit the entry points for embedding
  */
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
-import { dirname, relative, resolve } from "node:path";
+import { join, relative, resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
-import process from "node:process";
+import { parseArgs } from "node:util";
 import { build } from "esbuild";
+import {
+  ASSETS,
+  LIBRARY,
+  NATIVE_PACKAGES,
+  PROGRAM,
+  relocateReferences,
+  WORKERS,
+} from "./contents.js";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
 const { imports, tasks } = JSON.parse(await readFile(`${root}deno.json`, "utf8"));
 
-/** Packages with native code, which a bundle cannot hold. */
-const NATIVE = ["@mongodb-js/zstd", "@node-rs/crc32", "@node-rs/xxhash", "lz4-napi", "snappy"];
-
-/** What is started by itself, each with its name in `dist/`. */
-const ENTRIES = {
-  main: "main.ts",
-  mod: "mod.ts",
-  embedded: "npm/embedded.ts",
-  cleaner: "storage/cleaner/worker.ts",
-  recovery: "storage/recovery/worker.ts",
-  search: "console/search/worker.ts",
-};
+const { values: options } = parseArgs({
+  options: {
+    "modules": { type: "string" },
+    "output": { type: "string" },
+    "program-only": { type: "boolean" },
+  },
+});
+const output = resolve(options.output ?? `${root}dist`);
+const entries = { ...PROGRAM, ...WORKERS, ...options["program-only"] ? {} : LIBRARY };
 
 /** `npm:name@1.2.3/path` of `deno.json` as Node names it. */
 const alias = Object.fromEntries(
@@ -34,28 +43,23 @@ const alias = Object.fromEntries(
   ]),
 );
 
-/** Workers are named by the file that they are bundled into. */
-const workers = {
-  name: "workers",
+/** Fails the build if a module refers to a worker or an asset that `contents.js` does not list. */
+const references = {
+  name: "references",
   setup({ onLoad }) {
-    onLoad({ filter: /_in_worker\.ts$/ }, async ({ path }) => {
-      const source = await readFile(path, "utf8");
-      const contents = source.replace(/new URL\("(.+?)", import\.meta\.url\)/, (_, module) => {
-        const entry = relative(root, resolve(dirname(path), module));
-        const [name] = Object.entries(ENTRIES).find(([, file]) => file === entry);
-        return `new URL("./${name}.js", import.meta.url)`;
-      });
-      return { contents, loader: "ts" };
+    onLoad({ filter: /\.ts$/ }, async ({ path }) => {
+      const name = relative(root, path).replaceAll(sep, "/");
+      if (name.split("/").includes("node_modules")) return undefined;
+      return { contents: relocateReferences(name, await readFile(path, "utf8")), loader: "ts" };
     });
   },
 };
 
-const [, , modules] = process.argv;
-await rm(`${root}dist`, { recursive: true, force: true });
+await rm(output, { recursive: true, force: true });
 await build({
   absWorkingDir: root,
-  entryPoints: Object.entries(ENTRIES).map(([out, file]) => ({ in: file, out })),
-  outdir: "dist",
+  entryPoints: Object.entries(entries).map(([out, file]) => ({ in: file, out })),
+  outdir: output,
   bundle: true,
   splitting: true,
   format: "esm",
@@ -65,18 +69,17 @@ await build({
   keepNames: true,
   legalComments: "linked",
   alias,
-  nodePaths: modules === undefined ? [] : [modules],
-  external: NATIVE,
-  plugins: [workers],
+  nodePaths: options.modules === undefined ? [] : [options.modules],
+  external: [...NATIVE_PACKAGES],
+  plugins: [references],
   banner: {
     js:
       'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);',
   },
 });
 
-// The console's pages, where `console/assets.ts` looks for it.
-for (const folder of ["assets", "api_docs"]) {
-  await cp(`${root}console/${folder}`, `${root}dist/${folder}`, { recursive: true });
+for (const [name, directory] of Object.entries(ASSETS)) {
+  await cp(join(root, directory), join(output, name), { recursive: true });
 }
 
 /** As `deno task takhin` runs the program, on what is installed and nothing else. */
@@ -84,4 +87,4 @@ const flags = tasks.takhin.split(" ").filter((part) => part.startsWith("--"));
 // What is built on the broker is read when somebody asks for it.
 const lazy = "--unstable-lazy-dynamic-imports";
 const offline = ["--no-config", "--node-modules-dir=manual", "--cached-only", "--no-remote", lazy];
-await writeFile(`${root}dist/flags.json`, JSON.stringify([...offline, ...flags]));
+await writeFile(join(output, "flags.json"), JSON.stringify([...offline, ...flags]));

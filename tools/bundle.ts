@@ -7,7 +7,8 @@ import { createGzip } from "node:zlib";
 import { Readable } from "node:stream";
 import { ArgumentError, readArguments } from "../lib/args.ts";
 import project from "../deno.json" with { type: "json" };
-import { ROOT, stage, start } from "./staging.ts";
+import { stage, start } from "./staging.ts";
+import { findTarget } from "./targets.ts";
 
 const OPTIONS = {
   output: { value: "FILE", letter: "o", summary: "The file to write." },
@@ -24,9 +25,9 @@ async function archive(folder: string): Promise<Uint8Array<ArrayBuffer>> {
   return bytes;
 }
 
-async function header(archived: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
+async function header(folder: string, archived: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
   const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", archived)).toHex();
-  const flags: string[] = JSON.parse(await Deno.readTextFile(`${ROOT}dist/flags.json`));
+  const flags: string[] = JSON.parse(await Deno.readTextFile(`${folder}dist/flags.json`));
   const template = await Deno.readTextFile(new URL("./bundle_header.sh", import.meta.url));
   const text = template
     .replaceAll("@VERSION@", project.version)
@@ -42,7 +43,7 @@ async function header(archived: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
 async function bundle(output: string): Promise<void> {
   const temporary = await Deno.makeTempDir({ prefix: "takhin_bundle_" });
   try {
-    const folder = await stage(temporary);
+    const folder = await stage(temporary, findTarget(Deno.build.target));
     await Deno.copyFile(Deno.execPath(), `${folder}deno`);
     await Deno.chmod(`${folder}deno`, 0o755);
     const archived = await archive(folder);
@@ -52,7 +53,7 @@ async function bundle(output: string): Promise<void> {
       truncate: true,
       mode: 0o755,
     });
-    for (const part of [await header(archived), archived]) {
+    for (const part of [await header(folder, archived), archived]) {
       for (let done = 0; done < part.length;) done += await file.write(part.subarray(done));
     }
     file.close();

@@ -1,5 +1,7 @@
 /** What every form in which Takhin is one file is made of. */
+import { NATIVE_PACKAGES } from "../npm/contents.js";
 import packageJson from "../package.json" with { type: "json" };
+import { requireBinaryFor, type Target } from "./targets.ts";
 
 export const ROOT = decodeURIComponent(new URL("../", import.meta.url).pathname);
 
@@ -19,52 +21,96 @@ async function run(command: string, args: readonly string[], folder = ROOT): Pro
   if (code !== 0) throw new Error(`${command} ${args[0]} has failed`);
 }
 
-/** Has all packages that `package.json` names put into `folder/node_modules`, from Deno's cache. */
-async function installModules(folder: string): Promise<string> {
-  for (const file of ["package.json", "deno.lock"]) await Deno.copyFile(ROOT + file, folder + file);
-  await run(Deno.execPath(), ["install", "--node-modules-dir=auto", "--quiet"], folder);
-  return `${folder}node_modules/`;
+/**
+ * Installs packages into a new directory, at the versions and checksums in `deno.lock`. Returns its
+ * `node_modules` directory.
+ */
+async function install(
+  directory: string,
+  dependencies: Readonly<Record<string, string>>,
+  flags: readonly string[] = [],
+): Promise<string> {
+  await Deno.mkdir(directory, { recursive: true });
+  await Deno.writeTextFile(`${directory}package.json`, JSON.stringify({ dependencies }));
+  await Deno.copyFile(`${ROOT}deno.lock`, `${directory}deno.lock`);
+  const args = ["install", "--node-modules-dir=auto", "--quiet", ...flags];
+  await run(Deno.execPath(), args, directory);
+  return `${directory}node_modules/`;
 }
 
-/** Whether a binding runs on this Deno, which is built for glibc on Linux. */
-async function fits(binding: string): Promise<boolean> {
-  try {
-    const { libc } = JSON.parse(await Deno.readTextFile(`${binding}/package.json`));
-    return libc === undefined || libc.includes("glibc");
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return false; // It is for another machine.
-    throw error;
-  }
+interface Manifest {
+  /** The entry point. In a binding package, this is the addon. */
+  readonly main: string;
+  readonly dependencies?: Readonly<Record<string, string>>;
+  readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
-/** Copies the packages with native code, each with the binding for this machine. */
-async function copyNative(modules: string, target: string): Promise<void> {
-  for (const name of Object.keys(packageJson.dependencies)) {
-    const folder = await Deno.realPath(modules + name);
-    const { optionalDependencies } = JSON.parse(await Deno.readTextFile(`${folder}/package.json`));
-    const packages = [[name, folder]];
-    for (const binding of Object.keys(optionalDependencies)) {
-      const path = `${modules}.deno/node_modules/${binding}`;
-      if (await fits(path)) packages.push([binding, path]);
-    }
-    if (packages.length < 2) throw new Error(`${name} has no binding for ${Deno.build.target}`);
-    for (const [name, folder] of packages) {
-      await Deno.mkdir(target + name, { recursive: true });
-      await run("cp", ["-RL", `${folder}/.`, target + name]);
-    }
-  }
+async function readManifest(directory: string): Promise<Manifest> {
+  return JSON.parse(await Deno.readTextFile(`${directory}/package.json`));
+}
+
+/** Copies a package without symbolic links. */
+async function copyPackage(from: string, to: string): Promise<void> {
+  await Deno.mkdir(to, { recursive: true });
+  await run("cp", ["-RL", `${from}/.`, to]);
 }
 
 /**
- * Puts the bundled program and its native bindings into a folder below `temporary`, as they are to lie
- * where they run. Returns that folder.
+ * Bindings that a package tries to load in addition to the one for its platform. If they were missing,
+ * `require` would look for them in the parent directories. For a compiled executable, that is the shared
+ * temporary directory, where any local user can create a package.
  */
-export async function stage(temporary: string): Promise<string> {
-  const [folder, workFolder] = [`${temporary}/files/`, `${temporary}/work/`];
-  for (const each of [folder, workFolder]) await Deno.mkdir(each);
-  const modules = await installModules(workFolder);
-  await run(Deno.execPath(), ["run", "--allow-all", "npm/build.js", modules]);
-  await run("cp", ["-R", "dist", "LICENSE", folder]);
-  await copyNative(modules, `${folder}node_modules/`);
-  return folder;
+const FALLBACK_SUFFIXES = ["-darwin-universal", "-wasm32-wasi"];
+
+/** Creates a package that fails to load, which ends the search for that name. */
+async function writePlaceholder(modules: string, name: string): Promise<void> {
+  await Deno.mkdir(modules + name);
+  await Deno.writeTextFile(`${modules}${name}/package.json`, JSON.stringify({ name }));
+  const message = JSON.stringify(`Cannot find module '${name}'`);
+  await Deno.writeTextFile(`${modules}${name}/index.js`, `throw new Error(${message});\n`);
+}
+
+/** Copies the native packages into `destination`, each with its binding for the target. */
+async function stageNative(work: string, destination: string, target: Target): Promise<void> {
+  const { os, cpu } = target;
+  const modules = await install(work, packageJson.dependencies, [`--os=${os}`, `--arch=${cpu}`]);
+  // Deno is built for glibc on Linux, so the musl bindings would not load.
+  const suffix = os === "linux" ? `-${os}-${cpu}-gnu` : `-${os}-${cpu}`;
+  for (const name of NATIVE_PACKAGES) {
+    const { dependencies = {}, optionalDependencies = {} } = await readManifest(modules + name);
+    if (Object.keys(dependencies).length > 0) {
+      throw new Error(`${name} has dependencies, which tools/staging.ts does not copy`);
+    }
+    const binding = Object.keys(optionalDependencies).find((each) => each.endsWith(suffix));
+    if (binding === undefined) throw new Error(`${name} has no binding for ${target.name}`);
+    await copyPackage(modules + name, destination + name);
+    await copyPackage(`${modules}.deno/node_modules/${binding}`, destination + binding);
+    const addon = `${binding}/${(await readManifest(destination + binding)).main}`;
+    requireBinaryFor(target, await Deno.readFile(destination + addon), addon);
+    for (const fallback of FALLBACK_SUFFIXES) {
+      await writePlaceholder(destination, binding.slice(0, -suffix.length) + fallback);
+    }
+  }
+}
+
+/** Bundles the program, its workers and its assets into `destination`. */
+async function stageProgram(work: string, destination: string): Promise<void> {
+  const modules = await install(work, packageJson.devDependencies);
+  const options = [`--modules=${modules}`, `--output=${destination}`, "--program-only"];
+  await run(Deno.execPath(), ["run", "--allow-all", "npm/build.js", ...options]);
+}
+
+/**
+ * Collects everything that `npm/contents.js` lists for a target in a directory below `temporary`, in the
+ * layout that it has at run time. Returns that directory.
+ */
+export async function stage(temporary: string, target: Target): Promise<string> {
+  const directory = `${temporary}/files/`;
+  await stageNative(`${temporary}/native/`, `${directory}node_modules/`, target);
+  await stageProgram(`${temporary}/build/`, `${directory}dist`);
+  await Deno.copyFile(`${ROOT}LICENSE`, `${directory}LICENSE`);
+  // Without this file, module resolution would use a package.json from a parent directory. For a compiled
+  // executable, that is the shared temporary directory.
+  await Deno.writeTextFile(`${directory}package.json`, JSON.stringify({ type: "module" }));
+  return directory;
 }

@@ -1,0 +1,80 @@
+/**
+ * The files that every distribution of Takhin contains: the npm package, the bundle and the compiled
+ * executable. This module is JavaScript because Node reads it when npm builds the package.
+ *
+ * The tables map a name in `dist/` to a path in the repository.
+ *
+ * @typedef {Readonly<Record<string, string>>} Table
+ */
+import { posix } from "node:path";
+
+/** @type {Table} */
+export const PROGRAM = { main: "main.ts" };
+
+/**
+ * Entry points for programs that embed a broker. Only the npm package has them.
+ * @type {Table}
+ */
+export const LIBRARY = { mod: "mod.ts", embedded: "npm/embedded.ts" };
+
+/** @type {Table} */
+export const WORKERS = {
+  cleaner: "storage/cleaner/worker.ts",
+  recovery: "storage/recovery/worker.ts",
+  search: "console/search/worker.ts",
+};
+
+/**
+ * Directories that are copied unchanged and read at run time.
+ * @type {Table}
+ */
+export const ASSETS = { assets: "console/assets/", api_docs: "console/api_docs/" };
+
+/**
+ * Packages with a Node-API addon. They cannot be bundled, so they stay in `node_modules`.
+ * @type {readonly string[]}
+ */
+export const NATIVE_PACKAGES = [
+  "@mongodb-js/zstd",
+  "@node-rs/crc32",
+  "@node-rs/xxhash",
+  "lz4-napi",
+  "snappy",
+];
+
+const FILE_REFERENCE = /new URL\(\s*"([^"]+)",\s*import\.meta\.url,?\s*\)/g;
+
+/** Other ways to find a file at run time. The bundler cannot follow them. */
+const UNTRACKED_REFERENCE =
+  /\bimport\.meta\.(?:url|dirname|filename|resolve)\b|(?<![\w.])import\((?!\s*"[^"]+"\s*[,)])/;
+
+/**
+ * Rewrites a module's references to workers and assets to their locations in `dist/`. Throws if the
+ * module refers to a file that the distributions would not contain.
+ *
+ * @param {string} path The module's path in the repository, with forward slashes.
+ * @param {string} source
+ * @returns {string}
+ */
+export function relocateReferences(path, source) {
+  const untracked = UNTRACKED_REFERENCE.exec(source.replace(FILE_REFERENCE, ""));
+  if (untracked !== null) {
+    throw new Error(
+      `${path} uses ${untracked[0]} in a way that the build cannot follow. Import modules by a ` +
+        'string literal, and locate workers and assets with new URL("./path", import.meta.url).',
+    );
+  }
+  return source.replace(FILE_REFERENCE, (_, specifier) => {
+    const file = posix.join(posix.dirname(path), specifier);
+    const worker = Object.keys(WORKERS).find((name) => WORKERS[name] === file);
+    if (worker !== undefined) return `new URL("./${worker}.js", import.meta.url)`;
+    const assets = Object.keys(ASSETS).find((name) => file.startsWith(ASSETS[name]));
+    if (assets === undefined) {
+      throw new Error(
+        `${path} refers to ${file}, which is not in the distributions. ` +
+          "Add it to WORKERS or ASSETS in npm/contents.js.",
+      );
+    }
+    return `new URL("./${assets}/${file.slice(ASSETS[assets].length)}", import.meta.url)`;
+  });
+}

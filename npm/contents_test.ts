@@ -1,0 +1,115 @@
+import { posix } from "node:path";
+import project from "../deno.json" with { type: "json" };
+import { assertEquals, assertThrows } from "../lib/assert.ts";
+import packageJson from "../package.json" with { type: "json" };
+import {
+  ASSETS,
+  LIBRARY,
+  NATIVE_PACKAGES,
+  PROGRAM,
+  relocateReferences,
+  WORKERS,
+} from "./contents.js";
+
+const read = (path: string) => Deno.readTextFileSync(new URL(`../${path}`, import.meta.url));
+
+const IMPORT = /(?:\bfrom\s+|\bimport\s*\(\s*|^import\s+)"([^"\s]+)"/gm;
+
+/** The modules that the entry points reach, by path, and the packages that they import. */
+function shippedSources(): { modules: Map<string, string>; packages: Set<string> } {
+  const paths = new Set(Object.values({ ...PROGRAM, ...LIBRARY, ...WORKERS }));
+  const modules = new Map<string, string>();
+  const packages = new Set<string>();
+  for (const path of paths) {
+    const source = read(path);
+    modules.set(path, source);
+    for (const [, specifier] of source.matchAll(IMPORT)) {
+      if (!specifier.startsWith(".")) packages.add(specifier);
+      else if (specifier.endsWith(".ts")) paths.add(posix.join(posix.dirname(path), specifier));
+    }
+  }
+  return { modules, packages };
+}
+
+interface LockedPackage {
+  readonly dependencies?: readonly string[];
+  readonly optionalDependencies?: readonly string[];
+  readonly os?: readonly string[];
+  /** Whether the package has an install script, which usually builds or downloads an addon. */
+  readonly scripts?: boolean;
+}
+
+const LOCKED: Readonly<Record<string, LockedPackage>> = JSON.parse(read("deno.lock")).npm;
+
+/** Whether a package (`name` or `name@version`) or one of its dependencies is platform-specific. */
+function hasNativeCode(name: string, visited = new Set<string>()): boolean {
+  if (visited.has(name)) return false;
+  visited.add(name);
+  return Object.entries(LOCKED)
+    .filter(([id]) => id === name || id.startsWith(`${name}@`) || id.startsWith(`${name}_`))
+    .some(([, { os, scripts, dependencies = [], optionalDependencies = [] }]) =>
+      os !== undefined || scripts === true ||
+      [...dependencies, ...optionalDependencies].some((each) => hasNativeCode(each, visited))
+    );
+}
+
+Deno.test("contents: the list has exactly the workers and assets that the source refers to", () => {
+  const referenced = new Set<string>();
+  for (const [path, source] of shippedSources().modules) {
+    const relocated = relocateReferences(path, source);
+    for (const [, name] of relocated.matchAll(/new URL\("\.\/(\w+)[^"]*", import\.meta\.url\)/g)) {
+      referenced.add(name);
+    }
+  }
+  assertEquals(referenced, new Set([...Object.keys(WORKERS), ...Object.keys(ASSETS)]));
+});
+
+Deno.test("contents: the list has exactly the imported packages with native code", () => {
+  const imports: Readonly<Record<string, string>> = project.imports;
+  const native = [...shippedSources().packages].filter((specifier) => {
+    const id = /^npm:(@?[^@]+@[^/]+)/.exec(imports[specifier] ?? specifier)?.[1];
+    return id !== undefined && hasNativeCode(id);
+  });
+  assertEquals(new Set(native), new Set(NATIVE_PACKAGES));
+});
+
+Deno.test("contents: the npm package depends on the native packages, at the locked versions", () => {
+  const imports: Readonly<Record<string, string>> = project.imports;
+  assertEquals(
+    new Set(Object.entries(packageJson.dependencies).map((entry) => `npm:${entry.join("@")}`)),
+    new Set(NATIVE_PACKAGES.map((name) => imports[name])),
+  );
+});
+
+Deno.test("relocateReferences() points workers and assets to their locations in dist/", () => {
+  const source = `a(new URL(\n  "./worker.ts",\n  import.meta.url,\n));
+    b(new URL("../assets/icon.svg", import.meta.url));`;
+  assertEquals(
+    relocateReferences("console/search/new.ts", source),
+    `a(new URL("./search.js", import.meta.url));
+    b(new URL("./assets/icon.svg", import.meta.url));`,
+  );
+});
+
+Deno.test("relocateReferences() rejects a worker or an asset that is not listed", () => {
+  for (const file of ["worker.ts", "templates/"]) {
+    assertThrows(
+      () => relocateReferences("proxy/new.ts", `new URL("./${file}", import.meta.url)`),
+      Error,
+      `proxy/new.ts refers to proxy/${file}, which is not in the distributions`,
+    );
+  }
+});
+
+Deno.test("relocateReferences() rejects references that the build cannot follow", () => {
+  const sources = [
+    'new Worker(import.meta.resolve("./worker.ts"))',
+    "new URL(name, import.meta.url)",
+    "Deno.readFile(`${import.meta.dirname}/data.json`)",
+    "await import(`./${name}.ts`)",
+    'await import("./" + name)',
+  ];
+  for (const source of sources) {
+    assertThrows(() => relocateReferences("proxy/new.ts", source), Error, "cannot follow");
+  }
+});
