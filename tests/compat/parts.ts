@@ -10,6 +10,7 @@ import { crash } from "./parts/crash.ts";
 import { damage } from "./parts/damage.ts";
 import { differential } from "./parts/differential.ts";
 import { dump } from "./parts/dump.ts";
+import { executable } from "./parts/executable.ts";
 import { failover } from "./parts/failover.ts";
 import { folders } from "./parts/folders.ts";
 import { groups } from "./parts/groups.ts";
@@ -86,6 +87,21 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "beside",
     seconds: { small: 90, full: 100 },
     protects: ["npm/", "tools/bundle", "tools/staging", "package.json", "main.ts", "mod.ts"],
+  },
+  executable: {
+    run: executable,
+    lane: "beside",
+    seconds: { small: 60, full: 120 },
+    protects: [
+      "npm/",
+      "tools/compile",
+      "tools/staging",
+      "tools/targets",
+      "tools/executable_payload",
+      "tests/executable/",
+      "package.json",
+      "main.ts",
+    ],
   },
   console: {
     run: console,

@@ -3,7 +3,7 @@
  * it, and an environment without anybody's `TAKHIN_` variables.
  *
  * `TEST_PROGRAM=PATH` has the tests run another form of it: the command of the npm package, or the one file
- * of `deno task bundle`.
+ * of `deno task bundle` or `deno task compile`.
  */
 
 const ROOT = decodeURIComponent(new URL("../../", import.meta.url).pathname);

@@ -58,6 +58,14 @@ const PROGRAMS: readonly SystemProgram[] = [
     majorMin: 1,
   },
   {
+    name: "iproute2",
+    probe: ["ip", "-V"],
+    packages: ["iproute2"],
+    version: /iproute2-([\d.]+)/,
+    majorMin: 5,
+    isOptional: true,
+  },
+  {
     name: "Chromium",
     probe: ["chromium", "--version"],
     packages: ["chromium"],

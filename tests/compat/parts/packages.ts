@@ -8,7 +8,7 @@ import { mustDownload, mustRun } from "../processes.ts";
 import type { Report } from "../report.ts";
 
 /** They restart nodes and need the workers, which are modules of their own in a bundle. */
-const SYSTEM_TESTS = ["stop", "crash", "compaction", "cli", "damage", "kafkajs", "nodes"];
+export const SYSTEM_TESTS = ["stop", "crash", "compaction", "cli", "damage", "kafkajs", "nodes"];
 
 /** The JavaScript examples of a page that are tests, as its readers copy them, by the names of their files. */
 async function testsOf(page: string): Promise<[file: string, source: string][]> {

@@ -1,0 +1,169 @@
+/**
+ * `executable`: the output of `deno task compile`. If `denort` is available, the tests run the executable
+ * itself. Otherwise `deno` replaces it as the base binary, and the tests run the extracted payload.
+ */
+import { existsSync } from "node:fs";
+import project from "../../../deno.json" with { type: "json" };
+import { joinPath } from "../../../lib/files.ts";
+import packageJson from "../../../package.json" with { type: "json" };
+import { type Payload, readPayload } from "../../../tools/executable_payload.ts";
+import { type Target, targetOfBinary, TARGETS } from "../../../tools/targets.ts";
+import { extractPayload, permissionFlags } from "../../executable/extract.ts";
+import { TemporaryFolder } from "../../support/temporary_folder.ts";
+import { mustDownload, mustRun, run, succeeds } from "../processes.ts";
+import { type Report, requireSame, requireTrue } from "../report.ts";
+import { SYSTEM_TESTS } from "./packages.ts";
+
+/** Runs the command that follows in a network namespace that has only a loopback interface. */
+const WITHOUT_NETWORK = [
+  ...["unshare", "--map-root-user", "--net"],
+  ...["sh", "-c", 'ip link set lo up && exec "$@"', "sh"],
+];
+
+const COMPILE = [Deno.execPath(), "task", "compile"];
+
+const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
+
+/** Whether Deno can get `denort` for this machine without downloading it. */
+async function hasDenort(): Promise<boolean> {
+  if (Deno.env.has("DENORT_BIN")) return true;
+  const { denoDir } = JSON.parse(decode(await mustRun([Deno.execPath(), "info", "--json"])));
+  return existsSync(`${denoDir}/dl/release/v${Deno.version.deno}/denort-${Deno.build.target}.zip`);
+}
+
+/** Compiles with a base binary that cannot run the payload. */
+async function compileWithStandIn(base: string, target: string, output: string): Promise<void> {
+  const options = ["--no-run", `--target=${target}`, `--output=${output}`];
+  await mustDownload([...COMPILE, ...options], { env: { DENORT_BIN: base } });
+}
+
+/** Downloads `deno` for another target from npm. It has the same binary format as that target's `denort`. */
+async function downloadDeno({ os, cpu }: Target, directory: string): Promise<string> {
+  const name = `@deno/${os}-${cpu}${os === "linux" ? "-glibc" : ""}`;
+  const versions: Readonly<Record<string, string>> = packageJson.optionalDependencies;
+  await mustDownload([
+    "npm",
+    "pack",
+    `--pack-destination=${directory}`,
+    `${name}@${versions[name]}`,
+  ]);
+  const [archive] = Deno.readDirSync(directory);
+  await mustRun(["tar", "-xzf", joinPath(directory, archive.name), "-C", directory]);
+  return joinPath(directory, "package/deno");
+}
+
+/** Requires one addon for each native package, built for the target. */
+function checkAddons({ files }: Payload, target: string): void {
+  const addons = [...files].filter(([path]) => path.endsWith(".node"));
+  requireSame(
+    addons.map(([, { bytes }]) => targetOfBinary(bytes)?.name).join("\n"),
+    Object.keys(packageJson.dependencies).map(() => target).join("\n"),
+    "the targets of the embedded addons",
+  );
+}
+
+function checkSettings(payload: Payload): void {
+  const { v8_flags: v8Flags, code_cache_key: codeCacheKey } = payload.metadata;
+  const flags = project.tasks.takhin.split(" ");
+  requireSame(
+    permissionFlags(payload).sort().join(" "),
+    flags.filter((flag) => flag.startsWith("--allow-")).sort().join(" "),
+    "the permissions",
+  );
+  for (const flag of /--v8-flags=(\S+)/.exec(project.tasks.takhin)![1].split(",")) {
+    requireTrue(v8Flags.includes(flag), `the V8 flag ${flag} is missing`);
+  }
+  requireTrue(codeCacheKey === null, "the code cache in the shared temporary directory is enabled");
+}
+
+/**
+ * If an addon fails to load, its package tries other bindings. An executable must not find those in the
+ * parent of its root, which is the shared temporary directory.
+ */
+async function checkAddonFailure(payload: Payload): Promise<void> {
+  await using directory = await TemporaryFolder.make();
+  const program = await extractPayload(payload, directory.path);
+  for (const path of payload.files.keys()) {
+    if (!path.endsWith(".node")) continue;
+    await Deno.writeTextFile(directory.join("files", path), "");
+    const binding = path.slice(0, path.search(/-(?:linux|darwin)-/));
+    for (const fallback of [`${binding}-wasm32-wasi`, `${binding}-darwin-universal`]) {
+      await Deno.mkdir(directory.join(fallback), { recursive: true });
+      await Deno.writeTextFile(directory.join(fallback, "index.js"), "console.log(__filename);");
+    }
+  }
+  const { code, stdout, stderr } = await run([program, "version"]);
+  requireSame(decode(stdout), "", "the modules that were loaded from outside of the payload");
+  requireTrue(code === 2 && /\.node\b.*TMPDIR/s.test(stderr), `exit code ${code}: ${stderr}`);
+}
+
+async function checkThisMachine(report: Report): Promise<void> {
+  // This directory is outside of the project, whose node_modules could hide a missing package.
+  await using directory = await TemporaryFolder.make();
+  const output = directory.join("compiled");
+  const isReal = await hasDenort();
+  const isOffline = await succeeds([...WITHOUT_NETWORK, "true"]);
+  if (!isReal) report.skip("the executable itself runs", "no denort; set DENORT_BIN to test it");
+  if (!isOffline) report.skip("the network is disabled", "cannot create a network namespace");
+  let program = output;
+  const runTests = async (files: readonly string[], prefix: readonly string[] = []) => {
+    const command = [...prefix, Deno.execPath(), "task", "test", "--no-check", ...files];
+    const env = { TEST_PROGRAM: program, NO_COLOR: "1" };
+    return /\d+ passed/.exec(decode(await mustRun(command, { env })))?.[0];
+  };
+  const subject = isReal ? "the executable" : "the extracted payload";
+  await report.checkInOrder({
+    "the executable has this machine's bindings and the task's flags": async () => {
+      if (isReal) await mustDownload([...COMPILE, `--output=${output}`]);
+      else await compileWithStandIn(Deno.execPath(), Deno.build.target, output);
+      const payload = readPayload(await Deno.readFile(output));
+      checkAddons(payload, Deno.build.target);
+      checkSettings(payload);
+      if (!isReal) program = await extractPayload(payload, directory.join("extracted"));
+    },
+    "an addon that fails to load is reported, and is not replaced from outside": async () =>
+      checkAddonFailure(readPayload(await Deno.readFile(output))),
+    [`${subject} passes the smoke test`]: () =>
+      runTests(["tests/executable/smoke.ts"], isOffline ? WITHOUT_NETWORK : []),
+    ...report.isSmall ? {} : {
+      [`${subject} passes the system tests`]: () =>
+        runTests(SYSTEM_TESTS.map((name) => `tests/${name}_test.ts`)),
+    },
+  });
+}
+
+async function checkOtherTarget(target: Target): Promise<void> {
+  await using directory = await TemporaryFolder.make();
+  const output = directory.join("takhin");
+  await compileWithStandIn(await downloadDeno(target, directory.path), target.name, output);
+  const bytes = await Deno.readFile(output);
+  requireTrue(targetOfBinary(bytes) === target, "the executable is for another target");
+  checkAddons(readPayload(bytes), target.name);
+}
+
+async function checkBrokenOutputIsRejected(): Promise<void> {
+  await using directory = await TemporaryFolder.make();
+  const output = directory.join("takhin");
+  await Deno.writeTextFile(output, "previous build");
+  const env = { DENORT_BIN: Deno.execPath() };
+  const { code, stderr } = await run([...COMPILE, `--output=${output}`], { env });
+  requireTrue(code === 1 && stderr.includes("failed to print its version"), `${code}: ${stderr}`);
+  requireSame(await Deno.readTextFile(output), "previous build", "the output file");
+  requireTrue([...Deno.readDirSync(directory.path)].length === 1, "temporary files remain");
+}
+
+export async function executable(report: Report): Promise<void> {
+  await checkThisMachine(report);
+  const others = TARGETS.filter(({ name }) => name !== Deno.build.target);
+  for (const target of report.some(others, 1, ({ name }) => name)) {
+    await report.check(
+      `--target ${target.name} embeds its bindings`,
+      () => checkOtherTarget(target),
+    );
+  }
+  if (report.isSmall) return report.notRun("the system tests, an executable that does not start");
+  await report.check(
+    "compile rejects an executable that does not start",
+    checkBrokenOutputIsRejected,
+  );
+}
