@@ -34,15 +34,33 @@ export interface LogToOpen {
   readonly baseOffset?: number;
   /** Whether other replicas have what is committed: see `RecoveryJob`. */
   readonly hasCopies?: boolean;
+  /** Whether the partition has other replicas: see `RecoveryJob`. */
+  readonly isReplicated?: boolean;
+}
+
+/** A log was loaded for another topic than the one that it is opened for. */
+export class InconsistentTopicIdError extends Error {
+  override name = "InconsistentTopicIdError";
+}
+
+/** A loaded log, or the outcome of its recovery, and the topic that it belongs to. */
+interface PreparedLog {
+  readonly topicId: string;
+  readonly state: PartitionLog | RecoveryOutcome;
 }
 
 function pathOf({ path, directory, partition }: LogToOpen): string {
   return path ?? partitionPath(directory, partition);
 }
 
+function withReplication(job: RecoveryJob, { isReplicated, config }: LogToOpen): RecoveryJob {
+  // The follower of a compacted log copies its gaps, so a gap never truncates the only copy of one.
+  return isReplicated ? { ...job, isReplicated, isGapHole: !config.compact || job.hasCopies } : job;
+}
+
 export class LogOpener {
   /** What is known already of logs that are not open yet, by folder: the log, or what became of it. */
-  private readonly prepared = new Map<string, PartitionLog | RecoveryOutcome>();
+  private readonly prepared = new Map<string, PreparedLog>();
   private readonly recoveries: LogRecoveries;
 
   constructor(
@@ -55,22 +73,26 @@ export class LogOpener {
 
   /**
    * Looks at the logs' folders and recovers those that need it, so that `open` has little to do.
-   * Throws `JobAbortedError` where it was stopped; everything is then as recoverable as before.
+   * Returns the outcomes of the recoveries by path. Throws `JobAbortedError` if it was stopped;
+   * everything is then as recoverable as before.
    */
-  async recover(logs: readonly LogToOpen[]): Promise<void> {
+  async recover(logs: readonly LogToOpen[]): Promise<ReadonlyMap<string, RecoveryOutcome>> {
+    const topicIds = new Map(logs.map((log) => [pathOf(log), log.topicId]));
     const jobs = new Map<LogDirectory, RecoveryJob[]>();
     for (const [i, log] of logs.entries()) {
       if (i % FOLDERS_PER_TURN === FOLDERS_PER_TURN - 1) await this.letOthersIn();
       if (!jobs.has(log.directory)) jobs.set(log.directory, []);
       const prepared = this.prepare(log);
-      if ("scanned" in prepared) jobs.get(log.directory)!.push(prepared);
-      else this.prepared.set(pathOf(log), prepared);
+      if ("scanned" in prepared) jobs.get(log.directory)!.push(withReplication(prepared, log));
+      else this.prepared.set(pathOf(log), { topicId: log.topicId, state: prepared });
     }
     for (const [directory, needy] of jobs) this.announce(directory, needy);
     const wanted = [...jobs].map(([{ path }, needy]) => ({ path, jobs: needy }));
-    for (const [folder, outcome] of await this.recoveries.run(wanted)) {
-      this.prepared.set(folder, outcome);
+    const outcomes = await this.recoveries.run(wanted);
+    for (const [path, state] of outcomes) {
+      this.prepared.set(path, { topicId: topicIds.get(path)!, state });
     }
+    return outcomes;
   }
 
   /** A request to stop comes in like what sockets bring. */
@@ -105,13 +127,24 @@ export class LogOpener {
 
   /**
    * Opens a log, recovering it at once where that was not done. Throws what `loadLog` does, and where
-   * recovery failed what it failed on.
+   * recovery failed what it failed on. Throws `InconsistentTopicIdError` if the directory was recovered
+   * for another topic of the same name.
    */
   open(log: LogToOpen): PartitionLog {
     const folder = pathOf(log);
-    const prepared = this.prepared.get(folder);
+    const { topicId = log.topicId, state: prepared } = this.prepared.get(folder) ?? {};
     this.prepared.delete(folder);
-    if (prepared instanceof PartitionLog) return prepared;
+    if (topicId !== log.topicId) {
+      if (prepared instanceof PartitionLog) prepared.abandon();
+      throw new InconsistentTopicIdError(
+        `${folder} belongs to topic id ${topicId}, not ${log.topicId}`,
+      );
+    }
+    if (prepared instanceof PartitionLog) {
+      // The broker's defaults may have changed since the log was loaded.
+      if (prepared.config !== log.config) prepared.config = log.config;
+      return prepared;
+    }
     if (prepared instanceof Error) throw prepared;
     const options = this.loadOptions(log);
     return prepared === undefined
@@ -145,7 +178,7 @@ export class LogOpener {
   /** Lets go of logs that were looked at and never opened: of all, or of those in a directory. */
   abandon(only?: LogDirectory): void {
     const within = only === undefined ? "" : joinPath(only.path, "");
-    for (const [name, prepared] of this.prepared) {
+    for (const [name, { state: prepared }] of this.prepared) {
       if (!(prepared instanceof PartitionLog) || !prepared.directory.startsWith(within)) continue;
       prepared.abandon();
       this.prepared.delete(name);

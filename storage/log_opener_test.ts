@@ -2,7 +2,7 @@ import { assert, assertEquals, assertRejects, assertThrows } from "../lib/assert
 import { JobAbortedError } from "../lib/jobs.ts";
 import { MalformedFileError } from "./files_format.ts";
 import { DEFAULT_LOG_CONFIG } from "./log_config.ts";
-import type { LogToOpen } from "./log_opener.ts";
+import { InconsistentTopicIdError, type LogToOpen } from "./log_opener.ts";
 import { DamagedLogError } from "./recovery/damage.ts";
 import { batchOfSize } from "./testing/batches.ts";
 import { TEST_TOPIC_ID } from "./testing/test_log.ts";
@@ -145,4 +145,27 @@ Deno.test("start: recovery that is stopped leaves everything as recoverable as b
   assertEquals(again.manager.directories[0].state.clean, false);
   await again.manager.recover(logsOf(again));
   assertEquals(["a", "b"].map((topic) => again.open(topic).logEndOffset), [4, 2]);
+});
+
+Deno.test("start: a recovered log is not opened for another topic of the same name", async () => {
+  const node = filled(["a"]).crashed();
+  const [log] = logsOf(node);
+  await node.manager.recover([log]);
+  const open = () => node.manager.open(log.partition, "AAAAAAAAAAAAAAAAAAAB9w", log.config);
+  assertThrows(open, InconsistentTopicIdError, TEST_TOPIC_ID);
+});
+
+Deno.test("start: a replicated log is truncated at a segment that a power failure has shortened", async () => {
+  for (const [isReplicated, endOffset] of [[true, 2], [false, 5]] as const) {
+    const running = filled(["a"]);
+    const log = running.manager.get({ topic: "a", partition: 0 })!;
+    log.config = { ...log.config, segmentBytes: 400 };
+    log.appendAsLeader(batchOfSize(100), 0, "client");
+    running.endTurn();
+    const node = running.crashed();
+    const path = `/data/a-0/${LOG}`;
+    node.files.put(path, node.files.readFile(path).subarray(0, 200));
+    await node.manager.recover(logsOf(node).map((each) => ({ ...each, isReplicated })));
+    assertEquals(node.open("a").logEndOffset, endOffset);
+  }
 });

@@ -18,6 +18,12 @@ export interface LogDamage {
   readonly because: string;
 }
 
+/** The leader epoch of a corrupt log's last valid batch (-1 if none), and the offset after it. */
+export interface ReadableEnd {
+  readonly epoch: number;
+  readonly endOffset: number;
+}
+
 /** The offsets that are damaged, in words. */
 export function describeOffsets(firstOffset: number, lastOffset: number | null): string {
   if (lastOffset === null) return `offsets from ${firstOffset} on`;

@@ -24,6 +24,7 @@ import { checkBatches, type CheckedBatches, describeFault } from "./batch_check.
 import type { LogDamage } from "./damage.ts";
 import { keepBatches } from "./keep_batches.ts";
 import { describeLost, examineFaults, type LostRange, startOf } from "./lost_ranges.ts";
+import { readableEnd } from "./readable_end.ts";
 import { replayProducers } from "./recover_producers.ts";
 import { recoverTransactions } from "./recover_transactions.ts";
 import type { RecoveryJob, RecoveryResult } from "./recovery.ts";
@@ -51,6 +52,13 @@ export function recoverLog(
   }
 }
 
+/** A segment with ranges that a crash explains. */
+interface FaultySegment {
+  readonly at: number;
+  readonly checked: CheckedBatches;
+  readonly lost: readonly LostRange[];
+}
+
 class LogRecovery {
   private readonly segments: Segment[];
   private readonly scanned: ReadonlySet<number>;
@@ -62,6 +70,7 @@ class LogRecovery {
   private readonly withMarkers = new Set<number>();
   private readonly openFiles: OpenFiles;
   private bytesUntold = 0;
+  private isTruncated = false;
 
   constructor(
     private readonly files: FileSystem,
@@ -110,11 +119,11 @@ class LogRecovery {
       noteEpoch(batch);
       onProgress();
     };
-    const faulty: { at: number; checked: CheckedBatches; lost: LostRange[] }[] = [];
+    const faulty: FaultySegment[] = [];
     for (const at of this.segments.keys()) {
       if (!this.scanned.has(this.segments[at].baseOffset)) continue;
       const checked = this.scan(at, noteEpoch);
-      if (checked.fault === null) {
+      if (checked.fault === null && !this.endsInHole(at, checked)) {
         this.finish(at, checked);
         continue;
       }
@@ -128,7 +137,25 @@ class LogRecovery {
       faulty.push({ at, checked, lost: found });
     }
     // All was looked at: nothing is damaged, and files may be touched.
-    if (faulty.length > 0) this.removeSnapshotsAfter(faulty[0].lost[0].firstOffset);
+    if (faulty.length > 0) this.dropLost(faulty, noteEpoch);
+    for (const { epoch, startOffset } of this.epochs) leaderEpochs.assign(epoch, startOffset);
+    leaderEpochs.persist();
+    this.recoverTransactions();
+    return this.recoverProducers();
+  }
+
+  /** A power failure can shorten a segment to a batch boundary and keep the next segment. */
+  private endsInHole(at: number, { nextOffset }: CheckedBatches): boolean {
+    const { isGapHole = false, recoveryPoint, logStartOffset } = this.job;
+    const nextBase = this.segments[at + 1]?.baseOffset ?? nextOffset;
+    return isGapHole && nextOffset >= recoveryPoint &&
+      Math.max(nextOffset, logStartOffset) < nextBase;
+  }
+
+  /** Removes what a crash has left of incomplete batches. Only an unreplicated log keeps the rest. */
+  private dropLost(faulty: readonly FaultySegment[], noteEpoch: (batch: BatchView) => void): void {
+    if (this.job.isReplicated) return this.endAt(faulty[0].at, faulty[0].checked);
+    this.removeSnapshotsAfter(faulty[0].lost[0].firstOffset);
     for (const { at, checked, lost } of faulty) {
       if (lost[0].end < this.segments[at].size) {
         this.dropHoles(at, lost);
@@ -138,10 +165,6 @@ class LogRecovery {
         this.finish(at, checked);
       }
     }
-    for (const { epoch, startOffset } of this.epochs) leaderEpochs.assign(epoch, startOffset);
-    leaderEpochs.persist();
-    this.recoverTransactions();
-    return this.recoverProducers();
   }
 
   /** Later snapshots know batches that are gone, and would take them for repeated when they come again. */
@@ -180,8 +203,11 @@ class LogRecovery {
   }
 
   private result(damage: LogDamage | null, producers?: ProducerState): RecoveryResult {
-    const { rewritten, reports } = this;
-    return { damage, reports, rewritten, recalled: producers?.recalledBatches ?? [] };
+    const { rewritten, reports, isTruncated, job, segments } = this;
+    const result = { damage, reports, rewritten, recalled: producers?.recalledBatches ?? [] };
+    if (!job.isReplicated) return result;
+    if (damage === null) return { ...result, isTruncated };
+    return { ...result, readableEnd: readableEnd(segments, () => this.requireWanted()) };
   }
 
   /** Checks the batches of a segment and builds its indexes anew, in memory. */
@@ -239,21 +265,25 @@ class LogRecovery {
 
   /** Gives up everything from the first fault of a segment on, the last segment first. */
   private endAt(at: number, { end, nextOffset, fault }: CheckedBatches): void {
-    const { files, segments } = this;
+    const { files, segments, job } = this;
+    this.isTruncated = true;
     this.removeSnapshotsAfter(nextOffset);
+    const hasLater = segments.length > at + 1;
     while (segments.length > at + 1) {
       const segment = segments.pop()!;
       segment.close();
       for (const path of segment.paths) files.remove(path);
     }
+    // If later segments came back after a power failure, the log would have a gap.
+    if (hasLater) files.syncDirectory(job.directory);
     segments[at].truncate(end, nextOffset);
     segments[at].syncNow();
     this.finish(at, { end, nextOffset, fault });
-    this.reports.push(
-      `cut at offset ${nextOffset}: a batch there ${
-        describeFault(fault!.kind)
-      }, and others have a copy`,
-    );
+    const cause = fault === null
+      ? "the following records are missing"
+      : `a batch there ${describeFault(fault.kind)}`;
+    const reason = job.hasCopies ? "others have a copy" : "a replicated log cannot have a hole";
+    this.reports.push(`cut at offset ${nextOffset}: ${cause}, and ${reason}`);
   }
 
   /** Writes a segment anew without what is lost, and opens it. */

@@ -23,6 +23,11 @@ export interface RecoveryRunners {
   readonly inProcess: RecoveryRunner;
   /** Makes a worker of its own; null where this thread has to do everything. */
   readonly startWorker: (() => RecoveryRunner) | null;
+  /**
+   * Whether even a small recovery needs a worker. Recovery fsyncs, and the event loop of a cluster
+   * node is already voting and sending heartbeats.
+   */
+  readonly needsWorker?: boolean;
   /** Told again and again what is left to be recovered in a directory. */
   readonly onLeft?: (directory: string, left: RecoveryLeft) => void;
 }
@@ -120,8 +125,8 @@ export class LogRecoveries {
   }
 
   private workersFor(bytes: number, jobs: number): RecoveryRunner[] {
-    const { startWorker, threadsPerDirectory } = this.runners;
-    if (startWorker === null || bytes <= IN_PROCESS_BYTES_MAX) return [];
+    const { startWorker, threadsPerDirectory, needsWorker = false } = this.runners;
+    if (startWorker === null || (bytes <= IN_PROCESS_BYTES_MAX && !needsWorker)) return [];
     return Array.from({ length: Math.min(threadsPerDirectory(), jobs) }, startWorker);
   }
 

@@ -5,7 +5,7 @@
 import type { JobRunner, RunningJob } from "../../lib/jobs.ts";
 import type { RecalledBatches } from "../producer_entry.ts";
 import type { TopicPartition } from "../topic_partition.ts";
-import type { LogDamage } from "./damage.ts";
+import type { LogDamage, ReadableEnd } from "./damage.ts";
 
 /** One log of which more has to be read than its ends and its small files. */
 export interface RecoveryJob {
@@ -26,6 +26,16 @@ export interface RecoveryJob {
    * copied from its leader.
    */
   readonly hasCopies: boolean;
+  /**
+   * Whether the partition has other replicas, in sync or not. Replicas reconcile by leader epoch and
+   * end offset (KIP-101), which only works if no log has a hole, so nothing after a hole is kept.
+   */
+  readonly isReplicated?: boolean;
+  /**
+   * Whether a gap between two segments after the recovery point means that a power failure shortened
+   * the first one. Otherwise compaction may have left it.
+   */
+  readonly isGapHole?: boolean;
   readonly indexIntervalBytes: number;
   readonly segmentIndexBytes: number;
   readonly producerIdExpirationMs: number;
@@ -35,6 +45,10 @@ export interface RecoveryJob {
 /** What became of a log. Where it is damaged, no batch of it was touched. */
 export interface RecoveryResult {
   readonly damage: LogDamage | null;
+  /** The end of the last valid batch of a corrupt log that is replicated. */
+  readonly readableEnd?: ReadableEnd;
+  /** Set if a replicated log was truncated, so it may lack records that it had before the stop. */
+  readonly isTruncated?: boolean;
   /** The base offsets of segments whose indexes were built anew; they are not known to be synced. */
   readonly rewritten: readonly number[];
   /** What recovery did that is worth a line in the log, in words. */
