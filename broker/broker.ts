@@ -78,7 +78,7 @@ export class Broker {
     const pacer = this.pacer = new Pacer(clock, later);
     const { state, counts } = this.observation = new Observation(config, world);
     const { cipher } = this.encryption = new NodeEncryption(config, world);
-    const ofLogs = { config, directories: logDirectories, world, state, cipher };
+    const ofLogs = { nodeId, config, directories: logDirectories, world, state, cipher };
     const logs = this.logs = makeLogManager({ ...ofLogs, openFilesMax: segmentFiles });
     logs.onDirectoryOffline(() => this.followOffline());
     this.peers = new NodePeers({
@@ -195,6 +195,7 @@ export class Broker {
     await raft.reached(lifecycle.brokerEpoch + 1);
     this.observation.state.become("recovering");
     await this.recover(signal);
+    if (this.replicas.hasLostRecords) await lifecycle.withdrawCleanShutdown();
     this.replicas.start(loader.image);
     loader.onImage((image, changes) => {
       this.replicas.applyImage(image, changes);
@@ -203,8 +204,9 @@ export class Broker {
       this.peers.onImage(image);
       if (image.brokers.get(this.nodeId)?.fenced) lifecycle.beatNow();
     });
-    this.logs.start();
+    await this.logs.start();
     this.encryption.start();
+    await this.replicas.directoriesReported();
     await lifecycle.unfence();
     if (controller.isActive) {
       await controller.decide((context) => markRecovered(this.nodeId, context));

@@ -25,8 +25,11 @@ import type { ControllerChannel } from "./controller_channel.ts";
 const AGAIN_MS = 10;
 
 /** A broker that stops waits no longer for the controller to let it go, in milliseconds. */
-const FAREWELL_MS_MAX = 10_000;
-/** The same where no controller answers at all: with it, the whole cluster may be stopping. */
+const FAREWELL_MS_MAX = 20_000;
+/**
+ * The timeout of one shutdown heartbeat, in milliseconds. It is retried only while the metadata quorum
+ * responds, because otherwise the whole cluster may be stopping.
+ */
 const SILENCE_MS_MAX = 2_000;
 
 const FEATURES = SUPPORTED_FEATURES.map(({ name, min, max }) => ({
@@ -78,6 +81,8 @@ export class BrokerLifecycle implements RaftListener {
   private isRunning = false;
   /** What regular heartbeats ask for until the broker is ready to serve. */
   private wantsFence = true;
+  /** The endpoints of this incarnation's registration. */
+  private listeners: RegisteredEndpoint[] = [];
   private heartbeats: Timer | null = null;
   private isBeating = false;
   /** Whether another heartbeat is to follow the one that is under way. */
@@ -126,6 +131,7 @@ export class BrokerLifecycle implements RaftListener {
    */
   async registerBroker(listeners: RegisteredEndpoint[]): Promise<void> {
     const { config, controller, nodeId } = this.options;
+    this.listeners = listeners;
     this.epoch = await this.until(this.registrationMs, async () => {
       const answer = await controller.ask(BrokerRegistration, {
         ...this.description,
@@ -138,6 +144,18 @@ export class BrokerLifecycle implements RaftListener {
     }, `another broker with node.id=${nodeId} is running`);
     const intervalMs = config.number("broker.heartbeat.interval.ms");
     this.heartbeats = every(this.options.clock, intervalMs, () => void this.beat(intervalMs));
+  }
+
+  /**
+   * Registers again, as after an unclean shutdown. A broker that has lost records must do so before it
+   * is unfenced, or it could be elected as an eligible leader replica (KIP-966). A crash before this
+   * call is safe: the clean-shutdown marker names an older epoch than the first registration's.
+   */
+  async withdrawCleanShutdown(): Promise<void> {
+    const { description, listeners, options: { controller } } = this;
+    if (description.previousBrokerEpoch < 0) return;
+    const request = { ...description, listeners, features: FEATURES, previousBrokerEpoch: -1 };
+    requireNone(await controller.ask(BrokerRegistration, request, this.registrationMs));
   }
 
   /** What a registration says besides addresses and features. */
@@ -296,17 +314,29 @@ export class BrokerLifecycle implements RaftListener {
     const { config, activeController, hasQuorum } = this.options;
     if (this.epoch < 0 || !config.boolean("controlled.shutdown.enable")) return;
     if (isLast && (activeController() < 0 || !hasQuorum())) return;
-    const farewell = { wantShutDown: true, timeoutMs: SILENCE_MS_MAX };
     try {
       await this.until(
         FAREWELL_MS_MAX,
-        async () => (await this.heartbeat(farewell)).shouldShutDown || null,
+        () => this.requestShutdown(),
         `it still leads partitions after ${FAREWELL_MS_MAX} ms`,
       );
     } catch (error) {
       this.options.logger.warn("the controller does not let this broker go; it stops without", {
         error: String(error),
       });
+    }
+  }
+
+  /** Resolves to true once the controller allows the shutdown, or to null if it is still working on it. */
+  private async requestShutdown(): Promise<true | null> {
+    try {
+      const wishes = { wantShutDown: true, timeoutMs: SILENCE_MS_MAX };
+      return (await this.heartbeat(wishes)).shouldShutDown || null;
+    } catch (error) {
+      // Moving thousands of leaderships can take a healthy controller longer than one timeout.
+      const isTimeout = error instanceof KafkaError && error.code === ErrorCode.REQUEST_TIMED_OUT;
+      if (isTimeout && this.isInSession && this.options.hasQuorum()) return null;
+      throw error;
     }
   }
 

@@ -1,5 +1,6 @@
 /** The logs of a node: how `storage/` is set up from the configuration. */
 import type { BrokerConfig } from "../config/broker_config.ts";
+import { membershipOf } from "../config/membership.ts";
 import { inLaterTurn } from "../lib/clock.ts";
 import { systemFiles } from "../lib/files.ts";
 import { cleanerSettingsOf } from "../storage/cleaner/cleaner_settings.ts";
@@ -22,6 +23,7 @@ const FLUSH_CHECK_MS_MAX = 1000;
 
 /** What the logs of a node are made of. */
 export interface NodeStorageOptions {
+  readonly nodeId: number;
   readonly config: BrokerConfig;
   readonly directories: readonly LogDirectory[];
   readonly world: World;
@@ -34,7 +36,7 @@ export interface NodeStorageOptions {
 }
 
 export function makeLogManager(
-  { config, directories, world, openFilesMax, state, cipher }: NodeStorageOptions,
+  { nodeId, config, directories, world, openFilesMax, state, cipher }: NodeStorageOptions,
 ): LogManager {
   const { files, clock, random, areas } = world;
   return new LogManager({
@@ -65,6 +67,7 @@ export function makeLogManager(
       threadsPerDirectory: () => config.number("num.recovery.threads.per.data.dir"),
       inProcess: new RecoveryInProcess(files, inLaterTurn),
       startWorker: files === systemFiles ? () => new RecoveryInWorker() : null,
+      needsWorker: membershipOf(config, nodeId).hasOthers,
       onLeft: (directory, left) => void state.toRecover.set(directory, left),
     },
   });

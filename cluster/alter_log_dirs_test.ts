@@ -125,7 +125,7 @@ Deno.test("moves: a controller that does not answer is asked again", async () =>
   await node.endTurn();
   node.logs.clock.advance(1000);
   await node.until(isMoved(node, "/b"));
-  const problems = node.said.filter((line) => line.includes("does not get on"));
+  const problems = node.said.filter((line) => line.includes("failed to report"));
   assertEquals(problems.length, 1, "the same is said once");
 });
 

@@ -7,6 +7,7 @@
  * without a current one, is the log; of two folders of one partition the one in that directory is.
  */
 import type { LogOutput } from "../lib/log_output.ts";
+import type { Steps } from "../lib/pacer.ts";
 import type { LogDirectory } from "../storage/log_directory.ts";
 import type { LogFolder, LogFolders } from "../storage/log_folders.ts";
 import { parsePartitionDirectoryName } from "../storage/topic_partition.ts";
@@ -16,9 +17,11 @@ import type { MetadataImage } from "./image/metadata_image.ts";
 export interface ClaimedFolders {
   readonly current: ReadonlyMap<string, LogFolder>;
   readonly future: ReadonlyMap<string, LogFolder>;
+  /** Future logs that became current. They lack whatever the source received after the last copy. */
+  readonly promoted: ReadonlySet<string>;
+  /** Partitions with only a future log, whose source may be in an offline directory. */
+  readonly unreachable: ReadonlySet<string>;
 }
-
-export const NO_FOLDERS: ClaimedFolders = { current: new Map(), future: new Map() };
 
 export interface ClaimOptions {
   readonly folders: LogFolders;
@@ -29,24 +32,32 @@ export interface ClaimOptions {
 }
 
 /** Finds out whose the folders are. Renames some of them. */
-export function claimFolders(options: ClaimOptions): ClaimedFolders {
+export function claimFolders(options: ClaimOptions): Steps<ClaimedFolders> {
   return new Claim(options).result();
 }
 
 class Claim {
   constructor(private readonly options: ClaimOptions) {}
 
-  result(): ClaimedFolders {
-    const { folders } = this.options;
+  *result(): Steps<ClaimedFolders> {
+    const { folders, directories } = this.options;
     for (const folder of folders.ofKind("unknown")) this.leaveAlone(folder);
     const current = new Map<string, LogFolder>();
     const future = new Map<string, LogFolder>();
-    for (const folder of folders.current()) if (this.isOurs(folder)) this.claim(folder, current);
+    for (const folder of folders.current()) {
+      if (this.isOurs(folder)) this.claim(folder, current);
+      yield;
+    }
     for (const folder of folders.future()) if (this.isOurs(folder)) this.claim(folder, future);
+    const promoted = new Set<string>();
+    const unreachable = new Set<string>();
     for (const [name, folder] of future) {
       if (current.has(name)) continue;
       future.delete(name);
-      if (folder.directory.id === this.directoryOf(name)) {
+      const isAssigned = folder.directory.id === this.directoryOf(name);
+      if (isAssigned && directories.some(({ isOffline }) => isOffline)) unreachable.add(name);
+      else if (isAssigned) {
+        promoted.add(name);
         current.set(name, folders.promote(folder));
         this.options.logger.info("the copy of a log takes its place after a crash", {
           log: name,
@@ -56,7 +67,7 @@ class Claim {
         this.putAside(folder, "the log that this folder is a copy of is not there");
       }
     }
-    return { current, future };
+    return { current, future, promoted, unreachable };
   }
 
   /** The id of the directory that a partition of this node lies in, as the controller knows it. */

@@ -165,17 +165,22 @@ class PartitionChange {
       return { leader: this.lastKnownElr[0], unclean: true };
     }
     if (election === "unclean") {
-      const alive = replicas.find(this.context.isAcceptableLeader);
+      // Replicas that had all committed records most recently are the best guess.
+      const alive = [...this.lastKnownElr, ...replicas]
+        .find((replica) => replicas.includes(replica) && this.context.isAcceptableLeader(replica));
       if (alive !== undefined) return { leader: alive, unclean: true };
     }
     return { leader: NO_LEADER, unclean: false };
   }
 
-  /** With nobody in sync or eligible, the only one who was may lead again. Several compare their logs first. */
+  /**
+   * A partition's only replica leads again after an unclean shutdown. If there are other replicas,
+   * they may hold records that it has lost, so the brokers compare their logs first (ADR 11).
+   */
   private canElectLastKnownLeader(): boolean {
-    const { isr, elr, lastKnownElr } = this;
+    const { isr, elr, lastKnownElr, replicas } = this;
     return elr.length === 0 && isr.length === 0 && lastKnownElr.length === 1 &&
-      this.context.isAcceptableLeader(lastKnownElr[0]);
+      replicas.length === 1 && this.context.isAcceptableLeader(lastKnownElr[0]);
   }
 
   private elect(): void {

@@ -174,17 +174,24 @@ Deno.test("ELR: a replica that was killed is neither in sync nor eligible", () =
   assertEquals(changeOf(eligible, killed), { eligibleLeaderReplicas: [3], lastKnownElr: [2] });
 });
 
-Deno.test("ELR: with nobody eligible left the last known leader may lead, and must recover", () => {
-  const lost = partitionOf({ isr: [], leader: -1, lastKnownElr: [2] });
-  assertEquals(changeOf(lost, {}, { alive: [1, 2] }), {
+Deno.test("ELR: only a partition's single replica is elected after an unclean shutdown", () => {
+  const single = partitionOf({ replicas: [2], isr: [], leader: -1, lastKnownElr: [2] });
+  assertEquals(changeOf(single, {}), {
     isr: [2],
     leader: 2,
     leaderRecoveryState: LeaderRecoveryState.RECOVERING,
     lastKnownElr: [],
   });
-  assertEquals(changeOf(lost, {}, { alive: [1, 3] }), null);
-  const several = partitionOf({ isr: [], leader: -1, lastKnownElr: [2, 3] });
-  assertEquals(changeOf(several, {}, { alive: [2, 3] }), null);
+  assertEquals(changeOf(single, {}, { alive: [] }), null);
+  for (const lastKnownElr of [[2], [2, 3]]) {
+    assertEquals(changeOf(partitionOf({ isr: [], leader: -1, lastKnownElr }), {}), null);
+  }
+});
+
+Deno.test("ELR: an unclean election prefers a last known eligible replica", () => {
+  const lost = partitionOf({ isr: [], leader: -1, lastKnownElr: [2, 3] });
+  assertEquals(changeOf(lost, { election: "unclean" }, { alive: [1, 3] })?.leader, 3);
+  assertEquals(changeOf(lost, { election: "unclean" }, { alive: [1] })?.leader, 1);
 });
 
 Deno.test("ELR: all who had everything before an unclean stop are remembered, and none leads alone", () => {

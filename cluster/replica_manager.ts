@@ -3,59 +3,51 @@
  * opened and given up, leaders appointed, settings changed, as the image says.
  */
 import type { TopicTraffics } from "../metrics/topic_traffic.ts";
-import { atOnce, type Pacer } from "../lib/pacer.ts";
+import { atOnce, type Pacer, type Steps } from "../lib/pacer.ts";
 import { type ErrorName, KafkaError } from "../protocol/errors.ts";
 import type { PartitionLog } from "../storage/log.ts";
-import { folderPath, type LogFolder } from "../storage/log_folders.ts";
 import type { LogManager } from "../storage/log_manager.ts";
-import type { LogToOpen } from "../storage/log_opener.ts";
-import {
-  canHaveFuture,
-  parsePartitionDirectoryName,
-  partitionDirectoryName,
-} from "../storage/topic_partition.ts";
-import { type ClaimedFolders, claimFolders, NO_FOLDERS } from "./claimed_folders.ts";
-import { DirectoryReports, type DirectoryReportsOptions } from "./directory_reports.ts";
+import { canHaveFuture, partitionDirectoryName } from "../storage/topic_partition.ts";
+import { claimFolders } from "./claimed_folders.ts";
+import { CorruptReplica } from "./corrupt_replica.ts";
 import type { ImageChanges } from "./image/apply.ts";
+import { compareImages } from "./image/compare.ts";
 import {
   configResourceKey,
   ConfigResourceType,
   EMPTY_IMAGE,
-  hasOtherCopy,
   type MetadataImage,
+  type PartitionImage,
   partitionOf,
   type TopicImage,
 } from "./image/metadata_image.ts";
 import { GivenUpLogs } from "./given_up_logs.ts";
-import { assignedDirectory, requireDirectory } from "./log_directories.ts";
+import { requireDirectory } from "./log_directories.ts";
 import { NewReplicas } from "./new_replicas.ts";
 import { Partition } from "./partition.ts";
-import { PreferredDirectories } from "./preferred_directories.ts";
-import { ReplicaMoves } from "./replica_moves.ts";
+import { ReplicaDirectories, type ReplicaDirectoriesOptions } from "./replica_directories.ts";
+import { OFFLINE, type Replica, ReplicaOpener } from "./replica_opener.ts";
 import type { ReplicationThrottle } from "./replication/replication_throttle.ts";
 import { Replication, type ReplicationOptions } from "./replication/replication.ts";
-import { alterLogDirsQuota, ReplicationQuota } from "./replication_quota.ts";
+import { StartupLogs } from "./startup_logs.ts";
 import { TopicLogConfigs } from "./topic_log_configs.ts";
 
-export interface ReplicaManagerOptions extends ReplicationOptions, DirectoryReportsOptions {
+export interface ReplicaManagerOptions extends ReplicationOptions, ReplicaDirectoriesOptions {
   readonly logs: LogManager;
   readonly pacer: Pacer;
-  /** Runs something once sockets have had their turn. */
-  readonly later: (run: () => void) => void;
   /** Where partitions count; absent: nowhere. */
   readonly traffic?: TopicTraffics;
 }
-
-/** A replica whose log cannot be used. */
-const OFFLINE = Symbol("offline");
-
-type Replica = Partition | typeof OFFLINE;
 
 /** A new replica whose log is made when it is first asked for, or a little later. */
 const WAITING = Symbol("waiting");
 
 /** What is known of a partition's replica here; undefined where this node has none. */
 type Slot = Replica | typeof WAITING | undefined;
+
+function isUsable(replica: Slot): replica is Partition {
+  return replica instanceof Partition && !replica.log.isOffline;
+}
 
 export class ReplicaManager {
   private image: MetadataImage = EMPTY_IMAGE;
@@ -65,82 +57,100 @@ export class ReplicaManager {
   private readonly givenUp: GivenUpLogs;
   private readonly byLog = new Map<PartitionLog, Partition>();
   private readonly logConfigs: TopicLogConfigs;
-  /** Where partitions lie that are not open yet; null until it was looked at. */
-  private folders: ClaimedFolders | null = null;
-  private readonly reports: DirectoryReports;
+  private readonly opener: ReplicaOpener;
+  /** The logs that were found on disk, from `recover` until `start`. */
+  private startup: StartupLogs | null = null;
+  private readonly directories: ReplicaDirectories;
   private readonly replication: Replication;
-  private readonly moves: ReplicaMoves;
-  /** Where replicas that are not there yet are to be made. */
-  private readonly preferred = new PreferredDirectories();
+  private isStopped = false;
 
   constructor(private readonly options: ReplicaManagerOptions) {
-    const { logs, config, clock } = options;
+    const { logs, config } = options;
     logs.onFlushed((log, endOffset) => this.byLog.get(log)?.flushed(endOffset));
     logs.onOffline((log) => {
-      this.moves.logFailed(log);
+      this.directories.logFailed(log, this.byLog.get(log));
       this.byLog.get(log)?.notify();
     });
     config.onChange(() => this.reconfigureAll());
     this.logConfigs = new TopicLogConfigs(config, () => this.image);
-    this.reports = new DirectoryReports(options);
+    this.directories = new ReplicaDirectories(options, (old, log) => this.replaceLog(old, log));
     this.replication = new Replication(options, () => this.image, () => this.byLog.values());
+    const configOf = (topic: string) => this.logConfigs.of(topic);
+    this.opener = new ReplicaOpener({ ...options, replication: this.replication, configOf });
     this.givenUp = new GivenUpLogs((partition) => logs.delete(partition));
     this.newReplicas = new NewReplicas(
       (topic, index) => void this.replicaOf(topic, index),
-      () => this.reports.tell(),
+      () => {
+        this.opener.logUnreachable();
+        this.directories.reports.send();
+      },
     );
-    this.moves = new ReplicaMoves({
-      ...options,
-      quota: new ReplicationQuota(clock, () => alterLogDirsQuota(config)),
-      movesMax: () =>
-        config.number("num.replica.alter.log.dirs.threads") || logs.directories.length,
-      backoffMs: () => config.number("replica.fetch.backoff.ms"),
-      assign: (assignment) => options.assign([assignment]),
-      report: (assignment) => this.reports.report([assignment]),
-      onReplaced: (old, log) => this.replaceLog(old, log),
-    });
   }
 
   /**
-   * Recovers the logs that `start` will open, off the event loop; other folders are put aside.
-   * Throws `JobAbortedError` where that was stopped.
+   * Recovers and opens the logs that `image` assigns to this broker, yielding to the event loop; other
+   * directories are put aside. Nothing is replicated before `start`. Throws `JobAbortedError` if
+   * recovery was stopped.
    */
   async recover(image: MetadataImage): Promise<void> {
-    const { current, future } = this.findFolders(image);
-    const folders = [...current.values(), ...future.values()];
-    await this.options.logs.recover(folders.map((folder) => this.logIn(folder)));
+    const { pacer } = this.options;
+    const startup = await pacer.run(this.findLogs(image));
+    await startup.recover();
+    await pacer.run(this.openAll(startup));
   }
 
-  private logIn(folder: LogFolder): LogToOpen {
-    const partition = parsePartitionDirectoryName(folder.partition)!;
-    const { id: topicId, partitions } = this.image.topicsByName.get(partition.topic)!;
-    return {
-      partition,
-      topicId,
-      config: this.logConfigs.of(partition.topic),
-      directory: folder.directory,
-      path: folderPath(folder),
-      hasCopies: hasOtherCopy(partitions[partition.partition], this.options.nodeId),
-    };
+  /** Whether `recover` found that an ISR or ELR replica may lack committed records. */
+  get hasLostRecords(): boolean {
+    return this.opener.hasLostRecords;
   }
 
-  /** Opens everything that the image gives to this node. */
+  /** Starts replication. The metadata may have changed in any way since `recover`. */
   start(image: MetadataImage): void {
-    this.findFolders(image);
-    for (const topic of image.topicsByName.values()) this.applyTopic(topic);
-    atOnce(this.newReplicas.make());
-    this.folders = null;
+    if (this.startup === null) atOnce(this.openAll(atOnce(this.findLogs(image))));
+    const { future } = this.startup!.folders;
+    this.startup = null;
+    const changes = this.changesSinceRecovery(image);
+    const replicas = [...this.byLog.values()];
+    this.applyImage(image, { ...changes, topics: new Set(image.topicsById.keys()) });
+    for (const { log } of replicas) {
+      const folder = future.get(log.name);
+      if (folder === undefined) continue;
+      if (this.byLog.has(log)) this.directories.resumeMove(log, folder);
+      else this.options.logs.folders.giveUp(folder);
+    }
     this.replication.start();
   }
 
-  /** The folders of this node's partitions, once all others are put aside or removed. */
-  private findFolders(image: MetadataImage): ClaimedFolders {
+  private changesSinceRecovery(image: MetadataImage): ImageChanges {
+    return compareImages(this.image, image);
+  }
+
+  /** Resolves once the controller knows the directories of the open replicas, or a request has failed. */
+  directoriesReported(): Promise<void> {
+    return this.directories.reports.settled();
+  }
+
+  private *findLogs(image: MetadataImage): Steps<StartupLogs> {
     const { logs, config } = this.options;
     const { folders, directories } = logs;
     this.setImage(image);
-    if (this.folders !== null) return this.folders;
     logs.removeDeletedFolders(config.number("log.segment.delete.delay.ms"));
-    return this.folders = claimFolders({ ...this.options, folders, directories, image });
+    const claimed = yield* claimFolders({ ...this.options, folders, directories, image });
+    const configOf = (topic: string) => this.logConfigs.of(topic);
+    return this.startup = new StartupLogs({ ...this.options, configOf }, image, claimed);
+  }
+
+  private *openAll(startup: StartupLogs): Steps<void> {
+    for (const topic of this.image.topicsByName.values()) {
+      const known: Slot[] = [];
+      for (const [index, { replicas }] of topic.partitions.entries()) {
+        yield;
+        if (this.isStopped) return;
+        if (!replicas.includes(this.options.nodeId)) continue;
+        this.replicas.set(topic.name, known);
+        known[index] = this.open(topic, index, startup);
+      }
+    }
   }
 
   private setImage(image: MetadataImage): void {
@@ -150,6 +160,8 @@ export class ReplicaManager {
 
   /** Follows one new image. */
   applyImage(image: MetadataImage, changes: ImageChanges): void {
+    // The logs are being closed. The next start handles whatever changes from here on.
+    if (this.isStopped) return;
     this.setImage(image);
     for (const topic of changes.removedTopics.values()) this.removeTopic(topic);
     for (const id of changes.topics) {
@@ -163,6 +175,7 @@ export class ReplicaManager {
     }
     this.givenUp.deleteInSteps(this.options.pacer);
     this.newReplicas.makeInSteps(this.options.pacer);
+    this.directories.reports.send();
   }
 
   /** Fulfils once all replicas that are new have their logs; undefined where they do. */
@@ -176,15 +189,35 @@ export class ReplicaManager {
     topic.partitions.forEach((image, index) => {
       if (!image.replicas.includes(nodeId)) return this.giveUp(known, topic.name, index);
       const replica = known[index];
-      if (replica instanceof Partition) {
-        if (replica.image !== image) this.replication.applyImage(replica, image);
-      } else if (replica === undefined) {
-        known[index] = WAITING;
-        this.newReplicas.add(topic.name, index);
-      }
+      if (replica instanceof Partition) this.applyPartition(replica, image);
+      else if (replica instanceof CorruptReplica) this.applyCorrupt(known, replica, image);
+      if (known[index] !== undefined) return;
+      known[index] = WAITING;
+      this.newReplicas.add(topic.name, index);
     });
     if (known.some((replica) => replica !== undefined)) this.replicas.set(topic.name, known);
     else this.replicas.delete(topic.name);
+  }
+
+  private applyPartition(partition: Partition, image: PartitionImage): void {
+    const { image: before } = partition;
+    if (before === image) return;
+    this.replication.applyImage(partition, image);
+    if (before?.directories !== image.directories) this.directories.check(partition, image);
+  }
+
+  private applyCorrupt(known: Slot[], replica: CorruptReplica, image: PartitionImage): void {
+    const { nodeId, logger } = this.options;
+    replica.image = image;
+    if (!replica.isLedByOther(nodeId)) {
+      this.replication.comparison.update(replica);
+      return this.directories.markLost(replica);
+    }
+    logger.warn("replicating a corrupt log again from its leader; the old files are kept aside", {
+      log: `${replica.topic}-${replica.index}`,
+      leader: image.leader,
+    });
+    this.giveUp(known, replica.topic, replica.index);
   }
 
   /** What this node has of a partition. */
@@ -193,69 +226,26 @@ export class ReplicaManager {
     const replica = known?.[index];
     if (replica !== WAITING) return replica;
     const image = this.image.topicsByName.get(topic)!;
-    const opened = known![index] = this.open(image, index);
-    if (opened instanceof Partition) {
-      this.replication.applyImage(opened, image.partitions[index]);
-    }
+    const opened = known![index] = this.open(image, index, null);
+    if (opened instanceof Partition) this.applyPartition(opened, image.partitions[index]);
     return opened;
   }
 
-  private open(topic: TopicImage, index: number): Replica {
-    const { logs, nodeId, logger, traffic } = this.options;
-    const { replicas, directories } = topic.partitions[index];
-    const directoryId = directories[replicas.indexOf(nodeId)];
-    const at = { topic: topic.name, partition: index };
-    const name = partitionDirectoryName(at);
-    const { current, future } = this.folders ?? NO_FOLDERS;
-    this.givenUp.makeWay(name);
-    try {
-      const directory = current.get(name)?.directory ?? this.preferred.get(name) ??
-        assignedDirectory(logs.directories, directoryId);
-      const log = logs.open(at, topic.id, this.logConfigs.of(topic.name), directory);
-      this.preferred.delete(name);
-      const counted = traffic?.of(topic.name);
-      const partition = new Partition(topic.name, topic.id, index, log, this.replication, counted);
-      this.byLog.set(log, partition);
-      const actual = logs.directoryIdOf(log);
-      if (actual !== directoryId) {
-        this.reports.note({ topicId: topic.id, partition: index, directoryId: actual });
-      }
-      this.resumeMove(log, future.get(name));
-      return partition;
-    } catch (error) {
-      if (error instanceof KafkaError && error.errorName === "KAFKA_STORAGE_ERROR") {
-        this.reports.noteUnreachable();
-        return OFFLINE;
-      }
-      logger.error("log cannot be opened; the partition is offline", {
-        log: name,
-        error: error instanceof Error ? error.message : String(error),
-      });
-      return OFFLINE;
-    }
-  }
-
-  /** Goes on with a move that an earlier run began. */
-  private resumeMove(log: PartitionLog, folder: LogFolder | undefined): void {
-    if (folder === undefined) return;
-    try {
-      this.moves.resume(log, folder);
-    } catch (error) {
-      this.options.logger.error("the move of a replica does not go on", {
-        log: log.name,
-        folder: folderPath(folder),
-        error: error instanceof Error ? error.message : String(error),
-      });
-    }
+  private open(topic: TopicImage, index: number, startup: StartupLogs | null): Replica {
+    this.givenUp.makeWay(partitionDirectoryName({ topic: topic.name, partition: index }));
+    const replica = this.opener.open(topic, index, startup);
+    if (replica instanceof Partition) this.byLog.set(replica.log, replica);
+    return replica;
   }
 
   private giveUp(known: Slot[], topic: string, index: number): void {
     const replica = known[index];
     known[index] = undefined;
     if (replica === undefined || replica === WAITING) return;
-    if (replica !== OFFLINE) this.moves.forget(replica.log);
     this.givenUp.add({ topic, partition: index });
     if (replica === OFFLINE) return;
+    if (replica instanceof CorruptReplica) return this.replication.comparison.forget(replica);
+    this.directories.moves.forget(replica.log);
     this.byLog.delete(replica.log);
     this.replication.forget(replica);
     replica.notify();
@@ -305,17 +295,9 @@ export class ReplicaManager {
     const directory = requireDirectory(this.options.logs.directories, path);
     const replica = this.replicas.get(topic)?.[index];
     if (replica === undefined || replica === WAITING) {
-      this.preferred.set(partitionDirectoryName(at), directory);
+      this.opener.preferred.set(partitionDirectoryName(at), directory);
     }
-    const { log } = this.require(topic, index, "REPLICA_NOT_AVAILABLE");
-    if (this.moves.targetOf(log) === directory) return;
-    this.moves.cancel(log);
-    if (this.options.logs.directoryIdOf(log) === directory.id) return;
-    const offline = this.options.logs.directories.find(({ isOffline }) => isOffline);
-    if (offline !== undefined) {
-      throw new KafkaError("KAFKA_STORAGE_ERROR", `Nothing moves while ${offline.path} is offline`);
-    }
-    this.moves.begin(log, directory);
+    this.directories.move(this.require(topic, index, "REPLICA_NOT_AVAILABLE").log, directory);
   }
 
   /** Whether this node leads the partition by its own word, and others do by now (`Partition.isCutOff`). */
@@ -349,9 +331,10 @@ export class ReplicaManager {
    * which makes the logs that are missing, too.
    */
   stop(): void {
+    this.isStopped = true;
     this.replication.stop();
     this.newReplicas.clear();
-    this.moves.stop();
+    this.directories.stop();
   }
 
   /** The partitions whose logs are open. */
@@ -365,8 +348,7 @@ export class ReplicaManager {
     for (const replica of [...this.replicas.values()].flat()) {
       if (replica === undefined) continue;
       counts.all++;
-      const isOpen = replica instanceof Partition && !replica.log.isOffline;
-      if (!isOpen && replica !== WAITING) counts.offline++;
+      if (!isUsable(replica) && replica !== WAITING) counts.offline++;
     }
     return counts;
   }
@@ -374,7 +356,13 @@ export class ReplicaManager {
   /** The partition, where this node has a usable replica of it. */
   find(topic: string, index: number): Partition | undefined {
     const replica = this.replicaOf(topic, index);
-    return replica === OFFLINE || replica?.log.isOffline === true ? undefined : replica;
+    return isUsable(replica) ? replica : undefined;
+  }
+
+  /** This broker's replica, if it is offline because its log is corrupt. */
+  findCorrupt(topic: string, index: number): CorruptReplica | undefined {
+    const replica = this.replicas.get(topic)?.[index];
+    return replica instanceof CorruptReplica ? replica : undefined;
   }
 
   /**
@@ -384,13 +372,13 @@ export class ReplicaManager {
    */
   require(topic: string, index: number, notHere: ErrorName = "NOT_LEADER_OR_FOLLOWER"): Partition {
     const replica = this.replicaOf(topic, index);
-    if (replica === OFFLINE || replica?.log.isOffline === true) {
+    if (isUsable(replica)) return replica;
+    if (replica !== undefined) {
       throw new KafkaError(
         "KAFKA_STORAGE_ERROR",
         `Partition ${topic}-${index} is in an offline log directory`,
       );
     }
-    if (replica !== undefined) return replica;
     throw new KafkaError(
       partitionOf(this.image, topic, index) === undefined ? "UNKNOWN_TOPIC_OR_PARTITION" : notHere,
     );

@@ -1,5 +1,5 @@
 /** API 23, OffsetForLeaderEpoch: where an epoch ended, to find divergence (KIP-101, KIP-320). */
-import { candidatesOf } from "../../cluster/image/metadata_image.ts";
+import { candidatesOf, type PartitionImage } from "../../cluster/image/metadata_image.ts";
 import { mapInSteps, type Steps } from "../../lib/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -24,12 +24,18 @@ function endOf(
     return { partition: index, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION };
   }
   try {
+    // Any replica responds to a candidate that compares logs, because there is no leader (ADR 11).
+    const isCompared = (image: PartitionImage | null | undefined) =>
+      image !== null && image !== undefined && candidatesOf(image).includes(replicaId);
+    const corrupt = services.replicas.findCorrupt(topic, index);
+    if (isCompared(corrupt?.image) && corrupt!.image.leaderEpoch === currentLeaderEpoch) {
+      // A corrupt replica cannot lead, so it counts as empty.
+      return { partition: index, errorCode: ErrorCode.NONE, leaderEpoch: -1, endOffset: 0 };
+    }
     const partition = services.replicas.require(topic, index);
-    // Replicas that look for the longest log among them have no leader to ask.
-    const isCompared = partition.image !== null &&
-      candidatesOf(partition.image).includes(replicaId);
-    partition.requireServing(currentLeaderEpoch, !isCompared);
-    const { epoch, endOffset } = isCompared ? partition.logEnd : partition.epochEnd(leaderEpoch);
+    partition.requireServing(currentLeaderEpoch, !isCompared(partition.image));
+    const wantsLogEnd = isCompared(partition.image) && leaderEpoch >= currentLeaderEpoch;
+    const { epoch, endOffset } = wantsLogEnd ? partition.logEnd : partition.epochEnd(leaderEpoch);
     return { partition: index, errorCode: ErrorCode.NONE, leaderEpoch: epoch, endOffset };
   } catch (error) {
     if (!(error instanceof KafkaError)) {

@@ -10,6 +10,7 @@ import type {
   AlterPartitionRequest,
   AlterPartitionResponse,
 } from "../../protocol/messages/56_alter_partition.ts";
+import { isInOnlineDirectory } from "../directories.ts";
 import {
   candidatesOf,
   LeaderRecoveryState,
@@ -93,7 +94,7 @@ function decideOne(
   }, changeContext(topic, partitionIndex, context));
   if (record !== null) records.push(record);
   const now = record === null ? partition : changedPartition(partition, record.data);
-  // It completed a reassignment that takes the leader away: it has to learn the rest from the metadata.
+  // It nominated another replica, or completed a reassignment that removes it: it has to learn the rest from the metadata.
   if (now.leader !== brokerId) return { errorCode: ErrorCode.NEW_LEADER_ELECTED };
   return {
     leaderId: now.leader,
@@ -117,13 +118,16 @@ function problemOf(
     return ErrorCode.NOT_CONTROLLER;
   }
   if (leaderEpoch < partition.leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH;
-  // Who has found that its log is the longest asks to be in sync alone, and so to lead.
-  const asksToLead = candidatesOf(partition).includes(brokerId) && members.length === 1;
-  if (brokerId !== partition.leader && !asksToLead) return ErrorCode.INVALID_REQUEST;
+  // After comparing logs, a candidate nominates the leader as the only member of the ISR (ADR 11).
+  const isNomination = candidatesOf(partition).includes(brokerId) && members.length === 1;
+  if (brokerId !== partition.leader && !isNomination) return ErrorCode.INVALID_REQUEST;
   if (partitionEpoch < partition.partitionEpoch) return ErrorCode.INVALID_UPDATE_VERSION;
   const ids = new Set(members.map((member) => member.brokerId));
   const isSet = ids.size === members.length && ids.isSubsetOf(new Set(partition.replicas));
-  if (!isSet || !ids.has(brokerId)) return ErrorCode.INVALID_REQUEST;
+  if (!isSet || !(isNomination || ids.has(brokerId))) return ErrorCode.INVALID_REQUEST;
+  if (isNomination && !isInOnlineDirectory(image, partition, members[0].brokerId)) {
+    return ErrorCode.INELIGIBLE_REPLICA;
+  }
   if (leaderRecoveryState === LeaderRecoveryState.RECOVERING) {
     const mayRecover = partition.leaderRecoveryState === LeaderRecoveryState.RECOVERING;
     if (!mayRecover || ids.size > 1) return ErrorCode.INVALID_REQUEST;

@@ -19,7 +19,7 @@ import {
 } from "../features.ts";
 import { type BrokerImage, NO_LEADER, type PartitionImage } from "../image/metadata_image.ts";
 import type { ControllerContext, Decision } from "./decision.ts";
-import { isReservedDirectory } from "../directories.ts";
+import { isReservedDirectory, LOST_DIRECTORY } from "../directories.ts";
 import { offlineDirectoryRecords } from "./offline_directories.ts";
 import { type BrokerTransition, partitionsOf, partitionUpdates } from "./partition_updates.ts";
 
@@ -57,6 +57,9 @@ export function* registerBroker(
   if (isNew) {
     const clean = existing !== undefined && existing.epoch === request.previousBrokerEpoch;
     records.push(...yield* endPreviousIncarnation(request, clean, context));
+  } else if (existing!.fenced && request.previousBrokerEpoch < 0) {
+    // The broker withdraws its claim of a clean shutdown, because loading its logs revealed a loss.
+    records.push(...yield* endPreviousIncarnation(request, false, context));
   }
   const epoch = isNew ? brokerEpoch : existing!.epoch;
   records.push(metadataRecord("RegisterBrokerRecord", registerBrokerRecordVersion(image), {
@@ -123,7 +126,8 @@ function endPreviousIncarnation(
   const hasLost = ({ replicas, directories }: PartitionImage) => {
     const directory = directories[replicas.indexOf(brokerId)];
     return hasNewDisk && replicas.length > 1 && directory !== undefined &&
-      !logDirs.includes(directory) && !isReservedDirectory(directory);
+      !logDirs.includes(directory) &&
+      (directory === LOST_DIRECTORY || !isReservedDirectory(directory));
   };
   return partitionUpdates(
     { unclean: brokerId, hasLost },

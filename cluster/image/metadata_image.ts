@@ -33,9 +33,13 @@ export interface PartitionImage {
   readonly lastKnownElr: readonly number[];
 }
 
-/** The replicas that compare their logs to find a leader, since no other is known to have all records. */
-export function candidatesOf({ isr, elr, lastKnownElr }: PartitionImage): readonly number[] {
-  return isr.length === 0 && elr.length === 0 && lastKnownElr.length > 1 ? lastKnownElr : [];
+/**
+ * The replicas that compare logs to nominate a leader, because no replica is known to have all
+ * committed records (ADR 11). The controller elects a partition's only replica by itself.
+ */
+export function candidatesOf(partition: PartitionImage): readonly number[] {
+  const { isr, elr, lastKnownElr, replicas } = partition;
+  return isr.length === 0 && elr.length === 0 && replicas.length > 1 ? lastKnownElr : [];
 }
 
 /** Whether another replica than this one has, or may have, all that is committed. */

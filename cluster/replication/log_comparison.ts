@@ -1,7 +1,8 @@
 /**
- * Who leads a partition all of whose replicas have stopped uncleanly (the unclean recovery of KIP-966). Each of
- * those that had all records may have lost some with its power, so they ask each other where their logs end, and
- * one with the longest asks the controller for the lead. See ADR 11.
+ * Finds a leader for a partition whose ISR and ELR are empty (the unclean recovery of KIP-966, ADR 11).
+ * The candidates had all committed records before they stopped, but may have lost some. Each requests
+ * the log ends of all other replicas. The candidate with the longest log nominates itself, or a replica
+ * that has all of its records and more.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/clock.ts";
@@ -10,17 +11,27 @@ import { RareWarning } from "../../lib/rare_warning.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { OffsetForLeaderEpoch } from "../../protocol/messages/23_offset_for_leader_epoch.ts";
-import { candidatesOf, type MetadataImage, type PartitionImage } from "../image/metadata_image.ts";
-import type { Partition } from "../partition.ts";
+import {
+  candidatesOf,
+  isActive,
+  type MetadataImage,
+  NO_LEADER,
+  type PartitionImage,
+} from "../image/metadata_image.ts";
 import type { EpochEnd } from "../partition_reading.ts";
 import { Backoff } from "./backoff.ts";
-import type { InSyncProposal } from "./in_sync_set.ts";
+import type { InSyncProposal, ReplicaInSync } from "./in_sync_set.ts";
+import { byRecency, contains, isLongest } from "./log_ends.ts";
 
-/** How many partitions are compared at a time. */
-const PARTITIONS_MAX = 10_000;
+/** The maximum number of partitions in one request. */
+const PARTITIONS_MAX = 2000;
 
 const MISSING = "partitions have no leader until a broker answers that may have more of their " +
   "records; start it, or go on without it by an unclean election";
+
+const UNCOVERED =
+  "a partition has no leader because its log here is corrupt and no other replica " +
+  "has all of its readable records; repair the log, or run an unclean election";
 
 export interface LogComparisonOptions {
   readonly nodeId: number;
@@ -30,140 +41,232 @@ export interface LogComparisonOptions {
   readonly logger: LogOutput;
   readonly brokers: Pick<PeerConnections, "ask">;
   readonly propose: (proposal: InSyncProposal) => void;
-  readonly image?: () => MetadataImage;
+  readonly image: () => MetadataImage;
 }
 
-/** One partition, as the controller had decided it when the others were asked. */
+/** This broker's replica of a partition. */
+export interface ComparedReplica {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly index: number;
+  readonly image: PartitionImage | null;
+  readonly logEnd: EpochEnd;
+  /** Null if the log is corrupt. Such a replica can only nominate another one. */
+  readonly log: { readonly isOffline: boolean } | null;
+}
+
+/** What another replica has reported. It is valid while that broker keeps its epoch. */
+interface PeerLog extends ReplicaInSync {
+  readonly end: EpochEnd;
+  /** Whether it has every record of this broker's log. */
+  readonly containsOwn: boolean;
+}
+
+/** The comparison for one state of a partition. */
 interface Comparison {
-  readonly partition: Partition;
+  readonly replica: ComparedReplica;
   readonly image: PartitionImage;
-  /** Where the logs of the others end, as far as they have said it. */
-  readonly ends: EpochEnd[];
+  readonly own: EpochEnd;
+  readonly startMs: number;
+  readonly peers: Map<number, PeerLog>;
 }
 
-/**
- * Whether no other log may have a committed record that this one lacks. A log without an epoch is empty, and all
- * before its end was committed and is deleted: logs that end earlier lack that, whatever their epoch.
- */
-export function isLongest(own: EpochEnd, others: readonly EpochEnd[]): boolean {
-  const empty = [own, ...others].filter(({ epoch }) => epoch < 0);
-  const committed = Math.max(0, ...empty.map(({ endOffset }) => endOffset));
-  const isLonger = ({ epoch, endOffset }: EpochEnd) =>
-    endOffset >= committed && (epoch === own.epoch ? endOffset > own.endOffset : epoch > own.epoch);
-  return own.endOffset >= committed && !others.some(isLonger);
-}
+const nameOf = ({ topic, index }: ComparedReplica) => `${topic}-${index}`;
 
 export class LogComparison {
-  /** Those that wait for it, and which this node may come to lead. */
-  private readonly waiting = new Set<Partition>();
-  private readonly rests: Backoff;
-  private readonly warning: RareWarning;
-  private isAsking = false;
+  private readonly waiting = new Map<ComparedReplica, Comparison>();
+  /** The offsets that logs are known to have reached before this broker lost records of them. */
+  private readonly expectedEnds = new WeakMap<ComparedReplica, number>();
+  /** Each broker is polled separately, so that an unresponsive one delays only its own partitions. */
+  private readonly polling = new Set<number>();
+  private readonly backoff: Backoff;
+  private readonly missing: RareWarning;
+  private readonly uncovered: RareWarning;
 
   constructor(private readonly options: LogComparisonOptions) {
     const { clock, config, logger } = options;
-    const restMsMax = () => config.number("replica.fetch.backoff.ms");
-    this.rests = new Backoff(clock, restMsMax, () => void this.compare());
-    this.warning = new RareWarning(MISSING, logger, clock);
+    const backoffMsMax = () => config.number("replica.fetch.backoff.ms");
+    this.backoff = new Backoff(clock, backoffMsMax, () => this.compare());
+    this.missing = new RareWarning(MISSING, logger, clock);
+    this.uncovered = new RareWarning(UNCOVERED, logger, clock);
   }
 
-  /** Follows a decision of the controller. */
-  update(partition: Partition): void {
-    const { image } = partition;
+  /** No log that ends before `endOffset` is nominated until all replicas have responded. */
+  expectEnd(replica: ComparedReplica, endOffset: number): void {
+    this.expectedEnds.set(replica, endOffset);
+  }
+
+  /** Follows a change of the partition's metadata. */
+  update(replica: ComparedReplica): void {
+    const { image } = replica;
     if (image === null || !candidatesOf(image).includes(this.options.nodeId)) {
-      return this.forget(partition);
+      if (image !== null && image.leader !== NO_LEADER) this.expectedEnds.delete(replica);
+      return this.forget(replica);
     }
-    this.waiting.add(partition);
+    const startMs = this.options.clock.monotonic();
+    this.waiting.set(replica, { replica, image, own: replica.logEnd, startMs, peers: new Map() });
     this.hurry();
   }
 
-  forget(partition: Partition): void {
-    this.waiting.delete(partition);
+  forget(replica: ComparedReplica): void {
+    this.waiting.delete(replica);
   }
 
-  /** Something has changed that an answer may depend on. */
+  /** Resets the backoff, because something has changed that a response may depend on. */
   hurry(): void {
     if (this.waiting.size === 0) return;
-    this.rests.stop();
-    this.rests.succeed();
-    this.rests.fail();
+    this.backoff.stop();
+    this.backoff.succeed();
+    this.backoff.fail();
   }
 
-  /** Goes on until each has a leader: a log that was longer may be shorter after one more power loss. */
-  private async compare(): Promise<void> {
-    if (this.isAsking) return;
-    this.isAsking = true;
-    const comparisons = this.takeNext();
-    const others = new Set(comparisons.flatMap(({ image }) => candidatesOf(image)));
-    others.delete(this.options.nodeId);
-    await Promise.all(Array.from(others, (brokerId) => this.ask(brokerId, comparisons)));
-    for (const comparison of comparisons) this.decide(comparison);
-    this.isAsking = false;
-    if (this.waiting.size > 0) this.rests.fail();
-  }
-
-  /** Those that are taken go to the end of the line. */
-  private takeNext(): Comparison[] {
-    const partitions = [...this.waiting.values().take(PARTITIONS_MAX)];
-    for (const partition of partitions) {
-      this.waiting.delete(partition);
-      if (!partition.log.isOffline) this.waiting.add(partition);
+  /** Repeats until each partition has a leader: a log can shrink with another power failure. */
+  private compare(): void {
+    const brokers = new Set<number>();
+    for (const { replica, image } of this.waiting.values()) {
+      if (replica.log?.isOffline) this.forget(replica);
+      else for (const brokerId of image.replicas) brokers.add(brokerId);
     }
-    return partitions.map((partition) => ({ partition, image: partition.image!, ends: [] }));
+    brokers.delete(this.options.nodeId);
+    for (const brokerId of brokers) void this.poll(brokerId);
+    this.decide(this.waiting.values());
+    if (this.waiting.size > 0) this.backoff.fail();
   }
 
-  private async ask(brokerId: number, comparisons: readonly Comparison[]): Promise<void> {
-    const { brokers, nodeId: replicaId } = this.options;
-    const asked = comparisons.filter(({ image }) => candidatesOf(image).includes(brokerId));
-    const byName = new Map(asked.map((each) => [each.partition.log.name, each]));
-    const byTopic = Map.groupBy(asked, ({ partition }) => partition.topic);
-    const topics = Array.from(byTopic, ([topic, ofTopic]) => ({
-      topic,
-      partitions: ofTopic.map(({ partition: { index }, image: { leaderEpoch } }) => {
-        return { partition: index, currentLeaderEpoch: leaderEpoch, leaderEpoch };
-      }),
-    }));
+  private async poll(brokerId: number): Promise<void> {
+    if (this.polling.has(brokerId)) return;
+    this.polling.add(brokerId);
+    const all = [...this.waiting.values().filter(({ image }) => image.replicas.includes(brokerId))];
     try {
-      const answer = await brokers.ask(brokerId, OffsetForLeaderEpoch, { replicaId, topics });
-      for (const { topic, partitions } of answer.topics) {
-        for (const { partition, errorCode, leaderEpoch: epoch, endOffset } of partitions) {
-          const name = `${topic}-${partition}`;
-          if (errorCode === ErrorCode.NONE) byName.get(name)?.ends.push({ epoch, endOffset });
-          else this.noteMissing(brokerId, name, errorName(errorCode));
-        }
+      for (let from = 0; from < all.length; from += PARTITIONS_MAX) {
+        const comparisons = all.slice(from, from + PARTITIONS_MAX);
+        await this.fetchPeerLogs(brokerId, comparisons);
+        this.decide(comparisons);
       }
     } catch (error) {
-      this.noteMissing(brokerId, asked[0].partition.log.name, String(error));
+      this.noteMissing(brokerId, nameOf(all[0].replica), String(error));
+    } finally {
+      this.polling.delete(brokerId);
     }
+  }
+
+  private async fetchPeerLogs(brokerId: number, comparisons: readonly Comparison[]): Promise<void> {
+    const brokerEpoch = this.brokerEpochOf(brokerId);
+    const ends = await this.request(brokerId, comparisons, ({ image }) => image.leaderEpoch);
+    // A log with a later epoch may have diverged before this one's end.
+    const later = comparisons.filter((each) =>
+      each.own.epoch >= 0 && (ends.get(each)?.epoch ?? -1) > each.own.epoch
+    );
+    const epochEnds = await this.request(brokerId, later, ({ own }) => own.epoch);
+    const isLater = new Set(later);
+    for (const [each, end] of ends) {
+      const epochEnd = isLater.has(each) ? epochEnds.get(each) : end;
+      if (epochEnd === undefined) continue;
+      const containsOwn = contains(epochEnd, each.own);
+      each.peers.set(brokerId, { brokerId, brokerEpoch, end, containsOwn });
+    }
+  }
+
+  /** Where the given epochs end on another broker. The current leader epoch selects the log end. */
+  private async request(
+    brokerId: number,
+    comparisons: readonly Comparison[],
+    epochOf: (comparison: Comparison) => number,
+  ): Promise<Map<Comparison, EpochEnd>> {
+    const ends = new Map<Comparison, EpochEnd>();
+    if (comparisons.length === 0) return ends;
+    const { brokers, nodeId: replicaId } = this.options;
+    const byName = new Map(comparisons.map((each) => [nameOf(each.replica), each]));
+    const byTopic = Map.groupBy(comparisons, ({ replica }) => replica.topic);
+    const topics = Array.from(byTopic, ([topic, ofTopic]) => ({
+      topic,
+      partitions: ofTopic.map((each) => ({
+        partition: each.replica.index,
+        currentLeaderEpoch: each.image.leaderEpoch,
+        leaderEpoch: epochOf(each),
+      })),
+    }));
+    const response = await brokers.ask(brokerId, OffsetForLeaderEpoch, { replicaId, topics });
+    for (const { topic, partitions } of response.topics) {
+      for (const { partition, errorCode, leaderEpoch: epoch, endOffset } of partitions) {
+        const name = `${topic}-${partition}`;
+        const comparison = byName.get(name);
+        if (comparison === undefined) continue;
+        if (errorCode === ErrorCode.NONE) ends.set(comparison, { epoch, endOffset });
+        else this.noteMissing(brokerId, name, errorName(errorCode));
+      }
+    }
+    return ends;
+  }
+
+  private brokerEpochOf(brokerId: number): number {
+    return this.options.image().brokers.get(brokerId)?.epoch ?? -1;
   }
 
   private noteMissing(broker: number, log: string, error: string): void {
-    if (!this.rests.isLong || this.waiting.size === 0) return; // Nodes do not start all at once.
-    this.warning.tell({ broker, log, error });
+    if (!this.backoff.isLong || this.waiting.size === 0) return; // Brokers start at different times.
+    this.missing.tell({ broker, log, error });
   }
 
-  private decide({ partition, image, ends }: Comparison): void {
-    const { nodeId, brokerEpoch, propose } = this.options;
-    const isOpen = () => this.waiting.has(partition) && partition.image === image;
-    const haveAll = ends.length === candidatesOf(image).length - 1;
-    if (!isOpen() || !haveAll || !isLongest(partition.logEnd, ends)) return;
-    propose({
-      topicId: partition.topicId,
-      partition: partition.index,
-      leaderEpoch: image.leaderEpoch,
-      partitionEpoch: image.partitionEpoch,
-      isr: [{ brokerId: nodeId, brokerEpoch: brokerEpoch() }],
-      get isOpen() {
-        return isOpen();
-      },
-      // The metadata log tells who leads, and until then it is asked again.
-      committed() {},
-      refused() {},
-    });
+  private decide(comparisons: Iterable<Comparison>): void {
+    for (const comparison of comparisons) {
+      const { replica, image } = comparison;
+      const isOpen = () => this.waiting.get(replica) === comparison;
+      const nominee = isOpen() ? this.nominee(comparison) : null;
+      if (nominee === null) continue;
+      this.options.propose({
+        topicId: replica.topicId,
+        partition: replica.index,
+        leaderEpoch: image.leaderEpoch,
+        partitionEpoch: image.partitionEpoch,
+        isr: [{ brokerId: nominee.brokerId, brokerEpoch: nominee.brokerEpoch }],
+        get isOpen() {
+          return isOpen();
+        },
+        // The metadata log delivers the result, and the comparison repeats until then.
+        committed() {},
+        refused() {},
+      });
+    }
+  }
+
+  /** Null if responses are missing, or if another candidate has a longer log and nominates. */
+  private nominee(comparison: Comparison): ReplicaInSync | null {
+    const { nodeId, brokerEpoch } = this.options;
+    const { replica, image, own } = comparison;
+    const peers = [...comparison.peers.values()]
+      .filter((peer) => peer.brokerEpoch === this.brokerEpochOf(peer.brokerId));
+    const candidates = candidatesOf(image);
+    const rivals = peers.filter(({ brokerId }) => candidates.includes(brokerId));
+    if (rivals.length < candidates.length - 1) return null;
+    if (!isLongest(own, rivals.map(({ end }) => end))) return null;
+    const isCorrupt = replica.log === null;
+    const [better] = peers
+      .filter(({ containsOwn, end }) => containsOwn && (isCorrupt || end.endOffset > own.endOffset))
+      .sort((a, b) => byRecency(a.end, b.end));
+    const unheard = image.replicas
+      .filter((id) => id !== nodeId && !peers.some(({ brokerId }) => brokerId === id));
+    if (this.mustWaitFor(unheard, comparison, better?.end ?? own)) return null;
+    if (better !== undefined) return better;
+    if (!isCorrupt) return { brokerId: nodeId, brokerEpoch: brokerEpoch() };
+    this.uncovered.tell({ log: nameOf(replica) });
+    return null;
+  }
+
+  /** Whether to wait for replicas that are not candidates and have not responded. */
+  private mustWaitFor(unheard: readonly number[], comparison: Comparison, best: EpochEnd): boolean {
+    if (unheard.length === 0) return false;
+    const { clock, config, image } = this.options;
+    if (best.endOffset < (this.expectedEnds.get(comparison.replica) ?? 0)) return true;
+    const waitedMs = clock.monotonic() - comparison.startMs;
+    if (waitedMs >= config.number("broker.session.timeout.ms")) return false;
+    // Several candidates cover each other's losses, so only a single one waits for stopped brokers.
+    return candidatesOf(comparison.image).length === 1 ||
+      unheard.some((brokerId) => isActive(image(), brokerId));
   }
 
   stop(): void {
     this.waiting.clear();
-    this.rests.stop();
+    this.backoff.stop();
   }
 }

@@ -1,6 +1,6 @@
 import { assertEquals } from "../../lib/assert.ts";
 import { fc } from "../../lib/fast_check.ts";
-import { isLongest } from "./log_comparison.ts";
+import { contains, isLongest } from "./log_ends.ts";
 
 const end = (epoch: number, endOffset: number) => ({ epoch, endOffset });
 
@@ -24,4 +24,11 @@ Deno.test("log comparison: there is always a longest", () => {
   const anyEnd = fc.record({ epoch: fc.integer({ min: -1, max: 2 }), endOffset: fc.nat(3) });
   const ends = fc.array(anyEnd, { minLength: 2, maxLength: 4 });
   fc.assert(fc.property(ends, (all) => longest(...all).length > 0), { seed: 1 });
+});
+
+Deno.test("log comparison: a log contains another one only if they share its last epoch", () => {
+  assertEquals(contains(end(4, 12), end(4, 10)), true);
+  assertEquals(contains(end(4, 9), end(4, 10)), false);
+  assertEquals(contains(end(3, 12), end(4, 10)), false);
+  assertEquals(contains(end(3, 12), end(-1, 0)), true);
 });

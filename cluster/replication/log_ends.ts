@@ -1,0 +1,29 @@
+/** How the ends of two replicas' logs compare when there is no leader to decide (ADR 11). */
+import type { EpochEnd } from "../partition_reading.ts";
+
+/**
+ * Whether no other log may have a committed record that this one lacks. A log without an epoch is
+ * empty, and everything before its end was committed and then deleted: a log that ends earlier lacks
+ * those records, whatever its epoch.
+ */
+export function isLongest(own: EpochEnd, others: readonly EpochEnd[]): boolean {
+  const empty = [own, ...others].filter(({ epoch }) => epoch < 0);
+  const committed = Math.max(0, ...empty.map(({ endOffset }) => endOffset));
+  const isLonger = ({ epoch, endOffset }: EpochEnd) =>
+    endOffset >= committed && (epoch === own.epoch ? endOffset > own.endOffset : epoch > own.epoch);
+  return own.endOffset >= committed && !others.some(isLonger);
+}
+
+/**
+ * Whether another log contains every record of the log that ends at `own`. `epochEnd` is where
+ * `own.epoch` ends in the other log. One leader wrote all records of an epoch, so two logs that share
+ * an epoch are identical up to the earlier of its two ends (KIP-101).
+ */
+export function contains(epochEnd: EpochEnd, own: EpochEnd): boolean {
+  return (own.epoch < 0 || epochEnd.epoch === own.epoch) && epochEnd.endOffset >= own.endOffset;
+}
+
+/** Sorts the most recent log first. */
+export function byRecency(a: EpochEnd, b: EpochEnd): number {
+  return b.epoch - a.epoch || b.endOffset - a.endOffset;
+}

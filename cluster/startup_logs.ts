@@ -1,0 +1,65 @@
+/**
+ * The logs that a starting broker finds on disk, for one metadata image: which directory holds which
+ * replica, their recovery, and which of them lack records that they had before the stop.
+ */
+import type { LogConfig } from "../storage/log_config.ts";
+import type { LogDirectory } from "../storage/log_directory.ts";
+import { folderPath, type LogFolder } from "../storage/log_folders.ts";
+import type { LogManager } from "../storage/log_manager.ts";
+import type { LogToOpen } from "../storage/log_opener.ts";
+import type { RecoveryOutcome } from "../storage/recovery/recover_logs.ts";
+import type { RecoveryResult } from "../storage/recovery/recovery.ts";
+import { parsePartitionDirectoryName } from "../storage/topic_partition.ts";
+import type { ClaimedFolders } from "./claimed_folders.ts";
+import { hasOtherCopy, type MetadataImage } from "./image/metadata_image.ts";
+
+export interface StartupLogsOptions {
+  readonly nodeId: number;
+  readonly logs: LogManager;
+  readonly configOf: (topic: string) => LogConfig;
+}
+
+export class StartupLogs {
+  private outcomes: ReadonlyMap<string, RecoveryOutcome> = new Map();
+
+  constructor(
+    private readonly options: StartupLogsOptions,
+    private readonly image: MetadataImage,
+    readonly folders: ClaimedFolders,
+  ) {}
+
+  /** Throws `JobAbortedError` if recovery was stopped. */
+  async recover(): Promise<void> {
+    const { current, future } = this.folders;
+    const logs = [...current.values(), ...future.values()].map((folder) => this.logIn(folder));
+    this.outcomes = await this.options.logs.recover(logs);
+  }
+
+  private logIn(folder: LogFolder): LogToOpen {
+    const partition = parsePartitionDirectoryName(folder.partition)!;
+    const { id: topicId, partitions } = this.image.topicsByName.get(partition.topic)!;
+    const state = partitions[partition.partition];
+    return {
+      partition,
+      topicId,
+      config: this.options.configOf(partition.topic),
+      directory: folder.directory,
+      path: folderPath(folder),
+      hasCopies: hasOtherCopy(state, this.options.nodeId),
+      isReplicated: state.replicas.length > 1,
+    };
+  }
+
+  /** The result of recovering a partition's log (`TOPIC-N`), if it needed recovery. */
+  resultOf(name: string): RecoveryResult | undefined {
+    const folder = this.folders.current.get(name);
+    const outcome = folder === undefined ? undefined : this.outcomes.get(folderPath(folder));
+    return outcome instanceof Error ? undefined : outcome;
+  }
+}
+
+/** The offset up to which a log was fsynced or committed, by the checkpoints. Call it before opening. */
+export function checkpointedEnd(directory: LogDirectory, name: string): number {
+  const { recoveryPoints, highWatermarks } = directory.state;
+  return Math.max(recoveryPoints.get(name)?.offset ?? 0, highWatermarks.get(name)?.offset ?? 0);
+}
