@@ -97,6 +97,7 @@ export class Broker {
       peers: this.peers,
       answerHere: (api, body) => answerOwn(api, body, services),
       onUnreported: (timeoutMs) => this.fail(failureUnreported(timeoutMs)),
+      onFatal: (error) => this.fail(error),
     });
     const replicas = this.replicas = new ReplicaManager({
       nodeId,

@@ -58,6 +58,8 @@ export interface LifecycleOptions {
   readonly logger: LogOutput;
   /** Called where the controller has not heard in time of directories that failed. */
   readonly onUnreported: (timeoutMs: number) => void;
+  /** Called if the controller no longer knows this incarnation, which then can never serve again. */
+  readonly onFatal: (error: Error) => void;
 }
 
 export interface RegisteredEndpoint {
@@ -233,6 +235,9 @@ export class BrokerLifecycle implements RaftListener {
       if (this.isUnheard) logger.info("the controller hears this broker again");
       this.isUnheard = false;
     } catch (error) {
+      if (hasCode(error, ErrorCode.STALE_BROKER_EPOCH) && this.heartbeats !== null) {
+        return this.options.onFatal(registrationLost(this.options.nodeId));
+      }
       if (!this.isUnheard && this.heartbeats !== null) {
         logger.warn("the controller does not hear this broker", { error: String(error) });
       }
@@ -334,7 +339,7 @@ export class BrokerLifecycle implements RaftListener {
       return (await this.heartbeat(wishes)).shouldShutDown || null;
     } catch (error) {
       // Moving thousands of leaderships can take a healthy controller longer than one timeout.
-      const isTimeout = error instanceof KafkaError && error.code === ErrorCode.REQUEST_TIMED_OUT;
+      const isTimeout = hasCode(error, ErrorCode.REQUEST_TIMED_OUT);
       if (isTimeout && this.isInSession && this.options.hasQuorum()) return null;
       throw error;
     }
@@ -362,6 +367,17 @@ export class BrokerLifecycle implements RaftListener {
     };
     requireNone(await this.options.controller.ask(AssignReplicasToDirs, request));
   }
+}
+
+function hasCode(error: unknown, code: number): boolean {
+  return error instanceof KafkaError && error.code === code;
+}
+
+function registrationLost(nodeId: number): Error {
+  return new Error(
+    `node.id: broker ${nodeId} was unregistered, or another process has registered with its id; ` +
+      "stop any duplicate, then restart this node",
+  );
 }
 
 /** Throws what the controller has answered, where it is an error. */

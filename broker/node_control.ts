@@ -22,6 +22,8 @@ export interface NodeControlOptions {
   readonly answerHere: AnswerHere;
   /** Called where the controller has not heard in time of directories that failed. */
   readonly onUnreported: (timeoutMs: number) => void;
+  /** Called if the broker has lost its registration. */
+  readonly onFatal: (error: Error) => void;
 }
 
 export class NodeControl {
@@ -48,6 +50,7 @@ export class NodeControl {
     });
     this.lifecycle = new BrokerLifecycle({
       ...{ config, nodeId, clusterId, clock, logger, onUnreported },
+      onFatal: options.onFatal,
       controller: this.channel,
       activeController: () => raft.leaderAndEpoch.leaderId,
       hasQuorum() {
