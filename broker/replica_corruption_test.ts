@@ -2,6 +2,8 @@ import { assert, assertEquals } from "../lib/assert.ts";
 import type { MemoryFiles } from "../lib/memory_files.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { ElectLeaders } from "../protocol/messages/43_elect_leaders.ts";
+import { inspectLog } from "../storage/recovery/inspect_log.ts";
+import { repairLog } from "../storage/recovery/repair_log.ts";
 import { NODE_IDS, ScriptedCluster } from "./testing/scripted_cluster.ts";
 
 const PAGE_BYTES = 4096;
@@ -159,4 +161,15 @@ Deno.test("a replicated log is truncated at a hole even if no other replica has 
     await cluster.inSync("t", [1, 2]);
     for (const id of [1, 2]) assertEquals(cluster.valuesOn(id, "t"), VALUES.slice(0, 10));
     assert(cluster.world.story.includes("a replicated log cannot have a hole"));
+  }));
+
+Deno.test("a follower whose log was repaired does not rejoin the ISR with the gap", () =>
+  ScriptedCluster.run(async (cluster) => {
+    await fill(cluster, "t", 2);
+    await cluster.stop(3);
+    corrupt(cluster, 3, flipBit);
+    const { disk } = cluster.node(3);
+    repairLog(disk, cluster.world.clock, inspectLog(disk, "/data/t-0"));
+    await cluster.start(3);
+    await assertReplicated(cluster);
   }));

@@ -11,6 +11,7 @@ import type { LogEnvironment } from "./log_environment.ts";
 import type { LogConfig } from "./log_config.ts";
 import { type LogDirectory, partitionPath } from "./log_directory.ts";
 import { loadLog, type LoadOptions, loadRecovered, tryLoadLog } from "./log_loader.ts";
+import { REPAIR_MARKER, RepairedLogError } from "./recovery/damage.ts";
 import {
   LogRecoveries,
   type RecoveryOutcome,
@@ -102,10 +103,26 @@ export class LogOpener {
 
   private prepare(log: LogToOpen): PartitionLog | RecoveryJob | Error {
     try {
+      this.checkRepair(log);
       return tryLoadLog(this.environment, this.loadOptions(log));
     } catch (error) {
       return error as Error;
     }
+  }
+
+  /** Accepts the gaps that a repair has left only if no other replica has the committed records. */
+  private checkRepair(log: LogToOpen): void {
+    const { files } = this.environment;
+    const marker = joinPath(pathOf(log), REPAIR_MARKER);
+    if (!files.exists(marker)) return;
+    if (log.hasCopies) throw new RepairedLogError(pathOf(log));
+    files.remove(marker);
+    if (!log.isReplicated) return;
+    this.logger.warn(
+      "a repaired log differs from its other replicas; stop each of their brokers in turn and " +
+        "delete the partition's directory there, so that it is replicated again",
+      { log: partitionDirectoryName(log.partition) },
+    );
   }
 
   private announce({ path, state }: LogDirectory, jobs: readonly RecoveryJob[]): void {

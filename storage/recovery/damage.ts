@@ -50,3 +50,18 @@ export class DamagedLogError extends Error {
     );
   }
 }
+
+/** `log repair` leaves this file in a partition's directory if it has removed records. */
+export const REPAIR_MARKER = "damaged-records-removed";
+
+/** A repaired log has gaps where other replicas have records, so it must be replicated again. */
+export class RepairedLogError extends Error {
+  override name = "RepairedLogError";
+
+  constructor(directory: string) {
+    super(
+      `a repair has removed records from ${directory} that other replicas may have; it is replicated ` +
+        `again once another replica leads, or delete ${REPAIR_MARKER} there to use it as it is`,
+    );
+  }
+}

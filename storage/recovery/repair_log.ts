@@ -13,6 +13,7 @@ import { readNextOffset } from "../segment_scan.ts";
 import { completeSwaps, isLeftover } from "../swap_recovery.ts";
 import { TailCache } from "../tail.ts";
 import { readTransactionIndex } from "../transaction_index.ts";
+import { REPAIR_MARKER } from "./damage.ts";
 import {
   type DamagedRange,
   damagedSegments,
@@ -65,6 +66,9 @@ export function repairLog(
 ): string[] {
   const { directory } = inspection;
   const kept: string[] = [];
+  if (damagedSegments(inspection).length > 0) {
+    files.writeFileAtomic(joinPath(directory, REPAIR_MARKER), new Uint8Array(0), true);
+  }
   for (const segment of damagedSegments(inspection)) {
     kept.push(...keepAside(files, directory, segment));
     const { baseOffset } = segment;
