@@ -26,6 +26,7 @@ const OPTIONS = {
   },
   percent: { value: "N", summary: "How much of each load is done (100), to try a part: no more." },
   minutes: { value: "N", summary: "How long the soak is (24)." },
+  partitions: { value: "N", summary: "Partition count of the scale part (default: 10000)." },
   "kafka-home": {
     value: "FOLDER",
     summary: "An unpacked release of Kafka, jars in libs/ (KAFKA_HOME).",
@@ -47,6 +48,8 @@ const ROUNDS = 5;
 const BRIEF_ROUNDS = 2;
 const BRIEF_PERCENT = 12;
 const SOAK_MINUTES = 24;
+const SCALE_PARTITIONS = 10_000;
+const SCALE_PARTITIONS_MIN = 100;
 
 const RUN_FOLDER = joinPath(PROJECT, ".cache/bench/run");
 
@@ -105,14 +108,15 @@ function plan(args: Arguments) {
   const parts = named.length > 0 ? named : ALL.filter((name) => full || PARTS[name].essential);
   const only = args.text("only") ?? "";
   const percent = args.integer("percent", 1) ?? (brief ? BRIEF_PERCENT : 100);
+  const partitions = args.integer("partitions", SCALE_PARTITIONS_MIN) ?? SCALE_PARTITIONS;
   const partial = percent !== 100 || only !== "" || args.has("without-kafka") ||
-    args.texts("against").length > 0;
+    args.texts("against").length > 0 || partitions !== SCALE_PARTITIONS;
   if (args.has("write") && partial) {
     throw new ArgumentError("--write needs whole parts, beside Kafka alone");
   }
   const rounds = args.integer("rounds", 1) ?? (brief ? BRIEF_ROUNDS : ROUNDS);
   const soakMinutes = args.integer("minutes", 1) ?? SOAK_MINUTES;
-  return { parts, brief, only, scale: percent / 100, rounds, soakMinutes };
+  return { parts, brief, only, scale: percent / 100, rounds, soakMinutes, partitions };
 }
 
 type Plan = ReturnType<typeof plan>;
@@ -127,7 +131,7 @@ async function runPart(name: string, args: Arguments, plan: Plan): Promise<Secti
   const { run } = PARTS[name];
   const results = await inEmptyFolder(async (folder) =>
     "alone" in run
-      ? await run.alone(plan.rounds, folder)
+      ? await run.alone(plan.rounds, folder, plan)
       : await run.beside(await contextOf(args, plan, folder))
   );
   return results instanceof Results ? results.section() : results;

@@ -24,10 +24,15 @@ import { transactions } from "./parts/transactions.ts";
 import { unbatched } from "./parts/unbatched.ts";
 import type { TextSection } from "./report/section.ts";
 import type { Results } from "./results.ts";
+import { scaleResults } from "./scale/scale.ts";
 import { storageResults } from "./storage.ts";
 
 /** A part that needs no broker beside it; `folder` is empty, and removed afterwards. */
-export type LonePart = (rounds: number, folder: string) => Promise<Results | TextSection>;
+export type LonePart = (
+  rounds: number,
+  folder: string,
+  options: { readonly partitions: number },
+) => Promise<Results | TextSection>;
 
 export interface PartEntry {
   readonly summary: string;
@@ -90,6 +95,10 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
     run: { beside: throughput },
   },
   soak: { summary: "growth and drift at half load", run: { beside: soak } },
+  scale: {
+    summary: "three nodes with 10,000 partitions: latency, failover, restarts",
+    run: { alone: (_rounds, folder, { partitions }) => scaleResults(folder, partitions) },
+  },
   storage: { summary: "the storage engine beside the disk", run: { alone: storageResults } },
   compaction: {
     summary: "the cleaner while a broker works",

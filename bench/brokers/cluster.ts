@@ -6,29 +6,32 @@ import { systemRandom } from "../../lib/random.ts";
 import { planCluster } from "../../nodes/cluster_plan.ts";
 import { portOf } from "../../nodes/node_configs.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
-import { Broker, type BrokerKind } from "./broker.ts";
+import { Broker, type BrokerKind, type Configs } from "./broker.ts";
 
 const NODES = 3;
 const TOPIC_TIMEOUT_MS = 60_000;
 
-interface PlannedNode {
+export interface PlannedNode {
+  readonly id: number;
   readonly kind: BrokerKind;
   readonly folder: string;
   readonly port: number;
 }
 
 /** The nodes of a new cluster, with their folders prepared, and the ports that are theirs. */
-async function plan(
+export async function planNodes(
   kind: BrokerKind,
   folder: string,
+  overrides: Configs = {},
 ): Promise<{ readonly nodes: readonly PlannedNode[]; readonly reserved: Disposable }> {
   const common = { "listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": folder };
   const planned = planCluster(common, NODES, { files: systemFiles, random: systemRandom });
   const nodes = await Promise.all(planned.nodes.map(async ({ configs }) => {
     const { "log.dirs": ownFolder, listeners, ...others } = configs;
     const [clients, controllers] = listeners.split(",");
-    const settings = { ...others, "listeners": controllers };
-    const node = { kind: kind.with(() => settings), folder: ownFolder, port: portOf(clients) };
+    const settings = { ...others, ...overrides, "listeners": controllers };
+    const id = Number(configs["node.id"]);
+    const node = { id, kind: kind.with(() => settings), folder: ownFolder, port: portOf(clients) };
     await Deno.mkdir(ownFolder, { recursive: true });
     await node.kind.prepare(ownFolder);
     return node;
@@ -47,7 +50,7 @@ export class BrokerCluster implements AsyncDisposable {
 
   /** Starts a new cluster in an empty folder. Throws `ProgramError`. */
   static async start(kind: BrokerKind, folder: string): Promise<BrokerCluster> {
-    const { nodes, reserved } = await plan(kind, folder);
+    const { nodes, reserved } = await planNodes(kind, folder);
     const launched = performance.now();
     const started = await Promise.allSettled(
       nodes.map(({ kind, folder, port }) => Broker.start(kind, folder, port)),

@@ -1,0 +1,212 @@
+/** Three nodes with many partitions, on disk and with default timeouts: latency, idle CPU, failover and restarts. */
+import { cpuSeconds, memoryUse } from "../brokers/process_use.ts";
+import { PROJECT, takhin } from "../brokers/takhin.ts";
+import { MIB, pause } from "../parts/part.ts";
+import { ProgramError } from "../programs.ts";
+import { below, type Figure, median, Results, TAKHIN, type Target } from "../results.ts";
+import { Nodes } from "./nodes.ts";
+import { resumeMs, slowestWriteMs, withProbes } from "./probes.ts";
+import { partitionsOf, REPLICATION_FACTOR, type TopicPartition, Workload } from "./workload.ts";
+
+const BASELINE_PARTITIONS = 10;
+const TOPIC_PARTITIONS_MAX = 1000;
+/** The most partitions that one CreateTopics request may create. */
+const REQUEST_PARTITIONS_MAX = 10_000;
+
+const WARMUP_MS = 5000;
+const MEASURED_MS = 5000;
+
+const SETTLE_MS = 10_000;
+const IDLE_MS = 20_000;
+/** How long the probes run before the kill, and how long followers get to learn the last high watermarks. */
+const QUIET_MS = 2000;
+
+const NONE: Target = { text: "0", holds: (value) => value === 0 };
+const atMost = (bound: number): Target => ({
+  text: `at most ${bound}`,
+  holds: (value) => value <= bound,
+});
+
+class ScaleRun {
+  private readonly small = partitionsOf("small", BASELINE_PARTITIONS);
+  /** Created after all others, so that its probes wait for any work that goes through the topics in order. */
+  private readonly last = partitionsOf("last", REPLICATION_FACTOR);
+  private readonly bulk: TopicPartition[] = [];
+  private probed = this.small.slice(0, REPLICATION_FACTOR);
+
+  constructor(
+    private readonly nodes: Nodes,
+    private readonly workload: Workload,
+    private readonly results: Results,
+  ) {}
+
+  async run(partitions: number): Promise<void> {
+    const { nodes, workload, bulk } = this;
+    await workload.createTopics(new Map([["small", BASELINE_PARTITIONS]]));
+    const baselineMs = await this.writeLatencyMs(BASELINE_PARTITIONS);
+    await this.phase("creation", () => this.create(partitions - BASELINE_PARTITIONS));
+    this.probed = [...this.probed, ...this.last];
+    await this.phase("produce to every partition", () => workload.produce(bulk));
+    await this.phase("log start offsets advance", async () => {
+      await workload.produce(bulk);
+      await workload.deleteFirstRecords(bulk);
+    });
+    await this.measureIdle();
+    const ratio = await this.writeLatencyMs(partitions) / baselineMs;
+    const name = `acks=all write, relative to ${BASELINE_PARTITIONS} partitions`;
+    this.record({ name, unit: "x", digits: 2, target: atMost(2) }, ratio);
+    await this.recordFencings("idle and small writes");
+    await this.killController();
+    await this.phase("rolling restart", async () => {
+      for (const id of nodes.ids) await this.restart(id, () => Promise.resolve());
+    });
+    const [replaced] = nodes.ids;
+    await this.phase(
+      "disk replacement",
+      () => this.restart(replaced, () => nodes.replaceDisk(replaced)),
+    );
+    await pause(QUIET_MS);
+    const lost = await workload.countLost([...this.small, ...bulk, ...this.last]);
+    this.record(
+      { name: "acknowledged records", unit: "records", digits: 0 },
+      workload.acknowledgedCount,
+    );
+    this.record(
+      { name: "acknowledged records lost", unit: "records", digits: 0, target: NONE },
+      lost,
+    );
+  }
+
+  /** Also prints the figure, because a run takes minutes. */
+  private record(figure: Figure, value: number): void {
+    console.error(`${figure.name}: ${value.toFixed(figure.digits ?? 1)} ${figure.unit}`);
+    this.results.record(figure, TAKHIN, value);
+  }
+
+  private async phase(name: string, work: () => Promise<void>): Promise<void> {
+    const startMs = performance.now();
+    const writes = await withProbes(this.workload, this.probed, work);
+    this.record({ name: `${name}: duration`, unit: "s" }, (performance.now() - startMs) / 1000);
+    const slowest = { name: `${name}: slowest concurrent write`, unit: "ms", digits: 0 };
+    this.record(slowest, slowestWriteMs(writes));
+    await this.recordFencings(name);
+  }
+
+  private async recordFencings(phase: string, killedId?: number): Promise<void> {
+    const fencings = await this.nodes.newFencings();
+    if (killedId !== undefined && !fencings.some(({ nodeId }) => nodeId === killedId)) {
+      throw new ProgramError(
+        `no node logged the fencing of killed node ${killedId}; update FENCED_MESSAGE in bench/scale/nodes.ts`,
+      );
+    }
+    const healthy = fencings.filter(({ nodeId, isPortClosed }) =>
+      nodeId !== killedId && !isPortClosed
+    );
+    for (const { line } of healthy) console.error(line);
+    const figure = {
+      name: `${phase}: healthy nodes fenced`,
+      unit: "times",
+      digits: 0,
+      target: NONE,
+    };
+    this.record(figure, healthy.length);
+  }
+
+  private async create(partitions: number): Promise<void> {
+    const { workload, bulk, last } = this;
+    let request = new Map<string, number>();
+    for (let left = partitions - last.length; left > 0; left -= TOPIC_PARTITIONS_MAX) {
+      const topic = `bulk-${bulk.length / TOPIC_PARTITIONS_MAX}`;
+      request.set(topic, Math.min(left, TOPIC_PARTITIONS_MAX));
+      bulk.push(...partitionsOf(topic, request.get(topic)!));
+      if (bulk.length % REQUEST_PARTITIONS_MAX !== 0 && left > TOPIC_PARTITIONS_MAX) continue;
+      await workload.createTopics(request);
+      request = new Map();
+    }
+    await workload.createTopics(new Map([["last", last.length]]));
+    await workload.waitForLogs([...bulk, ...last]);
+    await workload.waitForFullIsr();
+  }
+
+  /** The median latency of single records that are written one at a time. */
+  private async writeLatencyMs(partitions: number): Promise<number> {
+    const latencies: number[] = [];
+    const measureFromMs = performance.now() + WARMUP_MS;
+    for (
+      let i = 0;
+      performance.now() < measureFromMs + MEASURED_MS || latencies.length === 0;
+      i++
+    ) {
+      const startMs = performance.now();
+      await this.workload.produce([this.small[i % this.small.length]]);
+      if (startMs >= measureFromMs) latencies.push(performance.now() - startMs);
+    }
+    const latencyMs = median(latencies);
+    const name = `acks=all write with ${partitions} partitions, median`;
+    this.record({ name, unit: "ms", digits: 2 }, latencyMs);
+    return latencyMs;
+  }
+
+  private async measureIdle(): Promise<void> {
+    const pids = Array.from(this.nodes.running.values(), ({ pid }) => pid);
+    await pause(SETTLE_MS);
+    const before = pids.map(cpuSeconds);
+    await pause(IDLE_MS);
+    const seconds = Math.max(...pids.map((pid, i) => cpuSeconds(pid) - before[i]));
+    const cpu = {
+      name: "idle CPU of the busiest node",
+      unit: "% of a core",
+      target: below(3, "under 3"),
+    };
+    this.record(cpu, seconds / (IDLE_MS / 1000) * 100);
+    const bytes = Math.max(...pids.map((pid) => memoryUse(pid).residentBytes));
+    this.record({ name: "idle memory of the largest node", unit: "MiB", digits: 0 }, bytes / MIB);
+  }
+
+  private async killController(): Promise<void> {
+    const { nodes, workload } = this;
+    const id = await workload.activeController();
+    let killedMs = 0;
+    const writes = await withProbes(workload, this.probed, async () => {
+      await pause(QUIET_MS);
+      killedMs = performance.now();
+      await nodes.stop(id, "kill");
+    });
+    const name = "kill -9 of the active controller";
+    const figure = {
+      name: `${name}: writes resume after`,
+      unit: "ms",
+      digits: 0,
+      target: atMost(2000),
+    };
+    this.record(figure, resumeMs(writes, killedMs));
+    await pause(QUIET_MS);
+    await this.recordFencings(name, id);
+    await this.phase("restart after kill -9", async () => {
+      await nodes.start(id);
+      await workload.waitForFullIsr();
+    });
+  }
+
+  private async restart(id: number, whileStopped: () => Promise<void>): Promise<void> {
+    await this.nodes.stop(id, "stop");
+    await whileStopped();
+    await this.nodes.start(id);
+    await this.workload.waitForFullIsr();
+  }
+}
+
+export async function scaleResults(directory: string, partitions: number): Promise<Results> {
+  const results = new Results(
+    "Three nodes with many partitions",
+    `One run of three nodes on this machine with ${partitions} partitions, replication factor 3, ` +
+      "min.insync.replicas=2 and default timeouts, on disk. During each phase, up to six producers each write " +
+      "a record with acks=all every 50 ms. The disk is replaced after the log start offsets have advanced. " +
+      "A record counts as lost if any replica lacks it at its acknowledged offset at the end.",
+  );
+  await using nodes = await Nodes.plan(takhin(TAKHIN, PROJECT), directory);
+  await nodes.startAll();
+  using workload = new Workload(nodes);
+  await new ScaleRun(nodes, workload, results).run(partitions);
+  return results;
+}
