@@ -4,7 +4,7 @@ import {
   NO_LEADER,
   type TopicImage,
 } from "../../cluster/image/metadata_image.ts";
-import type { Steps } from "../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -56,13 +56,13 @@ function partitionsOf(
   image: MetadataImage,
   topic: TopicImage,
   { version, client, services }: RequestContext,
-): PartitionAnswer[] {
+): Steps<PartitionAnswer[]> {
   const { listener } = client;
   // Version 0 leaves out replicas that cannot be reached, and says so.
   const onlyReachable = version === 0;
   const shown = (ids: readonly number[]) =>
     onlyReachable ? ids.filter((id) => isReachable(image.brokers.get(id), listener)) : ids;
-  return topic.partitions.map((partition, partitionIndex) => {
+  return mapInSteps(topic.partitions.entries(), ([partitionIndex, partition]) => {
     const replicaNodes = shown(partition.replicas);
     const isrNodes = shown(partition.isr);
     const isInVain = services.replicas.leadsInVain(topic.name, partitionIndex);
@@ -132,9 +132,9 @@ class TopicAnswers {
       : answer;
   }
 
-  addByName(name: string): void {
+  *addByName(name: string): Steps<void> {
     const topic = this.image.topicsByName.get(name);
-    if (topic !== undefined) return this.add(topic);
+    if (topic !== undefined) return yield* this.add(topic);
     const isPossible = topicNameProblem(name) === null;
     if (isPossible) this.missing.push(name);
     const errorCode = isPossible
@@ -143,9 +143,9 @@ class TopicAnswers {
     this.failed.push(this.told(failedTopic(name, ZERO_UUID, errorCode)));
   }
 
-  add(topic: TopicImage): void {
+  *add(topic: TopicImage): Steps<void> {
     const { name, id: topicId } = topic;
-    const partitions = partitionsOf(this.image, topic, this.context);
+    const partitions = yield* partitionsOf(this.image, topic, this.context);
     const isInternal = isInternalTopic(name);
     this.found.push(this.told({ errorCode: 0, name, topicId, isInternal, partitions }));
   }
@@ -159,7 +159,7 @@ function* topicsOf(
   const answers = new TopicAnswers(image, request.includeTopicAuthorizedOperations, context);
   if (isAllTopics(request, context.version)) {
     for (const topic of image.topicsByName.values()) {
-      answers.add(topic);
+      yield* answers.add(topic);
       yield;
     }
     return answers.all;
@@ -172,7 +172,7 @@ function* topicsOf(
   for (const { name } of wanted) {
     if (!seen.has(name!)) {
       seen.add(name!);
-      answers.addByName(name!);
+      yield* answers.addByName(name!);
     }
     yield;
   }
@@ -194,7 +194,7 @@ function* topicsById(
       const topic = image.topicsById.get(topicId);
       if (topic === undefined) {
         unknown.push(failedTopic(null, topicId, ErrorCode.UNKNOWN_TOPIC_ID));
-      } else answers.add(topic);
+      } else yield* answers.add(topic);
     }
     yield;
   }

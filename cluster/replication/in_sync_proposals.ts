@@ -22,8 +22,8 @@ const RETRY_MS = 50;
  */
 const STALE_RETRY_MS = 1000;
 
-/** How many partitions one request has at most. */
-const PARTITIONS_MAX = 10_000;
+/** The most partitions in one request. A response is applied in a single event loop iteration. */
+const PARTITIONS_MAX = 1000;
 
 type Request = Draft<typeof AlterPartitionRequest>;
 type Response = Decoded<typeof AlterPartitionResponse>;

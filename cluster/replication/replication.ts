@@ -12,6 +12,7 @@ import { Silence, silenceMsMax } from "../silence.ts";
 import { InSyncProposals, type InSyncProposalsOptions } from "./in_sync_proposals.ts";
 import type { InSyncProposal } from "./in_sync_set.ts";
 import { LogComparison } from "./log_comparison.ts";
+import { PartitionScans } from "./partition_scans.ts";
 import { ReplicaFetchers, type ReplicaFetchersOptions } from "./replica_fetchers.ts";
 import { ReplicationThrottle } from "./replication_throttle.ts";
 
@@ -42,6 +43,7 @@ export interface ReplicationOptions extends OptionsOfParts {
 export class Replication implements PartitionHost {
   readonly nodeId: number;
   private readonly proposals: InSyncProposals;
+  private readonly scans: PartitionScans;
   private readonly fetchers: ReplicaFetchers;
   readonly comparison: LogComparison;
   /** Followers of what this node leads. */
@@ -59,9 +61,10 @@ export class Replication implements PartitionHost {
   constructor(
     private readonly options: ReplicationOptions,
     private readonly image: () => MetadataImage,
-    private readonly partitions: () => Iterable<Partition>,
+    partitions: () => Iterable<Partition>,
   ) {
     this.nodeId = options.nodeId;
+    this.scans = new PartitionScans(options.pacer, partitions);
     this.proposals = new InSyncProposals(options);
     this.leaderThrottle = new ReplicationThrottle("leader", options, image);
     const throttle = new ReplicationThrottle("follower", options, image);
@@ -116,7 +119,7 @@ export class Replication implements PartitionHost {
     const { clock } = this.options;
     this.timers = [
       every(clock, this.lagMsMax() / 2, () => {
-        for (const partition of this.partitions()) partition.shrinkInSync();
+        this.scans.run("shrink ISRs", (partition) => partition.shrinkInSync());
       }),
       every(clock, SESSION_CHECK_MS, () => this.checkSession()),
     ];
@@ -139,12 +142,16 @@ export class Replication implements PartitionHost {
     this.isLongAway = isOutOfSession && wasOutOfSession;
     if (!isOutOfSession && !wasOutOfSession) return;
     // Those that wait for other replicas are told, or go on.
-    for (const partition of this.partitions()) if (partition.isLeader) partition.notify();
+    this.scans.run("session changed", (partition) => {
+      if (partition.isLeader) partition.notify();
+    });
   }
 
   /** Some brokers are fenced now, or not any more: nothing waits for those that cannot come into sync. */
   brokersChanged(): void {
-    for (const partition of this.partitions()) if (partition.isLeader) partition.followersChanged();
+    this.scans.run("brokers changed", (partition) => {
+      if (partition.isLeader) partition.followersChanged();
+    });
     this.comparison.hurry();
   }
 
@@ -169,11 +176,11 @@ export class Replication implements PartitionHost {
 
   private brokerSilent(brokerId: number): boolean {
     this.options.logger.info("a follower is silent and does not answer", { broker: brokerId });
-    for (const partition of this.partitions()) {
+    this.scans.run(`follower ${brokerId} unresponsive`, (partition) => {
       // It may come back soon. Where writers would have to wait without it as well, they wait for it.
       const isNeeded = partition.inSyncCount <= partition.minInSync;
       if (!isNeeded || !partition.image?.isr.includes(brokerId)) partition.followerLost(brokerId);
-    }
+    });
     return true;
   }
 
@@ -190,12 +197,13 @@ export class Replication implements PartitionHost {
 
   private brokerLost(brokerId: number): void {
     this.options.logger.info("a follower is gone", { broker: brokerId });
-    for (const partition of this.partitions()) partition.followerLost(brokerId);
+    this.scans.run(`follower ${brokerId} lost`, (partition) => partition.followerLost(brokerId));
   }
 
   stop(): void {
     this.isStopped = true;
     for (const timer of this.timers) timer.cancel();
+    this.scans.stop();
     this.silence.stop();
     this.fetchers.stop();
     this.comparison.stop();

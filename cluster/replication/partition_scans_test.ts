@@ -1,0 +1,41 @@
+import { assert, assertEquals } from "../../lib/assert.ts";
+import { ManualClock } from "../../lib/clock.ts";
+import { Pacer } from "../../lib/pacer.ts";
+import type { Partition } from "../partition.ts";
+import { PartitionScans } from "./partition_scans.ts";
+
+const COUNT = 100;
+
+/** Scans whose action takes one virtual millisecond per partition. */
+function slowScans() {
+  const clock = new ManualClock();
+  const later: (() => void)[] = [];
+  const partitions = Array.from({ length: COUNT }, (_, index) => ({ index }) as Partition);
+  const scans = new PartitionScans(new Pacer(clock, (run) => later.push(run)), () => partitions);
+  const visited: number[] = [];
+  const action = ({ index }: Partition) => {
+    visited.push(index);
+    clock.advance(1);
+  };
+  const finish = () => {
+    while (later.length > 0) later.shift()!();
+  };
+  return { scans, visited, action, finish };
+}
+
+Deno.test("partition scans: requests during a scan result in exactly one more scan", () => {
+  const { scans, visited, action, finish } = slowScans();
+  for (let i = 0; i < 3; i++) scans.run("a", action);
+  assert(visited.length < COUNT / 5, "the scan yields");
+  finish();
+  assertEquals(visited, Array.from({ length: 2 * COUNT }, (_, i) => i % COUNT));
+});
+
+Deno.test("partition scans: stop() ends a scan in progress", () => {
+  const { scans, visited, action, finish } = slowScans();
+  scans.run("a", action);
+  const { length } = visited;
+  scans.stop();
+  finish();
+  assertEquals(visited.length, length);
+});
