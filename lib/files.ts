@@ -14,7 +14,6 @@ import {
   fsyncSync,
   ftruncateSync,
   linkSync,
-  mkdirSync,
   openSync,
   readdirSync,
   readFileSync,
@@ -48,7 +47,7 @@ export interface FileHandle {
   size(): number;
   /** Forces what was written to the device, off the event loop. */
   syncData(): Promise<void>;
-  /** The same, blocking: for small files at rare moments. */
+  /** The same, blocking: only for workers, offline tools, and a node that does not listen yet. */
   sync(): void;
   close(): void;
 }
@@ -327,7 +326,7 @@ export const systemFiles: FileSystem = {
   list: (directory) =>
     readdirSync(directory, { withFileTypes: true })
       .map((entry) => ({ name: String(entry.name), isDirectory: entry.isDirectory() })),
-  makeDirectory: (path) => void mkdirSync(path, { recursive: true }),
+  makeDirectory: (path) => Deno.mkdirSync(path, { recursive: true }),
   syncDirectory(path) {
     const directory = openDirectory(path);
     try {

@@ -36,7 +36,10 @@ export class CheckpointedCuts {
     this.beginCut(log, offset);
     await log.truncateTo(offset, false);
     const checkpoints = this.checkpointsOf(log);
-    checkpoints?.lower(log, ["recoveryPoints"]);
+    // A recovery point beyond the new end would vouch for records that are not fsynced.
+    const isBeyondEnd = checkpoints?.isRecoveryPointBeyondEnd(log) === true;
+    const written = checkpoints?.lower(log, ["recoveryPoints"]);
+    if (isBeyondEnd && written) log.syncs.blockAcksUntil(written);
     await this.waitFor(log, checkpoints?.lower(log, ["cleanedOffsets"]));
     return true;
   }
@@ -45,7 +48,9 @@ export class CheckpointedCuts {
   async truncateFullyAndStartAt(log: PartitionLog, offset: number): Promise<void> {
     this.options.stopCleaning(log);
     this.options.directoryOf(log)?.forgetCleaned(log.name);
-    await log.truncateFullyAndStartAt(offset);
+    // After a disk replacement, thousands of empty logs skip ahead to their leaders' start offsets.
+    const skipsAhead = log.size === 0 && offset > log.logEndOffset;
+    await log.truncateFullyAndStartAt(offset, !skipsAhead);
     await this.waitFor(log, this.checkpointsOf(log)?.lower(log));
   }
 

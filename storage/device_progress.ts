@@ -84,11 +84,6 @@ export class DeviceProgress {
     };
   }
 
-  /** Everything before `endOffset` is on the device, the indexes of the active segment left aside. */
-  noteDurable(endOffset: number): void {
-    this.dataOffset = Math.max(this.dataOffset, endOffset);
-  }
-
   /**
    * The log was cut, so that it ends like this now. The active segment was a closed one perhaps; its
    * indexes on the device are longer than it then.

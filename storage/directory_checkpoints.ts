@@ -83,6 +83,11 @@ export class DirectoryCheckpoints {
     return Math.max(durable, log.firstSegmentOffset) >= log.logStartOffset;
   }
 
+  /** Whether a restart could read a recovery point above the log end offset. */
+  isRecoveryPointBeyondEnd(log: PartitionLog): boolean {
+    return this.checkpoints.recoveryPoints.mayExceed(log.name, log.logEndOffset);
+  }
+
   /** Resolves once the log's current recovery point is on disk. */
   async writeRecoveryPoint(log: PartitionLog): Promise<void> {
     const file = this.checkpoints.recoveryPoints;

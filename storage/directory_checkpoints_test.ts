@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "../lib/assert.ts";
 import { inLaterTurn } from "../lib/clock.ts";
 import type { MemoryFiles } from "../lib/memory_files.ts";
+import { STEP_MS_MAX } from "../lib/pacer.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { CONCURRENT_SYNCS_MAX } from "./directory_io.ts";
 import { MalformedFileError } from "./files_format.ts";
@@ -74,14 +75,62 @@ Deno.test("checkpoints: an idle node writes none", async () => {
   assertEquals(written, []);
 });
 
-Deno.test("checkpoints: empty logs that skip ahead to the leader's start write none", async () => {
+Deno.test("checkpoints: empty logs skip ahead to the leader's start without any fsync", async () => {
   const node = new TestManager();
   const logs = Array.from({ length: 20 }, (_, i) => node.open("t", i));
   await node.manager.start();
-  const written = recordWrites(node.files);
+  node.failOn("sync", "");
   await Promise.all(logs.map((log) => node.manager.truncateFullyAndStartAt(log, 7)));
-  assertEquals(written.filter((path) => path.endsWith("offset-checkpoint")), []);
-  assertEquals(new TestManager(node.files.withSyncedNames()).open("t").logStartOffset, 7);
+  await settle();
+  node.files.failure = () => null;
+  node.append(logs[0], "a");
+  await logs[0].sync();
+  const log = new TestManager(node.files.withSyncedNames()).open("t");
+  assertEquals([log.logStartOffset, log.logEndOffset], [7, 8]);
+});
+
+Deno.test("checkpoints: a follower acknowledges nothing below a stale recovery point", async () => {
+  const first = new TestManager();
+  const before = first.open("t");
+  for (const value of "abc") first.append(before, value);
+  const node = await first.restarted();
+  const log = node.open("t");
+  await node.manager.start();
+  const acked = recordAcks(node);
+  const resume = stall(node.files);
+  await node.manager.cuts.truncateReplica(log, 1);
+  node.append(log, "x");
+  await settle();
+  assertEquals(acked, []);
+  await resume();
+  assertEquals(acked, [2]);
+});
+
+Deno.test("checkpoints: writing them and closing logs yield the event loop", async () => {
+  const { node, logs } = await nodeWithLogs(40);
+  for (const log of logs) log.raiseLogStart(3);
+  const { clock } = node;
+  let nowMs = 0;
+  clock.monotonic = () => nowMs += STEP_MS_MAX;
+  const yields = async (work: Promise<unknown>) => {
+    let isDone = false;
+    work.then(() => isDone = true);
+    await settle();
+    const hasYielded = !isDone;
+    while (!isDone) {
+      clock.advance(0);
+      await settle();
+    }
+    return hasYielded;
+  };
+  assert(await yields(node.manager.start()));
+  await yields(node.manager.close(1));
+  const untouched = new TestManager(node.files, undefined, undefined, { clock });
+  const open = logs.map((_, i) => untouched.open("t", i));
+  const closed = untouched.manager.close(2);
+  await settle();
+  assert(open.some(({ isInUse }) => isInUse));
+  await yields(closed);
 });
 
 Deno.test("checkpoints: concurrent truncations share their writes", async () => {

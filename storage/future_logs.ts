@@ -144,10 +144,6 @@ export class FutureLogs {
     const current = { log, directory: this.options.directoryOf(log)! };
     const future = this.of(log.partition)!;
     future.log.takeOver(log);
-    if (!this.options.io.checkpointsOf(future.directory).hasLogStart(future.log)) {
-      void this.options.io.checkpointsOf(future.directory).write("logStartOffsets");
-    }
-    if (!future.log.leaderEpochs.isWritten) future.log.leaderEpochs.persist();
     const oldFolder = this.rename(current, future);
     // If a power failure undid both renames, the old log would return without later records.
     const renamed = [current, future].map(({ directory }) => this.options.io.sync(directory));

@@ -190,7 +190,11 @@ export class LeaderEpochs {
     return this.isBeside || this.isWritten;
   }
 
+  /** Throws if the file would be left out of date, so that the shutdown does not count as clean. */
   endClosing(): void {
+    if (!this.canEndClosing && !this.isAbandoned) {
+      throw new Error(`Failed to write ${this.path}: the log is still being truncated`);
+    }
     if (!this.isBeside) return;
     this.files.rename(this.path + TEMPORARY_SUFFIX, this.path);
     this.isBeside = false;

@@ -324,7 +324,7 @@ export class PartitionLog {
     this.health.guard(() => this.parts.roll(offset));
   }
 
-  /** Takes over what another log, of which this is a copy, knows besides records, and is as durable. */
+  /** Takes over what another log, of which this is a copy, knows besides records. */
   takeOver({ parts: original }: PartitionLog): void {
     this.health.guard(() => this.parts.takeOver(original));
     this.raiseLogStart(original.startOffset);

@@ -92,11 +92,6 @@ export class LogParts {
 
   /** Takes over what another log, of which this is a copy, knows besides records. */
   takeOver(original: LogParts): void {
-    const { durableOffset } = this.device;
-    if (durableOffset < original.device.durableOffset) {
-      for (const segment of this.segments.from(durableOffset)) segment.syncNow();
-      this.device.noteDurable(this.endOffset);
-    }
     this.leaderEpochs.copyFrom(original.leaderEpochs);
     this.producerState.copyFrom(original.producerState);
     this.highWatermark = original.highWatermark;

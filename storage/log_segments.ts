@@ -320,11 +320,6 @@ export class LogSegments {
     this.doomed = [...this.doomed, { segment, timer }];
   }
 
-  /** Segments with bytes, or indexes that are not on the device, at or after `offset`. */
-  from(offset: number): Segment[] {
-    return this.segments.slice(this.floor(offset)).filter(({ isWritten }) => isWritten);
-  }
-
   /** The folder has been renamed to this; whoever reads goes on. */
   movedTo(directory: string): void {
     this.directory = directory;

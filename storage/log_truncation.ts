@@ -52,7 +52,12 @@ export class LogTruncation {
 
   /** Gives up all records, and what is known of their epochs; the log begins and ends at `offset`. */
   startAnewAt(offset: number, waitsForDevice: boolean): Promise<void> {
-    return this.change(() => startAnewInSteps(this.parts, offset), waitsForDevice);
+    const { parts } = this;
+    const cut = () => startAnewInSteps(parts, offset);
+    // A power failure can bring nothing back into an empty log, so the next fsync is soon enough.
+    const isEmpty = parts.segments.size === 0 && parts.leaderEpochs.hasWritten([]);
+    if (isEmpty && !waitsForDevice && offset > parts.endOffset) return this.run(cut);
+    return this.change(cut, waitsForDevice);
   }
 
   /** Until the device has the change, no epoch gets there that begins behind it. */

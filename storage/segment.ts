@@ -255,7 +255,7 @@ export class Segment {
     for (const path of this.paths.slice(1)) await syncFile(files, path);
   }
 
-  /** Forces the records to the device, blocking. */
+  /** Fsyncs the records. Blocks, so only recovery may call it. */
   syncNow(): void {
     this.flush();
     this.file().sync();

@@ -3,7 +3,7 @@ import type { FileHandle } from "../../../lib/files.ts";
 import type { MemoryFiles } from "../../../lib/memory_files.ts";
 import { patchAccessor, patchMethod, replace } from "../../../lib/patches.ts";
 import { DeviceProgress, type SyncScope } from "../../device_progress.ts";
-import { LOG_START_CHECKPOINT } from "../../files_format.ts";
+import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../../files_format.ts";
 import { LeaderEpochs } from "../../leader_epochs.ts";
 import { PartitionLog } from "../../log.ts";
 import { LogDirectory } from "../../log_directory.ts";
@@ -70,6 +70,9 @@ function newestSnapshot(files: MemoryFiles, path: string): string | undefined {
 
 export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
   "syncs are skipped": handles((handle) => ({ ...handle, syncData: () => Promise.resolve() })),
+  "partition.metadata is not fsynced": handles((handle, path) =>
+    path.endsWith(PARTITION_METADATA) ? { ...handle, syncData: () => Promise.resolve() } : handle
+  ),
   "an append is acknowledged before it is on file": method(PartitionLog, "flush", () => () => {}),
   "the recovery point is ahead of what is on the device": accessor(
     PartitionLog,

@@ -238,7 +238,6 @@ const UNINTERRUPTED: ReadonlySet<string> = new Set<SimpleStep["do"]>([
   "expire producers",
   "begin a leader epoch",
   "configure",
-  "recreate",
   "slow down the device",
 ]);
 

@@ -1,0 +1,22 @@
+import { assertEquals, assertRejects } from "./assert.ts";
+import { inLaterTurn } from "./clock.ts";
+import { ConcurrencyLimit } from "./concurrency_limit.ts";
+
+Deno.test("ConcurrencyLimit: tasks start in order as slots are freed, also by a failure", async () => {
+  const limit = new ConcurrencyLimit(2);
+  const started: number[] = [];
+  const tasks = Array.from({ length: 4 }, () => Promise.withResolvers<number>());
+  const results = tasks.map(({ promise }, i) =>
+    limit.run(() => {
+      started.push(i);
+      return promise;
+    })
+  );
+  assertEquals(started, [0, 1]);
+  tasks[1].reject(new Error("failed"));
+  await assertRejects(() => results[1], Error, "failed");
+  await new Promise<void>(inLaterTurn);
+  assertEquals(started, [0, 1, 2]);
+  tasks.forEach(({ resolve }, i) => resolve(i));
+  assertEquals(await Promise.all([results[0], results[2], results[3]]), [0, 2, 3]);
+});
