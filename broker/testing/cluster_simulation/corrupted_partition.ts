@@ -20,6 +20,9 @@ import type { SimulatedCluster } from "./simulated_cluster.ts";
 
 const UNCLEAN_ELECTION = 1;
 
+/** The time that an offline replica has to recover before the operator acts, in milliseconds. */
+const OPERATOR_DELAY_MS = 1000;
+
 interface TrackedRecord extends AcknowledgedRecord {
   /** The replicas that are known to have stored the record. */
   readonly holders: readonly number[];
@@ -118,6 +121,8 @@ export class CorruptedPartition {
       new ReplicaFiles(world, victim.disk, this.name).removeIndexes();
       await victim.start();
     }
+    const deadline = world.nowMs + OPERATOR_DELAY_MS;
+    while (this.replicaOn(victim) === undefined && world.nowMs < deadline) await world.pause(10);
     if (this.replicaOn(victim) !== undefined) return;
     if (!this.states.some((state) => isLastReplica(state, victim.id))) {
       throw this.violation(
@@ -126,9 +131,7 @@ export class CorruptedPartition {
     }
     world.count("unclean election after corruption");
     round.hasUncleanElection = true;
-    await victim.stop();
     await this.electUnclean();
-    await victim.start();
   }
 
   private async electUnclean(): Promise<void> {
@@ -166,11 +169,13 @@ export class CorruptedPartition {
 
   private checkLost(lost: readonly TrackedRecord[]): void {
     const { victim, corruptions, hasUncleanElection } = this.round;
-    if (lost.length === 0 || hasUncleanElection) return;
+    if (lost.length === 0) return;
     const { states } = this;
     const firstOffset = Math.min(...corruptions.map((corruption) => corruption.firstOffset));
     for (const { offset, holders, leaderEpoch } of lost) {
       const intact = holders.filter((id) => id !== victim.id);
+      // The operator may have elected any replica other than the corrupted one.
+      if (hasUncleanElection && intact.length < this.cluster.machines.length - 1) continue;
       if (offset >= firstOffset && mayBeLost(states, victim.id, intact, leaderEpoch)) continue;
       throw this.violation(
         `${lost.length} acknowledged records are lost; nodes [${intact}] held offset ${offset}, ` +

@@ -4,6 +4,9 @@
  * model of coordinators that fail over.
  */
 import { Controller } from "../../../cluster/controller/controller.ts";
+import type { ImageChanges } from "../../../cluster/image/apply.ts";
+import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
+import { ReplicaManager } from "../../../cluster/replica_manager.ts";
 import { Partition } from "../../../cluster/partition.ts";
 import { ConsumerGroup } from "../../../coordinator/group/consumer/consumer_group.ts";
 import { TransactionShard } from "../../../coordinator/transaction/transaction_shard.ts";
@@ -11,6 +14,7 @@ import { BrokerLifecycle } from "../../lifecycle.ts";
 import { type Patch, patchMethod, replace } from "../../../lib/patches.ts";
 import { RaftNode } from "../../../raft/raft_node.ts";
 import { PartitionLog } from "../../../storage/log.ts";
+import { LogManager } from "../../../storage/log_manager.ts";
 import { asOwner } from "../simulation/transaction_faults.ts";
 import type { ScenarioName } from "./simulation.ts";
 import type { Trouble } from "./troubles.ts";
@@ -36,6 +40,35 @@ function claimCleanStops(): () => void {
     },
   });
 }
+
+const keepCleanShutdownClaim = patchMethod(
+  BrokerLifecycle,
+  "withdrawCleanShutdown",
+  () => () => Promise.resolve(),
+);
+
+/** The private method that a planted fault replaces. */
+interface InnerReplicaManager {
+  changesSinceRecovery(image: MetadataImage): ImageChanges;
+}
+
+const ignoreChangesDuringLoading = patchMethod(
+  ReplicaManager as unknown as { readonly prototype: InnerReplicaManager },
+  "changesSinceRecovery",
+  (changesSince) =>
+    function (image: MetadataImage) {
+      return { ...changesSince.call(this, image), removedTopics: new Map(), configs: new Set() };
+    },
+);
+
+const keepRecordsAfterHole = patchMethod(
+  LogManager,
+  "recover",
+  (recover) =>
+    function (logs: Parameters<typeof recover>[0]) {
+      return recover.call(this, logs.map((log) => ({ ...log, isReplicated: false })));
+    },
+);
 
 const awaitOwnRecords: Controller["awaitCommit"] = ({ hasRecords, committed }) => {
   if (hasRecords) return committed;
@@ -91,12 +124,27 @@ export const CLUSTER_FAULTS: Readonly<Record<string, ClusterFault>> = {
   },
   "who has lost its last records may lead as if it had them (KIP-966)": {
     kinds: ["leaveOne"],
-    plant: claimCleanStops,
+    plant: allOf(claimCleanStops, keepCleanShutdownClaim),
   },
   "after an unclean stop of all, one leads whose log is not the longest (KIP-966)": {
     kinds: ["killAllAndLosePower"],
     plant: () =>
       replace(Partition.prototype, "logEnd", { get: () => ({ epoch: 0, endOffset: 0 }) }),
+  },
+  "a node misses metadata changes that arrive while it loads its logs": {
+    scenario: "metadata",
+    kinds: ["restart", "kill"],
+    plant: ignoreChangesDuringLoading,
+  },
+  "a replica that lost records after a clean shutdown stays eligible to lead": {
+    scenario: "corruption",
+    kinds: ["restartAll"],
+    plant: keepCleanShutdownClaim,
+  },
+  "a replicated log keeps the records after a hole": {
+    scenario: "corruption",
+    kinds: ["killAll"],
+    plant: keepRecordsAfterHole,
   },
   "the controller acknowledges a repeated change from uncommitted state": {
     scenario: "metadata",
