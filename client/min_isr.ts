@@ -1,5 +1,5 @@
 /** Reads and changes `min.insync.replicas` across a cluster, using only Kafka's admin requests. */
-import { ErrorCode } from "../protocol/errors.ts";
+import { ErrorCode, KafkaError } from "../protocol/errors.ts";
 import { DescribeConfigs } from "../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../protocol/messages/44_incremental_alter_configs.ts";
 import { type ClusterClient, type Node, requireNoError } from "./cluster.ts";
@@ -50,6 +50,13 @@ export async function readMinIsr(
   return values;
 }
 
+/** Throws a retriable error if all brokers are fenced, since an empty list would look like nothing to change. */
+async function liveBrokers(cluster: ClusterClient): Promise<Node[]> {
+  const nodes = await cluster.nodes();
+  if (nodes.length > 0) return nodes;
+  throw new KafkaError("LEADER_NOT_AVAILABLE", "All brokers are fenced; try again later");
+}
+
 interface BrokerMinIsr {
   readonly effective: number;
   /** The value in the broker's configuration file, or 1. */
@@ -89,7 +96,7 @@ async function readBroker(cluster: ClusterClient, node: Node): Promise<BrokerMin
  * files. A cluster that started as a single node has stored 1. Nothing is ever lowered.
  */
 export async function planConfiguredMinIsr(cluster: ClusterClient): Promise<MinIsrChange[]> {
-  const nodes = await cluster.nodes();
+  const nodes = await liveBrokers(cluster);
   const brokers = await Promise.all(nodes.map((node) => readBroker(cluster, node)));
   const highest = (valueOf: (broker: BrokerMinIsr) => number) =>
     Math.max(1, ...brokers.map(valueOf));
@@ -112,7 +119,7 @@ export async function planConfiguredMinIsr(cluster: ClusterClient): Promise<MinI
  * because the responding broker's metadata may be stale.
  */
 export async function planMinIsr(cluster: ClusterClient, to: number): Promise<MinIsrChange[]> {
-  const [node] = await cluster.nodes();
+  const [node] = await liveBrokers(cluster);
   const { effective } = await readBroker(cluster, node);
   const pinned = await readMinIsr(cluster, [...PINNED_TOPICS.keys()]);
   return [
