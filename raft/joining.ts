@@ -11,6 +11,7 @@ import { RemoveRaftVoter } from "../protocol/messages/81_remove_raft_voter.ts";
 import { UpdateRaftVoter } from "../protocol/messages/82_update_raft_voter.ts";
 import type { KnownLeader, ReplicaKey } from "./consensus/messages.ts";
 import { type DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
+import type { JoinMarker } from "./join_marker.ts";
 import type { Endpoint } from "./member_addresses.ts";
 import type { QuorumPeers } from "./peers.ts";
 import type { QuorumHistory } from "./quorum_history.ts";
@@ -37,11 +38,12 @@ export interface Place {
   readonly fixedVoterIds: readonly number[];
   /** `controller.quorum.auto.join.enable` */
   readonly joins: boolean;
+  readonly joinMarker: Pick<JoinMarker, "isSet">;
 }
 
 /** What a member has to ask of the leader, or null. */
 export function nextStep(
-  { self: { replica, endpoints }, history, fixedVoterIds, joins }: Place,
+  { self: { replica, endpoints }, history, fixedVoterIds, joins, joinMarker }: Place,
 ): JoiningStep | null {
   const { voters } = history.latest;
   if (voters === null) return joins && !fixedVoterIds.includes(replica.id) ? { kind: "add" } : null;
@@ -54,7 +56,8 @@ export function nextStep(
   const directories = history.directoriesOf(replica.id);
   // A removed voter stays out. If another disk has had its id since, it was displaced instead.
   const wasRemoved = directories.at(-1) === replica.directoryId;
-  return joins || (directories.length > 0 && !wasRemoved) ? { kind: "add" } : null;
+  const isExpected = directories.length > 0 || joinMarker.isSet;
+  return joins || (isExpected && !wasRemoved) ? { kind: "add" } : null;
 }
 
 export interface JoiningOptions extends Omit<Place, "joins"> {

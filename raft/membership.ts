@@ -2,6 +2,7 @@
 import { isAmong, type KnownLeader } from "./consensus/messages.ts";
 import { DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
 import { FirstVoters } from "./first_voters.ts";
+import type { JoinMarker } from "./join_marker.ts";
 import { Joining } from "./joining.ts";
 import type { LogOutput } from "../lib/log_output.ts";
 import { SAME_ID_LEADER } from "./member_addresses.ts";
@@ -14,6 +15,7 @@ const LEADER_CHECK_MS = 500;
 export interface MembershipOptions extends VoterChangesOptions {
   /** Who votes where the log does not say it. */
   readonly fixedVoterIds: readonly number[];
+  readonly joinMarker: JoinMarker;
   readonly logger: LogOutput;
 }
 
@@ -28,14 +30,14 @@ export class Membership {
   private nextLeaderCheckMs = 0;
 
   constructor(private readonly options: MembershipOptions) {
-    const { self, log, driver, peers, clock, logger, fixedVoterIds } = options;
+    const { self, log, driver, peers, clock, logger, fixedVoterIds, joinMarker } = options;
     this.changes = new VoterChanges(options);
     this.first = new FirstVoters(log, this.changes, fixedVoterIds);
     const { history } = log;
     const leader = () => driver.quorum.leader;
     const duplicates = this.duplicates = new DuplicateCheck({ self: self.replica, peers, clock });
     const onDuplicate = (error: Error) => driver.fail(error);
-    const place = { self, history, fixedVoterIds };
+    const place = { self, history, fixedVoterIds, joinMarker };
     this.joining = peers.canVote
       ? new Joining({ ...place, peers, leader, duplicates, onDuplicate, clock, logger })
       : null;
@@ -55,9 +57,17 @@ export class Membership {
     const leader = this.first.advance(driver.quorum.highWatermark);
     if (leader !== null) log.delivery.tellLeader(leader);
     if (driver.quorum.leader.leaderId < 0) void this.checkLeaderId();
+    if (this.options.joinMarker.isSet) this.clearMarkerIfJoined();
     if (this.votersEnd === log.history.endOffset) return;
     this.votersEnd = log.history.endOffset;
     this.joining?.look();
+  }
+
+  private clearMarkerIfJoined(): void {
+    const { self: { replica }, log: { history }, driver, joinMarker } = this.options;
+    const hasJoined = history.directoriesOf(replica.id).includes(replica.directoryId) &&
+      driver.quorum.highWatermark >= history.endOffset;
+    if (hasJoined) joinMarker.clear().catch((error) => driver.fail(error));
   }
 
   /** A node never follows a leader with its own id, so `Joining` cannot detect a duplicate of the leader. */

@@ -142,3 +142,28 @@ Deno.test("whenever a leader is killed that changes who votes, the others go on"
     }
   }
 });
+
+Deno.test("after a snapshot, a removed voter stays out and a new disk of a configured voter joins", async () => {
+  using quorum = await TestQuorum.started(new SeededRandom(6));
+  await written(quorum, "a");
+  const leader = quorum.leader!;
+  const member = quorum.members.find((each) => each !== leader)!;
+  assertEquals(await removed(quorum, leader, member), true);
+  for (const value of ["b", "c"]) {
+    await written(quorum, value);
+    for (const each of quorum.members) await each.snapshot();
+  }
+  quorum.crash(member, true);
+  await quorum.start(member);
+  await quorum.run(3000);
+  assertEquals(votersAt(leader).length, 2);
+
+  quorum.crash(member);
+  quorum.wipe(member);
+  await quorum.start(member);
+  // It must still join if it is restarted after its log has stopped being empty.
+  await quorum.until("it has the snapshot", () => member.values.includes("c"));
+  quorum.crash(member, true);
+  await quorum.start(member);
+  await quorum.until("it is a voter", () => votersAt(leader).includes(keyOf(member)));
+});

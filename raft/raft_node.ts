@@ -20,6 +20,7 @@ import type { PeerRequest, ReplicaKey } from "./consensus/messages.ts";
 import { Delivery } from "./delivery.ts";
 import { electionStateOf, ElectionStore } from "./election_store.ts";
 import { fixedVoters } from "./fixed_voters.ts";
+import { JoinMarker } from "./join_marker.ts";
 import { type Address, type Endpoint, MemberAddresses } from "./member_addresses.ts";
 import { Membership } from "./membership.ts";
 import type { MetadataLogConfig } from "./metadata_log_config.ts";
@@ -187,6 +188,8 @@ export class RaftNode {
     // What a killed process wrote need not be on the device: it would count for a majority.
     if (peers !== undefined) await this.files.sync();
     const own = peers?.voters.find(({ id, host }) => id === nodeId && host !== "");
+    const joinMarker = new JoinMarker(files, directory);
+    if (own !== undefined && this.log.endOffset === 0) await joinMarker.set();
     const ownEndpoints = endpoints.map((each) =>
       each.name === peers?.listenerName ? { ...each, ...own } : each
     );
@@ -226,6 +229,7 @@ export class RaftNode {
         addresses,
         peers,
         fixedVoterIds,
+        joinMarker,
         clock,
         logger,
       });
