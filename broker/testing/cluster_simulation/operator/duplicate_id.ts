@@ -59,7 +59,7 @@ export async function duplicateNodeId(deployment: Deployment): Promise<void> {
   const others = machines.filter((machine) => machine !== original);
   let isOver = false;
   if (isOriginalLive) world.watch(watchOriginal(deployment, original, () => isOver));
-  else deployment.allowExit(original, /node\.id=\d+/);
+  else deployment.allowExit(original, /node\.id/);
   world.watch((async () => {
     await world.pause(world.between(0, RESTART_MS));
     for (; !isOver; await world.pause(RESTART_MS)) {

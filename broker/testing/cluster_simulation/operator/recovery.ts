@@ -36,8 +36,9 @@ async function produceOnce(deployment: Deployment): Promise<void> {
 async function continueWithout(deployment: Deployment, survivor: Machine): Promise<void> {
   const { world, network, machines } = deployment;
   const admin = new Admin(deployment);
-  if (world.chance(30)) network.isolated.add(survivor.address);
-  else if (world.chance(30)) await survivor.stop();
+  const failure = world.pick(["isolate", "stop", "kill", "kill"]);
+  if (failure === "isolate") network.isolated.add(survivor.address);
+  else if (failure === "stop") await survivor.stop();
   else survivor.end("killed");
   const brokerOnly = machines.filter(({ roles }) => roles === "broker");
   const actions = [
