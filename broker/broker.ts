@@ -197,8 +197,11 @@ export class Broker {
     this.observation.state.become("recovering");
     await this.recover(signal);
     if (this.replicas.hasLostRecords) await lifecycle.withdrawCleanShutdown();
+    lifecycle.requireRegistered(loader.image);
     this.replicas.start(loader.image);
     loader.onImage((image, changes) => {
+      // An exception in an image listener makes the node exit.
+      lifecycle.requireRegistered(image);
       this.replicas.applyImage(image, changes);
       this.coordinators.onImage(image, changes);
       if (!changes.brokers) return;

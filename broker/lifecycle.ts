@@ -3,6 +3,7 @@
  * over before it stops (`BrokerLifecycleManager`). The heartbeats also tell of directories that failed.
  */
 import { SUPPORTED_FEATURES } from "../cluster/features.ts";
+import type { MetadataImage } from "../cluster/image/metadata_image.ts";
 import { silenceMsMax } from "../cluster/silence.ts";
 import type { DirectoryAssignment } from "../cluster/directory_reports.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
@@ -213,6 +214,12 @@ export class BrokerLifecycle implements RaftListener {
     return answer;
   }
 
+  /** Throws if `image` has a later registration: the leaderships in it are another process's. */
+  requireRegistered({ brokers }: MetadataImage): void {
+    const { nodeId } = this.options;
+    if ((brokers.get(nodeId)?.epoch ?? -1) > this.epoch) throw registrationLost(nodeId);
+  }
+
   handleLeaderChange({ leaderId }: LeaderAndEpoch): void {
     if (leaderId >= 0) this.beatNow();
   }
@@ -375,7 +382,7 @@ function hasCode(error: unknown, code: number): boolean {
 
 function registrationLost(nodeId: number): Error {
   return new Error(
-    `node.id: broker ${nodeId} was unregistered, or another process has registered with its id; ` +
+    `this broker was unregistered, or another process has registered with node.id=${nodeId}; ` +
       "stop any duplicate, then restart this node",
   );
 }

@@ -259,7 +259,10 @@ Deno.test("lifecycle: a broker whose registration is gone exits", async () => {
   controller.failure = new KafkaError("STALE_BROKER_EPOCH");
   node.clock.advance(HEARTBEAT_MS);
   await turn();
-  assertMatch(node.fatal[0].message, /broker 3 was unregistered, or another process/);
+  assertMatch(
+    node.fatal[0].message,
+    /unregistered, or another process has registered with node.id=3/,
+  );
 });
 
 Deno.test("lifecycle: a slow handover is awaited while the metadata quorum responds", async () => {
