@@ -69,21 +69,22 @@ class DirectoryHistory {
     victim.disk.failure = (_, path) =>
       path.startsWith(`${directory}/`) ? new FileSystemError("EIO", path) : null;
     await this.moveReplicas();
-    if (world.chance(30)) await other.stop();
+    if (world.chance(50)) await other.stop();
     if (other.isUp && world.chance(30)) other.end("killed");
     if (world.chance(50)) await victim.stop();
     victim.end("killed");
     victim.disk.failure = () => null;
-    const remedy = world.pick(["repaired", "removed"]);
+    const remedy = world.pick(["repaired", "replaced", "removed"]);
+    if (remedy === "replaced") victim.disk.remove(directory);
     world.tell(`${directory} of node ${victim.id} is ${remedy}`);
-    const kept = DIRECTORIES.filter((path) => remedy === "repaired" || path !== directory);
+    const kept = DIRECTORIES.filter((path) => remedy !== "removed" || path !== directory);
     victim.config["log.dirs"] = kept.join();
     await Promise.all([
       victim.start(),
       world.pause(world.between(0, 500)).then(() => other.start()),
     ]);
     await this.restoreReplicas();
-    if (remedy === "repaired") return;
+    if (remedy !== "removed") return;
     // The directory comes back, with logs that are out of date.
     await victim.stop();
     victim.config["log.dirs"] = DIRECTORIES.join();
