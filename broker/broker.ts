@@ -35,7 +35,7 @@ import { Observation, type Observed } from "./observation.ts";
 import { NodeQuotas } from "./quotas/node_quotas.ts";
 import { nodeServices } from "./node_services.ts";
 import { Surface } from "./surface.ts";
-import { applyStoredConfigs, concernNode } from "./stored_configs.ts";
+import { applyStoredConfigs, concernNode, warnIfMinIsrOverridden } from "./stored_configs.ts";
 import type { World } from "./world.ts";
 
 export type { BrokerListener };
@@ -176,6 +176,7 @@ export class Broker {
     if (raft.leaderAndEpoch.leaderId !== this.nodeId) await this.catchUp(signal);
     requireNoneReplaced(loader.image, this.nodeId, this.logs.directories);
     this.applyConfigs(loader.image);
+    warnIfMinIsrOverridden(this.config, this.world.logger);
     this.quotas.applyImage(loader.image);
     loader.onImage((image, changes) => {
       this.quotas.applyImage(image);

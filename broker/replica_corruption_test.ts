@@ -101,12 +101,14 @@ Deno.test("a replica with an unreadable leader epoch checkpoint is replicated ag
     assertEquals(aside.length, 1, "the corrupt log is kept");
   }));
 
-Deno.test("a replica that knows of its loss waits for a stopped replica that may have the records", () =>
+Deno.test("a replica that knows of its loss waits for a stopped replica, also after a restart", () =>
   ScriptedCluster.run(async (cluster) => {
     await cluster.createTopic("t", { "min.insync.replicas": "1" }, [1, 2]);
     await cluster.produce("t", VALUES);
     await cluster.stop(2, 1);
     corrupt(cluster, 1, shorten);
+    await cluster.start(1);
+    await cluster.stop(1);
     await cluster.start(1);
     await cluster.world.pause(LONG_WAIT_MS);
     assertEquals(cluster.leaderOf("t"), undefined);

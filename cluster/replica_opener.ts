@@ -5,16 +5,22 @@
 import type { LogOutput } from "../lib/log_output.ts";
 import type { TopicTraffics } from "../metrics/topic_traffic.ts";
 import { KafkaError } from "../protocol/errors.ts";
+import type { PartitionLog } from "../storage/log.ts";
 import type { LogConfig } from "../storage/log_config.ts";
 import type { LogManager } from "../storage/log_manager.ts";
+import {
+  readExpectedEnd,
+  removeExpectedEnd,
+  writeExpectedEnd,
+} from "../storage/recovery/expected_end.ts";
 import { partitionDirectoryName } from "../storage/topic_partition.ts";
 import { CorruptReplica, isCorruption } from "./corrupt_replica.ts";
-import type { PartitionImage, TopicImage } from "./image/metadata_image.ts";
+import type { TopicImage } from "./image/metadata_image.ts";
 import { assignedDirectory } from "./log_directories.ts";
 import { Partition } from "./partition.ts";
 import { PreferredDirectories } from "./preferred_directories.ts";
 import type { Replication } from "./replication/replication.ts";
-import { checkpointedEnd, type StartupLogs } from "./startup_logs.ts";
+import type { StartupLogs } from "./startup_logs.ts";
 
 /** A replica whose log cannot be used until the next start. */
 export const OFFLINE = Symbol("offline");
@@ -30,10 +36,6 @@ export interface ReplicaOpenerOptions {
   readonly configOf: (topic: string) => LogConfig;
 }
 
-function mayBeComplete({ isr, elr, lastKnownElr }: PartitionImage, nodeId: number): boolean {
-  return [...isr, ...elr, ...lastKnownElr].includes(nodeId);
-}
-
 export class ReplicaOpener {
   /** The directories that AlterReplicaLogDirs has chosen for replicas that do not exist yet. */
   readonly preferred = new PreferredDirectories();
@@ -46,45 +48,70 @@ export class ReplicaOpener {
 
   /** `startup` is null once the broker has opened the logs that it found. */
   open(topic: TopicImage, index: number, startup: StartupLogs | null): Replica {
-    const { logs, nodeId, traffic, replication, configOf } = this.options;
+    const { nodeId, traffic, replication } = this.options;
     const state = topic.partitions[index];
-    const at = { topic: topic.name, partition: index };
-    const name = partitionDirectoryName(at);
+    const name = partitionDirectoryName({ topic: topic.name, partition: index });
+    const isChecked = startup !== null && state.replicas.length > 1;
     const recovered = startup?.resultOf(name);
-    let expectedEnd = 0;
+    const expectedEnd = isChecked ? startup.expectedEndOf(name, state) : 0;
     let replica: Replica;
     try {
-      if (startup?.folders.unreachable.has(name)) throw new KafkaError("KAFKA_STORAGE_ERROR");
-      const found = startup?.folders.current.get(name)?.directory;
-      const directory = found ?? this.preferred.get(name) ??
-        assignedDirectory(logs.directories, state.directories[state.replicas.indexOf(nodeId)]);
-      if (found !== undefined && !startup?.folders.promoted.has(name)) {
-        expectedEnd = checkpointedEnd(found, name);
-      } else if (startup !== null && mayBeComplete(state, nodeId)) {
-        // The log was deleted, or its directory removed from log.dirs, so its end is unknown.
-        expectedEnd = Infinity;
-      }
-      const log = logs.open(at, topic.id, configOf(topic.name), directory);
-      this.preferred.delete(name);
-      replica = new Partition(
-        topic.name,
-        topic.id,
-        index,
-        log,
-        replication,
-        traffic?.of(topic.name),
-      );
-      if (log.logEndOffset >= expectedEnd && !recovered?.isTruncated) return replica;
+      const log = this.openLog(topic, index, startup);
+      const counts = traffic?.of(topic.name);
+      replica = new Partition(topic.name, topic.id, index, log, replication, counts);
+      if (!isChecked) return replica;
+      if (!this.rememberLoss(replica, expectedEnd) && !recovered?.isTruncated) return replica;
     } catch (error) {
       this.logFailure(name, error);
-      replica = isCorruption(error) && state.replicas.length > 1
-        ? new CorruptReplica(topic.name, topic.id, index, state, recovered?.readableEnd)
-        : OFFLINE;
+      if (!isChecked || !isCorruption(error)) replica = OFFLINE;
+      else {
+        replica = new CorruptReplica(topic.name, topic.id, index, state, recovered?.readableEnd);
+        replication.comparison.expectEnd(replica, expectedEnd);
+      }
     }
-    const isTrusted = [...state.isr, ...state.elr].includes(nodeId);
-    if (startup !== null && isTrusted && state.replicas.length > 1) this.hasLostRecords = true;
-    if (replica !== OFFLINE) replication.comparison.expectEnd(replica, expectedEnd);
+    if (isChecked && [...state.isr, ...state.elr].includes(nodeId)) this.hasLostRecords = true;
     return replica;
+  }
+
+  private openLog(topic: TopicImage, index: number, startup: StartupLogs | null): PartitionLog {
+    const { logs, nodeId, configOf } = this.options;
+    const { replicas, directories } = topic.partitions[index];
+    const at = { topic: topic.name, partition: index };
+    const name = partitionDirectoryName(at);
+    if (startup?.folders.unreachable.has(name)) throw new KafkaError("KAFKA_STORAGE_ERROR");
+    const directory = startup?.folders.current.get(name)?.directory ?? this.preferred.get(name) ??
+      assignedDirectory(logs.directories, directories[replicas.indexOf(nodeId)]);
+    const log = logs.open(at, topic.id, configOf(topic.name), directory);
+    this.preferred.delete(name);
+    return log;
+  }
+
+  /** Returns whether the log ends before an offset that it once reached. */
+  private rememberLoss(partition: Partition, checkpointedEnd: number): boolean {
+    const { logs: { logEnvironment: { files } }, replication } = this.options;
+    const { log } = partition;
+    let expectedEnd = checkpointedEnd;
+    this.onDisk(log, () => {
+      expectedEnd = Math.max(expectedEnd, readExpectedEnd(files, log.directory));
+      if (log.logEndOffset < expectedEnd) writeExpectedEnd(files, log.directory, expectedEnd);
+    });
+    if (log.logEndOffset >= expectedEnd) return false;
+    replication.comparison.expectEnd(partition, expectedEnd, () => {
+      const { log } = partition;
+      this.onDisk(log, () => removeExpectedEnd(files, log.directory));
+    });
+    return true;
+  }
+
+  /** Takes the log offline if `run` fails. */
+  private onDisk(log: PartitionLog, run: () => void): void {
+    try {
+      run();
+    } catch (error) {
+      const failure = error instanceof Error ? error : new Error(String(error));
+      log.takeOffline(failure);
+      this.options.logs.logEnvironment.onFailure(log, failure);
+    }
   }
 
   private logFailure(name: string, error: unknown): void {

@@ -3,7 +3,6 @@
  * replica, their recovery, and which of them lack records that they had before the stop.
  */
 import type { LogConfig } from "../storage/log_config.ts";
-import type { LogDirectory } from "../storage/log_directory.ts";
 import { folderPath, type LogFolder } from "../storage/log_folders.ts";
 import type { LogManager } from "../storage/log_manager.ts";
 import type { LogToOpen } from "../storage/log_opener.ts";
@@ -11,7 +10,7 @@ import type { RecoveryOutcome } from "../storage/recovery/recover_logs.ts";
 import type { RecoveryResult } from "../storage/recovery/recovery.ts";
 import { parsePartitionDirectoryName } from "../storage/topic_partition.ts";
 import type { ClaimedFolders } from "./claimed_folders.ts";
-import { hasOtherCopy, type MetadataImage } from "./image/metadata_image.ts";
+import { hasOtherCopy, type MetadataImage, type PartitionImage } from "./image/metadata_image.ts";
 
 export interface StartupLogsOptions {
   readonly nodeId: number;
@@ -56,10 +55,15 @@ export class StartupLogs {
     const outcome = folder === undefined ? undefined : this.outcomes.get(folderPath(folder));
     return outcome instanceof Error ? undefined : outcome;
   }
-}
 
-/** The offset up to which a log was fsynced or committed, by the checkpoints. Call it before opening. */
-export function checkpointedEnd(directory: LogDirectory, name: string): number {
-  const { recoveryPoints, highWatermarks } = directory.state;
-  return Math.max(recoveryPoints.get(name)?.offset ?? 0, highWatermarks.get(name)?.offset ?? 0);
+  /** The offset up to which a log was fsynced or committed. Call it before the log is opened. */
+  expectedEndOf(name: string, { isr, elr, lastKnownElr }: PartitionImage): number {
+    const folder = this.folders.current.get(name);
+    if (folder === undefined || this.folders.promoted.has(name)) {
+      // The log was deleted, or its directory removed from log.dirs, so its end is unknown.
+      return [...isr, ...elr, ...lastKnownElr].includes(this.options.nodeId) ? Infinity : 0;
+    }
+    const { recoveryPoints, highWatermarks } = folder.directory.state;
+    return Math.max(recoveryPoints.get(name)?.offset ?? 0, highWatermarks.get(name)?.offset ?? 0);
+  }
 }

@@ -71,12 +71,17 @@ interface Comparison {
   readonly peers: Map<number, PeerLog>;
 }
 
+interface ExpectedEnd {
+  readonly endOffset: number;
+  readonly onLeader?: () => void;
+}
+
 const nameOf = ({ topic, index }: ComparedReplica) => `${topic}-${index}`;
 
 export class LogComparison {
   private readonly waiting = new Map<ComparedReplica, Comparison>();
   /** The offsets that logs are known to have reached before this broker lost records of them. */
-  private readonly expectedEnds = new WeakMap<ComparedReplica, number>();
+  private readonly expectedEnds = new WeakMap<ComparedReplica, ExpectedEnd>();
   /** Each broker is polled separately, so that an unresponsive one delays only its own partitions. */
   private readonly polling = new Set<number>();
   private readonly backoff: Backoff;
@@ -91,16 +96,22 @@ export class LogComparison {
     this.uncovered = new RareWarning(UNCOVERED, logger, clock);
   }
 
-  /** No log that ends before `endOffset` is nominated until all replicas have responded. */
-  expectEnd(replica: ComparedReplica, endOffset: number): void {
-    this.expectedEnds.set(replica, endOffset);
+  /**
+   * No log that ends before `endOffset` is nominated until all replicas have responded. That ends,
+   * with a call of `onLeader`, once the partition has a leader.
+   */
+  expectEnd(replica: ComparedReplica, endOffset: number, onLeader?: () => void): void {
+    this.expectedEnds.set(replica, { endOffset, onLeader });
   }
 
   /** Follows a change of the partition's metadata. */
   update(replica: ComparedReplica): void {
     const { image } = replica;
     if (image === null || !candidatesOf(image).includes(this.options.nodeId)) {
-      if (image !== null && image.leader !== NO_LEADER) this.expectedEnds.delete(replica);
+      if (image !== null && image.leader !== NO_LEADER) {
+        this.expectedEnds.get(replica)?.onLeader?.();
+        this.expectedEnds.delete(replica);
+      }
       return this.forget(replica);
     }
     const startMs = this.options.clock.monotonic();
@@ -144,6 +155,8 @@ export class LogComparison {
         this.decide(comparisons);
       }
     } catch (error) {
+      // A broker that has stopped since it responded cannot be elected.
+      for (const { peers } of all) peers.delete(brokerId);
       this.noteMissing(brokerId, nameOf(all[0].replica), String(error));
     } finally {
       this.polling.delete(brokerId);
@@ -257,7 +270,7 @@ export class LogComparison {
   private mustWaitFor(unheard: readonly number[], comparison: Comparison, best: EpochEnd): boolean {
     if (unheard.length === 0) return false;
     const { clock, config, image } = this.options;
-    if (best.endOffset < (this.expectedEnds.get(comparison.replica) ?? 0)) return true;
+    if (best.endOffset < (this.expectedEnds.get(comparison.replica)?.endOffset ?? 0)) return true;
     const waitedMs = clock.monotonic() - comparison.startMs;
     if (waitedMs >= config.number("broker.session.timeout.ms")) return false;
     // Several candidates cover each other's losses, so only a single one waits for stopped brokers.
