@@ -4,7 +4,7 @@ import { ErrorCode } from "../protocol/errors.ts";
 import { ElectLeaders } from "../protocol/messages/43_elect_leaders.ts";
 import { inspectLog } from "../storage/recovery/inspect_log.ts";
 import { repairLog } from "../storage/recovery/repair_log.ts";
-import { NODE_IDS, ScriptedCluster } from "./testing/scripted_cluster.ts";
+import { NODE_IDS, ScriptedCluster } from "./testing/simulation/scripted_cluster.ts";
 
 const PAGE_BYTES = 4096;
 const UNCLEAN_ELECTION = 1;
@@ -42,7 +42,7 @@ const AFTER_CLEAN_SHUTDOWN: Readonly<Record<string, Corruption>> = {
 };
 
 async function fill(cluster: ScriptedCluster, topic: string, minIsr: number): Promise<void> {
-  await cluster.createTopic(topic, { "min.insync.replicas": `${minIsr}` });
+  await cluster.createTopic(topic, NODE_IDS, { "min.insync.replicas": `${minIsr}` });
   await cluster.produce(topic, VALUES);
 }
 
@@ -63,7 +63,7 @@ async function assertReplicated(cluster: ScriptedCluster, topic = "t", expected 
 for (const minIsr of [1, 2]) {
   for (const [what, how] of Object.entries(AFTER_CLEAN_SHUTDOWN)) {
     Deno.test(`${what} on the last replica to stop loses nothing at min.insync.replicas=${minIsr}`, () =>
-      ScriptedCluster.run(async (cluster) => {
+      ScriptedCluster.run({}, async (cluster) => {
         await fill(cluster, "t", minIsr);
         await cluster.stop(3, 2, 1);
         corrupt(cluster, 1, how);
@@ -76,7 +76,7 @@ for (const minIsr of [1, 2]) {
 
   for (const [what, how] of Object.entries({ "a hole": zeroPage, "a flipped bit": flipBit })) {
     Deno.test(`${what} in a different log of each killed node loses nothing at min.insync.replicas=${minIsr}`, () =>
-      ScriptedCluster.run(async (cluster) => {
+      ScriptedCluster.run({}, async (cluster) => {
         for (const id of NODE_IDS) await fill(cluster, `t${id}`, minIsr);
         for (const id of NODE_IDS) cluster.node(id).end("killed");
         for (const id of NODE_IDS) corrupt(cluster, id, how, `t${id}`);
@@ -87,7 +87,7 @@ for (const minIsr of [1, 2]) {
 }
 
 Deno.test("a replica with an unreadable leader epoch checkpoint is replicated again", () =>
-  ScriptedCluster.run(async (cluster) => {
+  ScriptedCluster.run({}, async (cluster) => {
     for (const id of NODE_IDS) await fill(cluster, `t${id}`, 2);
     for (const id of NODE_IDS) cluster.node(id).end("killed");
     const garble: Corruption = (disk, directory) =>
@@ -102,8 +102,8 @@ Deno.test("a replica with an unreadable leader epoch checkpoint is replicated ag
   }));
 
 Deno.test("a replica that knows of its loss waits for a stopped replica, also after a restart", () =>
-  ScriptedCluster.run(async (cluster) => {
-    await cluster.createTopic("t", { "min.insync.replicas": "1" }, [1, 2]);
+  ScriptedCluster.run({}, async (cluster) => {
+    await cluster.createTopic("t", [1, 2], { "min.insync.replicas": "1" });
     await cluster.produce("t", VALUES);
     await cluster.stop(2, 1);
     corrupt(cluster, 1, shorten);
@@ -118,8 +118,8 @@ Deno.test("a replica that knows of its loss waits for a stopped replica, also af
   }));
 
 Deno.test("the last ISR member leads again after a kill although another replica stays stopped", () =>
-  ScriptedCluster.run(async (cluster) => {
-    await cluster.createTopic("t", { "min.insync.replicas": "1" }, [1, 2]);
+  ScriptedCluster.run({}, async (cluster) => {
+    await cluster.createTopic("t", [1, 2], { "min.insync.replicas": "1" });
     await cluster.stop(2);
     await cluster.produce("t", VALUES);
     cluster.node(1).end("killed");
@@ -129,8 +129,8 @@ Deno.test("the last ISR member leads again after a kill although another replica
   }));
 
 Deno.test("a corrupt log with records that no other replica has stays untouched until an unclean election", () =>
-  ScriptedCluster.run(async (cluster) => {
-    await cluster.createTopic("t", { "min.insync.replicas": "1" }, [1, 2]);
+  ScriptedCluster.run({}, async (cluster) => {
+    await cluster.createTopic("t", [1, 2], { "min.insync.replicas": "1" });
     await cluster.produce("t", VALUES.slice(0, 10));
     await cluster.stop(2);
     await cluster.produce("t", VALUES.slice(10));
@@ -152,8 +152,8 @@ Deno.test("a corrupt log with records that no other replica has stays untouched 
   }));
 
 Deno.test("a replicated log is truncated at a hole even if no other replica has the records", () =>
-  ScriptedCluster.run(async (cluster) => {
-    await cluster.createTopic("t", { "min.insync.replicas": "1" }, [1, 2]);
+  ScriptedCluster.run({}, async (cluster) => {
+    await cluster.createTopic("t", [1, 2], { "min.insync.replicas": "1" });
     await cluster.produce("t", VALUES.slice(0, 10));
     await cluster.stop(2);
     await cluster.produce("t", VALUES.slice(10));
@@ -166,7 +166,7 @@ Deno.test("a replicated log is truncated at a hole even if no other replica has 
   }));
 
 Deno.test("a follower whose log was repaired does not rejoin the ISR with the gap", () =>
-  ScriptedCluster.run(async (cluster) => {
+  ScriptedCluster.run({}, async (cluster) => {
     await fill(cluster, "t", 2);
     await cluster.stop(3);
     corrupt(cluster, 3, flipBit);

@@ -4,7 +4,7 @@ import { patchMethod } from "../lib/patches.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { DeleteTopics } from "../protocol/messages/20_delete_topics.ts";
 import { IncrementalAlterConfigs } from "../protocol/messages/44_incremental_alter_configs.ts";
-import { NODE_IDS, ScriptedCluster } from "./testing/scripted_cluster.ts";
+import { NODE_IDS, ScriptedCluster } from "./testing/simulation/scripted_cluster.ts";
 
 const TOPIC_RESOURCE = 2;
 const BROKER_RESOURCE = 4;
@@ -48,7 +48,7 @@ async function setConfig(
 
 for (const when of ["during", "after"]) {
   Deno.test(`a topic deleted during startup and created again ${when} it has none of the old records`, () =>
-    ScriptedCluster.run(async (cluster) => {
+    ScriptedCluster.run({}, async (cluster) => {
       await cluster.createTopic("t");
       await cluster.produce("t", ["old 1", "old 2"]);
       await duringStartup(cluster, async () => {
@@ -57,7 +57,7 @@ for (const when of ["during", "after"]) {
         await cluster.createTopic("t");
         await cluster.produce("t", ["new 1", "new 2", "new 3"]);
       });
-      if (when === "after") await cluster.createTopic("t", {}, [3, 1, 2]);
+      if (when === "after") await cluster.createTopic("t", [3, 1, 2]);
       await cluster.inSync("t");
       const expected = when === "after" ? [] : ["new 1", "new 2", "new 3"];
       for (const id of NODE_IDS) assertEquals(cluster.valuesOn(id, "t"), expected, `node ${id}`);
@@ -65,12 +65,12 @@ for (const when of ["during", "after"]) {
 }
 
 Deno.test("topic configs and broker defaults that change during startup take effect", () =>
-  ScriptedCluster.run(async (cluster) => {
-    await cluster.createTopic("t", { "max.message.bytes": "1000" });
+  ScriptedCluster.run({}, async (cluster) => {
+    await cluster.createTopic("t", NODE_IDS, { "max.message.bytes": "1000" });
     await duringStartup(cluster, async () => {
       await setConfig(cluster, [TOPIC_RESOURCE, "t"], "max.message.bytes", "100000");
       await setConfig(cluster, [BROKER_RESOURCE, ""], "log.retention.ms", "123456789");
     });
-    const { config } = cluster.replicasOf(3)!.require("t", 0).log;
+    const { config } = cluster.replicaOn(3, "t")!.log;
     assertEquals([config.maxMessageBytes, config.retentionMs], [100_000, 123_456_789]);
   }));

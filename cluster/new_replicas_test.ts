@@ -78,3 +78,10 @@ Deno.test("replicas: a node that stops makes no more logs, the next start does",
   const next = node.crashed().start(...node.committed);
   assertEquals(next.folders().length, MANY.length);
 });
+
+Deno.test("replicas: metadata that arrives during shutdown creates and deletes no log", () => {
+  const node = new TestReplicas().start(topic("t"), partition(0));
+  node.replicas.close();
+  node.commit(removal(), topic("u", 2), partition(0, 2));
+  assertEquals(node.folders(), ["t-0"]);
+});
