@@ -60,7 +60,12 @@ export class Broker {
   ) {}
 
   /** Starts a broker in a prepared folder and waits until it answers. Throws `ProgramError`. */
-  static async start(kind: BrokerKind, folder: string, port = freePort()): Promise<Broker> {
+  static async start(
+    kind: BrokerKind,
+    folder: string,
+    port = freePort(),
+    timeoutMs = START_MS_MAX,
+  ): Promise<Broker> {
     const command = kind.command(folder, port);
     const launched = performance.now();
     const process = command.spawn();
@@ -68,7 +73,7 @@ export class Broker {
     process.status.then(() => ended = true);
     while (!await answers(port)) {
       if (ended) throw new ProgramError(`${kind.name} ended before it answered; see ${folder}`);
-      if (performance.now() - launched > START_MS_MAX) {
+      if (performance.now() - launched > timeoutMs) {
         process.kill("SIGKILL");
         throw new ProgramError(`${kind.name} does not answer; see ${folder}`);
       }

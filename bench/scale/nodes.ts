@@ -9,6 +9,9 @@ const FENCED_MESSAGE = "a broker is fenced";
 /** The reason in that log line if the broker's port is closed, which is never so for a healthy node. */
 const PORT_CLOSED = "its process is gone";
 
+/** Generous, so that a slow recovery is measured instead of ending the run. */
+const START_TIMEOUT_MS = 600_000;
+
 /** The same services on every node, and no fixed ports. */
 const CONFIGS = {
   "takhin.http.address": "127.0.0.1:0",
@@ -56,7 +59,7 @@ export class Nodes implements AsyncDisposable {
 
   async start(id: number): Promise<void> {
     const { kind, folder, port } = this.node(id);
-    this.running.set(id, await Broker.start(kind, folder, port));
+    this.running.set(id, await Broker.start(kind, folder, port, START_TIMEOUT_MS));
   }
 
   async stop(id: number, how: "stop" | "kill"): Promise<void> {
