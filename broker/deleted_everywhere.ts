@@ -28,24 +28,30 @@ export async function deletedEverywhere(
 
 class DeletionWait implements PartitionWatcher {
   private timer: Timer | null = null;
+  /** The unfinished deletions. Only the partition that changes is checked again. */
+  private readonly pending = new Map<Partition, Deletion>();
 
-  constructor(
-    private readonly deletions: readonly Deletion[],
-    private readonly onOver: () => void,
-  ) {}
+  constructor(deletions: readonly Deletion[], private readonly onOver: () => void) {
+    for (const deletion of deletions) {
+      if (!isDone(deletion)) this.pending.set(deletion.partition, deletion);
+    }
+  }
 
   start(clock: Clock, timeoutMs: number): void {
     this.timer = clock.schedule(timeoutMs, () => this.end());
-    for (const { partition } of this.deletions) partition.watch(this);
+    for (const partition of this.pending.keys()) partition.watch(this);
   }
 
-  partitionChanged(): void {
-    if (this.deletions.every(isDone)) this.end();
+  partitionChanged(partition: Partition): void {
+    if (!isDone(this.pending.get(partition)!)) return;
+    partition.unwatch(this);
+    this.pending.delete(partition);
+    if (this.pending.size === 0) this.end();
   }
 
   private end(): void {
     this.timer?.cancel();
-    for (const { partition } of this.deletions) partition.unwatch(this);
+    for (const partition of this.pending.keys()) partition.unwatch(this);
     this.onOver();
   }
 }

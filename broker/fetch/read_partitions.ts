@@ -56,24 +56,39 @@ export interface FetchReads {
 /** Told of errors that no client can cause. */
 export type ReportError = (error: unknown, topic: string) => void;
 
-/**
- * Reads all partitions of a fetch. One that has just arrived says what a follower has; when it is read again
- * later, the follower may have moved on.
- */
+export interface ReadContext {
+  /** Whether the fetch has just arrived. Only then is it current about what a follower has. */
+  readonly hasArrived?: boolean;
+  /** Null unless the fetch is incremental. */
+  readonly idle?: IdlePartitions | null;
+  /** Whether reading has taken so long that the response must be sent without further records. */
+  readonly isOverdue?: () => boolean;
+}
+
+/** Reads the partitions of a fetch in order. An incremental fetch that is overdue omits the remaining ones. */
 export function* readPartitions(
   replicas: ReplicaManager,
   partitions: readonly FetchPartition[],
   params: FetchParams,
   report: ReportError,
-  hasArrived = false,
-  idle: IdlePartitions | null = null,
+  { hasArrived = false, idle = null, isOverdue }: ReadContext = {},
 ): Steps<FetchReads> {
   const reads: PartitionRead[] = [];
   let left = params.maxBytes;
   let bytes = 0;
   let urgent = false;
   for (const partition of partitions) {
-    if (reads.length > 0) yield;
+    if (reads.length > 0) {
+      yield;
+      if (isOverdue?.()) {
+        if (idle !== null) {
+          for (const read of reads) idle.moveToEnd(read.partition);
+          return { reads, bytes, urgent: true };
+        }
+        // A full response must list every partition, but reading no records is cheap.
+        if (bytes > 0) left = 0;
+      }
+    }
     const bytesMax = Math.min(partition.bytesMax, left);
     const limits = { bytesMax, minOneBatch: bytes === 0 };
     const read = readPartition(replicas, partition, params, limits, report, hasArrived);

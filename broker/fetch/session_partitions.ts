@@ -148,6 +148,10 @@ export class IdlePartitions implements ActivationListener {
     if (!this.isSuperseded) this.session.deactivate(partition, source, follower);
   }
 
+  moveToEnd(partition: FetchPartition): void {
+    this.session.moveToEnd(partition);
+  }
+
   partitionActivated(partition: FetchPartition): void {
     this.activated.add(partition);
     this.waiter?.partitionActivated(partition);

@@ -1,5 +1,6 @@
 /** Fetch sessions skip idle partitions, and still notice everything that happens to them. */
 import { Partition } from "../../cluster/partition.ts";
+import type { ReadOptions } from "../../cluster/partition_reading.ts";
 import { assert, assertEquals } from "../../lib/assert.ts";
 import { patchMethod } from "../../lib/patches.ts";
 import { requestOf } from "../../cluster/testing/test_cluster.ts";
@@ -210,6 +211,35 @@ Deno.test("idle partitions: closing a session ends its waiting fetch and its sub
   await cluster.fetch({ sessionId, sessionEpoch: -1 }, CONSUMER + 1);
   assertEquals(await waiting, []);
   assertEquals(watchers(), before);
+});
+
+Deno.test("slow reads: a follower's fetch returns early, and all partitions still replicate", async () => {
+  const cluster = await IdleCluster.withPartitions(30);
+  const monotonic = cluster.clock.monotonic.bind(cluster.clock);
+  let workedMs = 0;
+  cluster.clock.monotonic = () => monotonic() + workedMs;
+  const counts: number[] = [];
+  cluster.holdAnswer = (_from, _to, response) => {
+    const { responses = [] } = response as Draft<typeof Fetch.response>;
+    counts.push(responses[0]?.partitions!.filter(({ records }) => records!.byteLength).length ?? 0);
+    return null;
+  };
+  const undo = patchMethod(Partition, "read", (read) =>
+    function (options: ReadOptions) {
+      const info = read.call(this, options);
+      if (info.slice !== null) workedMs += 20;
+      return info;
+    })();
+  try {
+    for (let index = 0; index < 30; index++) cluster.append(index);
+    await cluster.run(1000);
+  } finally {
+    undo();
+  }
+  assert(Math.max(...counts) <= 12, `a response had records of ${Math.max(...counts)} partitions`);
+  for (let index = 0; index < 30; index++) {
+    assertEquals(cluster.replica(1, index).log.highWatermark, 1);
+  }
 });
 
 Deno.test("acknowledgement: a write fails if the leadership was interrupted before the wait", async () => {

@@ -39,6 +39,12 @@ const FUTURE_LOCAL_REPLICA_ID = -3;
 /** A follower that does not say the epoch of its registration. */
 const NO_BROKER_EPOCH = -1;
 
+/**
+ * How long the reads of a follower's fetch may take, in milliseconds. Writes to other partitions and the liveness
+ * checks on the same connection wait for the response.
+ */
+const REPLICA_READ_MS_MAX = 200;
+
 const NO_RECORDS = new Uint8Array(0);
 
 function replicaIdOf(request: FetchRequest, version: number): number {
@@ -141,10 +147,9 @@ async function readOrWait(
   params: FetchParams,
   context: RequestContext,
 ): Promise<FetchReads | null> {
-  const { services: { replicas, waitingFetches, counts }, client } = context;
+  const { services: { waitingFetches, counts }, client } = context;
   const mayWait = params.maxWaitMs > 0;
-  const steps = readPartitions(replicas, partitions, params, reporter(context), true, idle);
-  const reading = inSteps(context, steps);
+  const reading = readInSteps(partitions, idle, params, context, true);
   let wait = mayWait && reading instanceof Promise
     ? waitingFetches.begin(params, idle, client)
     : null;
@@ -161,11 +166,30 @@ async function readOrWait(
   }
 }
 
-function reporter({ services: { logger, counts } }: RequestContext): ReportError {
-  return (error, topic) => {
+function readInSteps(
+  partitions: readonly FetchPartition[],
+  idle: IdlePartitions | null,
+  params: FetchParams,
+  context: RequestContext,
+  hasArrived: boolean,
+): FetchReads | Promise<FetchReads> {
+  const { replicas, logger, counts, clock } = context.services;
+  const report: ReportError = (error, topic) => {
     counts.topics.of(topic).fetchFailed();
     logger.error("fetch failed", { error: String(error) });
   };
+  let deadlineMs: number | undefined;
+  const isOverdue = () => {
+    if (params.replicaId < 0) return false;
+    const nowMs = clock.monotonic();
+    return nowMs > (deadlineMs ??= nowMs + REPLICA_READ_MS_MAX);
+  };
+  const steps = readPartitions(replicas, partitions, params, report, {
+    hasArrived,
+    idle,
+    isOverdue,
+  });
+  return inSteps(context, steps);
 }
 
 /** Reads the partitions of a fetch. Adds partitions that became active meanwhile, but are unreadable, to `failed`. */
@@ -184,9 +208,8 @@ async function read(
     partitions = readable.filter((each) => !idle.has(each) && !idle.activated.has(each))
       .concat(activated.readable).sort((a, b) => a.rank - b.rank);
   }
-  const { services: { replicas }, throttle } = context;
-  const readAll = () =>
-    inSteps(context, readPartitions(replicas, partitions, params, reporter(context)));
+  const { throttle } = context;
+  const readAll = () => readInSteps(partitions, idle, params, context, false);
   return await (throttle === null ? readAll() : throttle.measure(readAll));
 }
 
