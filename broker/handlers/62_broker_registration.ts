@@ -5,9 +5,11 @@ import { apiHandler } from "../api_handler.ts";
 export const brokerRegistration = apiHandler({
   api: BrokerRegistration,
   handle(request, { services: { controller, brokerWatch, nodeId }, client }) {
-    const { brokerId } = request;
+    const { brokerId, logDirs } = request;
     // The lock on this node's own folder has shown that no earlier process of it lives.
-    const isAlive = brokerId === nodeId ? !client.isOwnNode : brokerWatch.isAlive(brokerId);
+    const isAlive = brokerId === nodeId
+      ? !client.isOwnNode
+      : brokerWatch.isAlive(brokerId, logDirs);
     return controller.registerBroker(request, isAlive);
   },
   failed({ code, message }, { brokerId }, { services: { logger } }) {

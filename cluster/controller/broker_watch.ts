@@ -9,7 +9,7 @@ import type { LogOutput } from "../../lib/log_output.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { HeardLeader, LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
-import { Silence } from "../silence.ts";
+import { Silence, silenceMsMax } from "../silence.ts";
 import { fenceBroker } from "./brokers.ts";
 import type { Controller } from "./controller.ts";
 
@@ -126,12 +126,18 @@ export class BrokerWatch implements RaftListener {
 
   /**
    * Whether the broker's present incarnation lives, so that no other may take its place. One that was
-   * restarted need not wait for the session of the one before.
+   * restarted need not wait for the session of the one before. A process with other `logDirs` may be a duplicate
+   * instead, so the registered broker first gets time to reconnect, for example after a controller failover.
    */
-  isAlive(id: number): boolean {
+  isAlive(id: number, logDirs: readonly string[] = []): boolean {
     const session = this.sessions.get(id);
-    return session !== undefined && session.isConnected &&
-      this.nowMs < session.heardMs + this.options.sessionMs();
+    if (session === undefined) return false;
+    const sessionMs = this.options.sessionMs();
+    if (session.isConnected) return this.nowMs < session.heardMs + sessionMs;
+    const registered = this.image.brokers.get(id)?.directories ?? [];
+    const hasOtherDisks = logDirs.length > 0 && registered.length > 0 &&
+      !logDirs.some((directory) => registered.includes(directory));
+    return hasOtherDisks && this.nowMs < session.heardMs + silenceMsMax(sessionMs);
   }
 
   /**
