@@ -11,8 +11,11 @@ export type Steps<R> = Generator<void, R, void>;
 /** How long all work in steps may hold the event loop in one turn, in milliseconds. */
 export const STEP_MS_MAX = 5;
 
-/** After how many yields the clock is looked at, at most: that alone takes a third of a microsecond. */
-const YIELDS_MAX = 32;
+/**
+ * The most yields between two clock reads. A read takes a third of a microsecond, but a step overruns by this many
+ * items if slow ones, such as logs to open, follow fast ones.
+ */
+const YIELDS_MAX = 8;
 
 /** So many come before it is looked at for the first time: requests about one thing are done by then. */
 const UNTIMED_YIELDS = 2;

@@ -117,3 +117,14 @@ Deno.test("steps: each item is mapped, with a pause after it", () => {
     pauses++;
   }
 });
+
+Deno.test("pacer: a step overruns by few items if slow items follow fast ones", () => {
+  const loop = new Loop();
+  const done: string[] = [];
+  function* fastThenSlow(): Steps<void> {
+    for (let i = 0; i < 65; i++) yield;
+    yield* loop.work(100, done);
+  }
+  void loop.pacer.run(fastThenSlow());
+  assert(done.length < STEP_MS_MAX + 8, `${done.length} slow items in one step`);
+});
