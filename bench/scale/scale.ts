@@ -47,16 +47,16 @@ class ScaleRun {
     await this.phase("creation", () => this.create(partitions - BASELINE_PARTITIONS));
     this.probed = [...this.probed, ...this.last];
     await this.phase("produce to every partition", () => workload.produce(bulk));
-    await this.phase("log start offsets advance", async () => {
-      await workload.produce(bulk);
-      await workload.deleteFirstRecords(bulk);
-    });
     await this.measureIdle();
     const ratio = await this.writeLatencyMs(partitions) / baselineMs;
     const name = `acks=all write, relative to ${BASELINE_PARTITIONS} partitions`;
     this.record({ name, unit: "x", digits: 2, target: atMost(2) }, ratio);
     await this.recordFencings("idle and small writes");
     await this.killController();
+    await this.phase("log start offsets advance", async () => {
+      await workload.produce(bulk);
+      await workload.deleteFirstRecords(bulk);
+    });
     await this.phase("rolling restart", async () => {
       for (const id of nodes.ids) await this.restart(id, () => Promise.resolve());
     });
@@ -131,35 +131,47 @@ class ScaleRun {
   /** The median latency of single records that are written one at a time. */
   private async writeLatencyMs(partitions: number): Promise<number> {
     const latencies: number[] = [];
-    const measureFromMs = performance.now() + WARMUP_MS;
-    for (
-      let i = 0;
-      performance.now() < measureFromMs + MEASURED_MS || latencies.length === 0;
-      i++
-    ) {
+    let writes = 0;
+    const write = () => this.workload.produce([this.small[writes++ % this.small.length]]);
+    for (const endMs = performance.now() + WARMUP_MS; performance.now() < endMs;) await write();
+    const cpuMs = this.startCpuMeter();
+    for (const endMs = performance.now() + MEASURED_MS; performance.now() < endMs;) {
       const startMs = performance.now();
-      await this.workload.produce([this.small[i % this.small.length]]);
-      if (startMs >= measureFromMs) latencies.push(performance.now() - startMs);
+      await write();
+      latencies.push(performance.now() - startMs);
     }
     const latencyMs = median(latencies);
-    const name = `acks=all write with ${partitions} partitions, median`;
-    this.record({ name, unit: "ms", digits: 2 }, latencyMs);
+    const name = `acks=all write with ${partitions} partitions`;
+    this.record({ name: `${name}: median`, unit: "ms", digits: 2 }, latencyMs);
+    this.record(
+      { name: `${name}: CPU of the busiest node`, unit: "ms", digits: 2 },
+      cpuMs() / latencies.length,
+    );
     return latencyMs;
   }
 
+  /** Returns a function for the CPU time that the busiest running node has used since this call, in milliseconds. */
+  private startCpuMeter(): () => number {
+    const before = Array.from(
+      this.nodes.running.values(),
+      ({ pid }) => ({ pid, seconds: cpuSeconds(pid) }),
+    );
+    return () => Math.max(...before.map(({ pid, seconds }) => cpuSeconds(pid) - seconds)) * 1000;
+  }
+
   private async measureIdle(): Promise<void> {
-    const pids = Array.from(this.nodes.running.values(), ({ pid }) => pid);
     await pause(SETTLE_MS);
-    const before = pids.map(cpuSeconds);
+    const cpuMs = this.startCpuMeter();
     await pause(IDLE_MS);
-    const seconds = Math.max(...pids.map((pid, i) => cpuSeconds(pid) - before[i]));
     const cpu = {
       name: "idle CPU of the busiest node",
       unit: "% of a core",
       target: below(3, "under 3"),
     };
-    this.record(cpu, seconds / (IDLE_MS / 1000) * 100);
-    const bytes = Math.max(...pids.map((pid) => memoryUse(pid).residentBytes));
+    this.record(cpu, cpuMs() / IDLE_MS * 100);
+    const bytes = Math.max(
+      ...this.nodes.running.values().map(({ pid }) => memoryUse(pid).residentBytes),
+    );
     this.record({ name: "idle memory of the largest node", unit: "MiB", digits: 0 }, bytes / MIB);
   }
 
@@ -167,10 +179,12 @@ class ScaleRun {
     const { nodes, workload } = this;
     const id = await workload.activeController();
     let killedMs = 0;
+    let cpuMs = () => 0;
     const writes = await withProbes(workload, this.probed, async () => {
       await pause(QUIET_MS);
       killedMs = performance.now();
       await nodes.stop(id, "kill");
+      cpuMs = this.startCpuMeter();
     });
     const name = "kill -9 of the active controller";
     const figure = {
@@ -180,6 +194,7 @@ class ScaleRun {
       target: atMost(2000),
     };
     this.record(figure, resumeMs(writes, killedMs));
+    this.record({ name: `${name}: CPU of the busiest survivor`, unit: "ms", digits: 0 }, cpuMs());
     await pause(QUIET_MS);
     await this.recordFencings(name, id);
     await this.phase("restart after kill -9", async () => {
