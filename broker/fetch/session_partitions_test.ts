@@ -221,7 +221,8 @@ Deno.test("slow reads: a follower's fetch returns early, and all partitions stil
   const counts: number[] = [];
   cluster.holdAnswer = (_from, _to, response) => {
     const { responses = [] } = response as Draft<typeof Fetch.response>;
-    counts.push(responses[0]?.partitions!.filter(({ records }) => records!.byteLength).length ?? 0);
+    const partitions = responses.flatMap(({ partitions }) => partitions!);
+    counts.push(partitions.filter(({ records }) => records!.byteLength > 0).length);
     return null;
   };
   const undo = patchMethod(Partition, "read", (read) =>
