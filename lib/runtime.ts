@@ -35,7 +35,8 @@ export function addonProblem(error: unknown): string | null {
     messages.push(cause.message.split("\n")[0]);
   }
   const reason = messages.find((message) => !message.startsWith("Cannot find module"));
-  return `failed to load a native library: ${reason ?? "not found"}\n` +
+  if (reason === undefined) return null;
+  return `failed to load a native library: ${reason}\n` +
     "The executable extracts its native libraries to the temporary directory. If that directory is " +
     "read-only, full or mounted noexec, set TMPDIR to another one.";
 }

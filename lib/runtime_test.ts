@@ -31,4 +31,7 @@ Deno.test("addonProblem() reports the loader's error instead of the package's ad
 Deno.test("addonProblem() returns null for other errors", () => {
   assertEquals(addonProblem(new SyntaxError("Unexpected token")), null);
   assertEquals(addonProblem("native binding"), null);
+  // Another TMPDIR would not help if the addon is not embedded.
+  const cause = new Error("Cannot find module './a.node'");
+  assertEquals(addonProblem(new Error("Cannot find native binding.", { cause })), null);
 });

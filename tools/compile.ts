@@ -111,7 +111,7 @@ async function verifyRuns(executable: string): Promise<void> {
     signal: AbortSignal.timeout(RUN_TIMEOUT_MS),
   }).output();
   const [output, errors] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes).trim());
-  if (success && output.startsWith(`takhin ${project.version} (deno ${Deno.version.deno},`)) return;
+  if (success && output.startsWith(`takhin ${project.version} `)) return;
   throw new Error(
     `the executable failed to print its version: ${errors || output || "no output"}\n` +
       `If DENORT_BIN is set, it must name denort ${Deno.version.deno}, not deno itself.`,

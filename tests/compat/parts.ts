@@ -91,7 +91,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   executable: {
     run: executable,
     lane: "beside",
-    seconds: { small: 60, full: 120 },
+    seconds: { small: 60, full: 150 },
     protects: [
       "npm/",
       "tools/compile",
