@@ -22,18 +22,37 @@ async function run(command: string, args: readonly string[], folder = ROOT): Pro
 }
 
 /**
- * Installs packages into a new directory, at the versions and checksums in `deno.lock`. Returns its
+ * Returns `deno.lock` for a project that has only these dependencies. If Deno has to remove the others
+ * itself, it resolves every package again and ignores the locked versions and checksums.
+ */
+async function lockFileFor(dependencies: Readonly<Record<string, string>>): Promise<string> {
+  const { version, specifiers, npm } = JSON.parse(await Deno.readTextFile(`${ROOT}deno.lock`));
+  const required = Object.entries(dependencies).map(([name, version]) => `npm:${name}@${version}`);
+  const missing = required.find((specifier) => !(specifier in specifiers));
+  if (missing !== undefined) {
+    throw new Error(`${missing} is not in deno.lock; run \`deno install\``);
+  }
+  return JSON.stringify({
+    version,
+    specifiers: Object.fromEntries(required.map((specifier) => [specifier, specifiers[specifier]])),
+    npm,
+    workspace: { packageJson: { dependencies: required } },
+  });
+}
+
+/**
+ * Installs packages into a directory, at the versions and checksums in `deno.lock`. Returns its
  * `node_modules` directory.
  */
-async function install(
+export async function install(
   directory: string,
   dependencies: Readonly<Record<string, string>>,
   flags: readonly string[] = [],
 ): Promise<string> {
   await Deno.mkdir(directory, { recursive: true });
   await Deno.writeTextFile(`${directory}package.json`, JSON.stringify({ dependencies }));
-  await Deno.copyFile(`${ROOT}deno.lock`, `${directory}deno.lock`);
-  const args = ["install", "--node-modules-dir=auto", "--quiet", ...flags];
+  await Deno.writeTextFile(`${directory}deno.lock`, await lockFileFor(dependencies));
+  const args = ["install", "--frozen", "--node-modules-dir=auto", "--quiet", ...flags];
   await run(Deno.execPath(), args, directory);
   return `${directory}node_modules/`;
 }

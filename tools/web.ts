@@ -4,7 +4,7 @@
  */
 import { build, type Metafile } from "esbuild";
 import project from "../deno.json" with { type: "json" };
-import { ROOT, start } from "./staging.ts";
+import { install, ROOT } from "./staging.ts";
 
 /** What the page is made of; the versions are those of `deno.json`. */
 const PACKAGES = ["react", "react-dom", "@base-ui/react", "@tanstack/react-virtual", "uplot"];
@@ -23,15 +23,9 @@ function versionOf(name: string): string {
  * every clone, since what esbuild writes depends on it.
  */
 async function installPackages(): Promise<string> {
-  const folder = `${ROOT}.cache/web/`;
-  await Deno.mkdir(folder, { recursive: true });
   const dependencies = Object.fromEntries(PACKAGES.map((name) => [name, versionOf(name)]));
-  await Deno.writeTextFile(`${folder}package.json`, JSON.stringify({ dependencies }));
-  await Deno.copyFile(`${ROOT}deno.lock`, `${folder}deno.lock`);
-  const args = ["install", "--node-modules-dir=auto", "--quiet"];
-  const { code } = await start(Deno.execPath(), args, folder, "null").status;
-  if (code !== 0) throw new Error("the page's packages cannot be installed");
-  return `${folder}node_modules`;
+  await install(`${ROOT}.cache/web/`, dependencies);
+  return `${ROOT}.cache/web/node_modules`;
 }
 
 const ENTRY = "main.tsx";
