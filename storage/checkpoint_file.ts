@@ -21,8 +21,8 @@ export interface CheckpointFileOptions {
   readonly path: string;
   /** What the file contained at startup. */
   readonly loaded: Offsets;
-  /** Adds the current offsets to the map. Returns what to run once they are on disk. */
-  readonly collect: (offsets: Offsets) => Steps<(() => void) | null>;
+  /** Adds the current offsets to the map. */
+  readonly collect: (offsets: Offsets) => Steps<void>;
   /** Whether the directory may still be written. */
   readonly isWritable: () => boolean;
   /** Called when a write fails, before its promise rejects. */
@@ -102,7 +102,7 @@ export class CheckpointFile {
         this.requireWritable();
         const offsets: Offsets = this.inFlight = new Map();
         const prepared = pacer.run(this.prepare(offsets));
-        const { content, onWritten } = prepared instanceof Promise ? await prepared : prepared;
+        const content = prepared instanceof Promise ? await prepared : prepared;
         this.requireWritable();
         try {
           if (content !== null) await replaceFile(files, path, content);
@@ -117,7 +117,7 @@ export class CheckpointFile {
         this.inFlight = null;
         this.hasBeenWritten = true;
         this.isUncertain = false;
-        return onWritten?.();
+        return;
       }
     } catch (error) {
       if (this.options.isWritable()) onFailure(error as Error);
@@ -135,14 +135,12 @@ export class CheckpointFile {
     );
   }
 
-  /** The content is null if the file is up to date. */
-  private *prepare(
-    offsets: Offsets,
-  ): Steps<{ content: Uint8Array | null; onWritten: (() => void) | null }> {
-    const onWritten = yield* this.options.collect(offsets);
+  /** Returns the new content, or null if the file is up to date. */
+  private *prepare(offsets: Offsets): Steps<Uint8Array | null> {
+    yield* this.options.collect(offsets);
     const isCurrent = this.hasBeenWritten && !this.isUncertain &&
       (yield* areEqual(offsets, this.onDisk));
-    return { content: isCurrent ? null : yield* serialize(offsets), onWritten };
+    return isCurrent ? null : yield* serialize(offsets);
   }
 }
 

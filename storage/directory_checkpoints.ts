@@ -130,21 +130,18 @@ export class DirectoryCheckpoints {
     }
   }
 
-  private *collect(kind: CheckpointKind, offsets: Offsets): Steps<(() => void) | null> {
+  private *collect(kind: CheckpointKind, offsets: Offsets): Steps<void> {
     const { logs, state } = this.directory;
     const isStart = kind === "logStartOffsets";
-    const raised = new Map<PartitionLog, number>();
     for (const log of logs) {
       if (kind !== "cleanedOffsets") state[kind].delete(log.name);
       const offset = this.offsetOf(kind, log);
       // The name of the first segment already records a log start offset that equals it.
       const isImplied = isStart && log.logStartOffset <= log.firstSegmentOffset;
       if (offset !== undefined && !isImplied) offsets.set(log.name, offset);
-      if (isStart && log.leaderEpochs.isStartRaised) raised.set(log, log.logStartOffset);
       yield;
     }
     yield* this.collectUnopened(kind, offsets);
-    return raised.size === 0 ? null : () => void this.options.pacer.run(trimEpochs(raised));
   }
 
   /** Logs that are not open keep their offsets for as long as their directories exist. */
@@ -157,13 +154,5 @@ export class DirectoryCheckpoints {
       }
       yield;
     }
-  }
-}
-
-/** Leader epochs below a log start offset may leave their file once that offset is on disk. */
-function* trimEpochs(starts: ReadonlyMap<PartitionLog, number>): Steps<void> {
-  for (const [log, start] of starts) {
-    if (log.isInUse && log.logStartOffset === start) log.noteStartKept();
-    yield;
   }
 }

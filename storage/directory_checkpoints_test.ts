@@ -270,3 +270,15 @@ Deno.test("fsyncs: only a bounded number of logs are fsynced concurrently", asyn
   await resume();
   assertEquals(await synced, logs.map(() => 4));
 });
+
+Deno.test("leader epochs: a higher log start offset rewrites no file until shutdown", async () => {
+  const { node, logs: [log] } = await nodeWithLogs(1);
+  log.raiseLogStart(3);
+  const written = recordWrites(node.files);
+  node.clock.advance(START_CHECKPOINT_MS);
+  await settle();
+  assertEquals(written, ["/data/log-start-offset-checkpoint"]);
+  assertEquals(node.crashed().open("t").leaderEpochs.all, [{ epoch: 0, startOffset: 3 }]);
+  await node.manager.close(1);
+  assertEquals(node.files.readText("/data/t-0/leader-epoch-checkpoint"), "0\n1\n0 3\n");
+});

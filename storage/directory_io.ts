@@ -32,7 +32,7 @@ export class DirectoryIo {
     const share = Math.max(1, Math.floor(CONCURRENT_SYNCS_MAX / options.directories.length));
     for (const directory of options.directories) {
       this.checkpoints.set(directory, new DirectoryCheckpoints(directory, options));
-      this.limits.set(directory, new ConcurrencyLimit(share));
+      this.limits.set(directory, new ConcurrencyLimit(share, options.clock));
     }
   }
 

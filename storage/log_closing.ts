@@ -11,6 +11,10 @@ const LOGS_AT_ONCE = 32;
 /** From so many logs on that were written, it costs less to force the whole disk to the device once. */
 const TOGETHER_MIN = 100;
 
+function isModified(log: PartitionLog): boolean {
+  return !log.isUntouched || !log.leaderEpochs.isWritten;
+}
+
 export class LogClosing {
   constructor(
     private readonly files: FileSystem,
@@ -22,8 +26,11 @@ export class LogClosing {
   async close(directory: LogDirectory): Promise<boolean> {
     const logs = new Set(directory.logs);
     const open = [...logs].filter((log) => !log.isOffline);
+    await this.pacer.run(
+      this.forEach(open, (log) => log.leaderEpochs.truncateFromEnd(log.logEndOffset)),
+    );
     // A log that still waits for its topic ID or a checkpoint is closed individually, after that.
-    const written = open.filter((log) => !log.isUntouched && !log.syncs.blocksAcks);
+    const written = open.filter((log) => isModified(log) && !log.syncs.blocksAcks);
     let isWhole = true;
     if (this.files.canSyncDisk && written.length >= TOGETHER_MIN) {
       const records = this.syncDisk(directory); // The device has work while the small files are written.
@@ -39,9 +46,7 @@ export class LogClosing {
     }
     // An untouched log closes without waiting for the disk, and so would never yield the event loop.
     await this.pacer.run(this.forEach(open, (log) => {
-      if (!logs.has(log) || !log.isUntouched) return;
-      log.leaderEpochs.truncateFromEnd(log.logEndOffset);
-      if (!log.leaderEpochs.isWritten) return;
+      if (!logs.has(log) || isModified(log)) return;
       log.finish();
       log.closeFinished();
       logs.delete(log);

@@ -118,7 +118,6 @@ function openLog(
 ): PartitionLog {
   const log = new PartitionLog(environment, partition, topicId, state);
   if (state.hasLostEpochs) log.syncs.leaderEpochsBeforeAcks();
-  else log.noteStartKept();
   return log;
 }
 
