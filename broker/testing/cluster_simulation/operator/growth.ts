@@ -40,7 +40,7 @@ async function addVoter(client: ClusterClient, voterId: number): Promise<boolean
   requireNoError(response.errorCode, response.errorMessage);
   const [{ errorCode, currentVoters, observers }] = response.topics[0].partitions;
   requireNoError(errorCode);
-  // The voter may be listed but uncommitted. The final checks fail if it is dropped again, so add it regardless.
+  // A listed voter may be uncommitted and can still be dropped, so only the response to AddRaftVoter is trusted.
   const replica = [...currentVoters, ...observers].find(({ replicaId }) => replicaId === voterId);
   if (replica === undefined) return false;
   if (replica.replicaDirectoryId === ZERO_UUID) {

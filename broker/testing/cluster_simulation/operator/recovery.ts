@@ -6,7 +6,7 @@ import { InitProducerId } from "../../../../protocol/messages/22_init_producer_i
 import { batchOf, NAMED_VERSION } from "../../records.ts";
 import type { Machine } from "../machine.ts";
 import { Admin, requestTopic } from "./admin.ts";
-import { activeController, checkCluster, untilHealthy } from "./checks.ts";
+import { activeController, checkCluster, imageOf, untilHealthy } from "./checks.ts";
 import type { Deployment } from "./deployment.ts";
 import { disrupt } from "./disruptions.ts";
 import { PARTITIONS, TOPIC, Workload } from "./workload.ts";
@@ -83,7 +83,7 @@ export async function recoverLostMajority(deployment: Deployment): Promise<void>
   for (const machine of brokerOnly) {
     // The guide says to stop all brokers first. One that was overlooked may exit, but must not diverge.
     if (world.chance(30)) {
-      deployment.allowExit(machine, /replaced by takhin cluster recover/);
+      deployment.allowExit(machine, /replaced by takhin cluster recover|was unregistered/);
       continue;
     }
     if (world.chance(30)) await machine.stop();
@@ -97,10 +97,10 @@ export async function recoverLostMajority(deployment: Deployment): Promise<void>
   }, "/data");
   const intact = [survivor, ...brokerOnly];
   for (const machine of intact) machine.start();
-  await deployment.until(
-    "the nodes with intact disks start",
-    () => intact.filter(({ broker }) => broker === null).map(({ id }) => `node ${id} is down`),
-  );
+  await deployment.until("the nodes with intact disks follow the survivor", () => {
+    const epochs = intact.map(({ broker }) => broker && imageOf(broker).epoch);
+    return epochs.includes(null) || new Set(epochs).size > 1 ? [`metadata epochs ${epochs}`] : [];
+  });
   await deployment.within("all partitions get a leader", admin.electUncleanLeaders());
   for (const machine of lost) machine.start();
   await disrupt(deployment, machines, world.between(0, 2));
