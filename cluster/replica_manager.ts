@@ -164,15 +164,16 @@ export class ReplicaManager {
     if (this.isStopped) return;
     this.setImage(image);
     for (const topic of changes.removedTopics.values()) this.removeTopic(topic);
+    // Configs come first: a smaller ISR must not commit under an older min.insync.replicas.
+    for (const name of this.replicas.keys()) {
+      const key = configResourceKey(ConfigResourceType.TOPIC, name);
+      if (changes.configs.has(key)) this.reconfigure(name);
+    }
     for (const id of changes.topics) {
       const topic = image.topicsById.get(id);
       if (topic !== undefined) this.applyTopic(topic);
     }
     if (changes.brokers) this.replication.brokersChanged();
-    for (const name of this.replicas.keys()) {
-      const key = configResourceKey(ConfigResourceType.TOPIC, name);
-      if (changes.configs.has(key)) this.reconfigure(name);
-    }
     this.givenUp.deleteInSteps(this.options.pacer);
     this.newReplicas.makeInSteps(this.options.pacer);
     this.directories.reports.send();
