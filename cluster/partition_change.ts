@@ -99,7 +99,8 @@ class PartitionChange {
     this.elect();
     this.bumpEpochForLostReplicas();
     const clean = change.isr === undefined;
-    if (!clean) this.elr = this.lastKnownElr = [];
+    // A leader elected from the ELR commits alone if the minimum is 1, so the other members fall behind.
+    if (!clean || this.canCommit) this.elr = this.lastKnownElr = [];
     if (!same(this.elr, partition.elr)) change.eligibleLeaderReplicas = this.elr;
     const mayShrinkToNone = this.isr.length > 0 || this.context.elrEnabled;
     if (clean && mayShrinkToNone && !same(this.isr, partition.isr)) change.isr = this.isr;
@@ -111,6 +112,10 @@ class PartitionChange {
       change.leaderRecoveryState = recovery;
     }
     return change;
+  }
+
+  private get canCommit(): boolean {
+    return this.isr.length >= Math.min(this.context.minIsr, this.replicas.length);
   }
 
   /** A reassignment is complete once all added replicas are in sync and one stays that was not removed. */
@@ -134,8 +139,8 @@ class PartitionChange {
    * leaders. After an unclean stop they are only remembered.
    */
   private populateElr(): void {
-    const { partition, replicas, isr, context: { elrEnabled, minIsr } } = this;
-    if (!elrEnabled || isr.length >= Math.min(minIsr, replicas.length)) return;
+    const { partition, replicas, isr, context: { elrEnabled } } = this;
+    if (!elrEnabled || this.canCommit) return;
     const isOutside = (replica: number) => replicas.includes(replica) && !isr.includes(replica);
     const left = [...new Set([...partition.elr, ...partition.isr])].filter(isOutside);
     const unclean = this.target.uncleanShutdownReplicas ?? [];

@@ -119,3 +119,13 @@ Deno.test("min ISR: the number of leaderless partitions does not limit the chang
   setMinIsr(cluster, [CLUSTER, 2]);
   assertEquals(cluster.partition("b", assignments.length - 1).elr, [2]);
 });
+
+Deno.test("min ISR: after lowering it to 1, electing an ELR member clears the ELR", () => {
+  const cluster = clusterWith(2, [3, 2, 1]);
+  setMinIsr(cluster, [TOPIC, 1]);
+  cluster.heartbeat(1);
+  assertEquals(cluster.partition("t").elr, [], "1 commits alone from here on");
+  cluster.fence(1);
+  cluster.heartbeat(2);
+  assertEquals(cluster.partition("t").leader, NO_LEADER);
+});
