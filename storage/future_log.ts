@@ -43,6 +43,9 @@ export function isPrefixOf(copy: PartitionLog, log: PartitionLog): boolean {
  */
 export function copyPiece(log: PartitionLog, copy: PartitionLog): number {
   let copied = 0;
+  // A new segment lets the copy delete everything that the log has deleted meanwhile.
+  const start = copy.logEndOffset < log.logStartOffset ? copyStart(log) : 0;
+  if (copy.logEndOffset < start) copy.skipTo(start);
   if (copy.logEndOffset < log.logEndOffset) {
     const slice = next(log, copy.logEndOffset, COPY_BYTES_MAX);
     // Compaction may have removed the last records.

@@ -9,7 +9,7 @@ import type { TransactionContext } from "./producer_checks.ts";
 import type { ProducedBatch } from "./producer_entry.ts";
 import { recallBatches } from "./producer_recall.ts";
 import { type AppendOrigin, validateAndAssign } from "./record_validator.ts";
-import type { Segment } from "./segment.ts";
+import { RELATIVE_OFFSET_MAX, type Segment } from "./segment.ts";
 import type { AbortedTransaction } from "./transaction_index.ts";
 
 /**
@@ -85,10 +85,18 @@ export function appendAssigned(parts: LogParts, bytes: Uint8Array): void {
   }
 }
 
+/**
+ * Recovery takes a gap between two segments for lost records, so a gap that a follower copies from a
+ * compacted log goes inside the new segment, unless its indexes cannot span it.
+ */
+function rollOffsetFor({ endOffset }: LogParts, batch: BatchView): number {
+  return batch.lastOffset - endOffset <= RELATIVE_OFFSET_MAX ? endOffset : batch.baseOffset;
+}
+
 function appendBatch(parts: LogParts, batch: BatchView): void {
   const { segments, producerState, device, environment } = parts;
   parts.leaderEpochs.assign(batch.leaderEpoch, batch.baseOffset);
-  if (segments.shouldRollFor(batch)) parts.roll(batch.baseOffset);
+  if (segments.shouldRollFor(batch)) parts.roll(rollOffsetFor(parts, batch));
   const segment = segments.active;
   const aborted = producerState.abortedBy(batch);
   if (aborted !== null) noteAborted(segment, aborted);

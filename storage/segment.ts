@@ -25,7 +25,7 @@ const DISK_BLOCK_BYTES = 4096;
 const WRITTEN_THROUGH_BYTES = 256 << 10;
 
 /** A relative offset is an int32 in the indexes. */
-const RELATIVE_OFFSET_MAX = 0x7fffffff;
+export const RELATIVE_OFFSET_MAX = 0x7fffffff;
 
 const NO_BYTES = new Uint8Array(0);
 
