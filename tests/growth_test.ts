@@ -48,6 +48,11 @@ async function grow(machines: GuideMachines, single: NodeProcess): Promise<NodeP
   const properties = await guideLines(SECTION, "properties");
   const first = await machines.start(1, properties);
   const others = await Promise.all([2, 3].map((id) => machines.start(id, properties)));
+  for (const node of [first, ...others]) {
+    await node.loggedWhere(({ level, configured, effective }) =>
+      level === "warn" && configured === 2 && effective === 1
+    );
+  }
   for (const line of await guideLines(SECTION, "sh")) await machines.run(line);
   return [first, ...others];
 }
@@ -99,6 +104,9 @@ Deno.test("growth: an earlier release's topics get 3 replicas and min.insync.rep
   const nodes = await grow(machines, single);
   await machines.run("takhin topic create new");
   await nodes[0].withClient(assertAllTopicsProtected);
+  await machines.run("takhin topic create unsafe --config min.insync.replicas=1");
+  const status = await machines.run("takhin cluster status");
+  assertStringIncludes(status, "replicated topics with min.insync.replicas=1: 1\n  unsafe\n");
   await assertLoneLeaderRejects(machines, nodes);
 });
 
