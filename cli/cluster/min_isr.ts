@@ -63,9 +63,9 @@ export const clusterSetMinIsr: Command = {
       throw new ArgumentError(`invalid minimum "${text}": expected an integer from 1 to 9999`);
     }
     return withCluster(args, async (cluster) => {
-      const changes = await planMinIsr(cluster, Number(text));
+      const changes = await cluster.retrying(() => planMinIsr(cluster, Number(text)));
       if (args.has("dry-run")) printLine("Would change:");
-      else await applyMinIsr(cluster, changes);
+      else await cluster.retrying(() => applyMinIsr(cluster, changes));
       printMinIsrChanges(changes);
       return ExitCode.OK;
     });

@@ -1,7 +1,7 @@
 import { TestBroker } from "../../broker/testing/test_broker.ts";
 import { ClusterClient } from "../../client/cluster.ts";
 import { readMinIsr } from "../../client/min_isr.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals, assertStringIncludes } from "../../lib/assert.ts";
 import { lines, run } from "../testing/run.ts";
 import { readMinIsrOneTopics } from "./min_isr.ts";
 
@@ -54,7 +54,10 @@ Deno.test("cluster rebalance: raises the minimum to the configured one, and neve
     assertEquals((await node.takhin(line)).code, 0);
     assertEquals(await node.values(), [1, 1, 1], line);
   }
-  await node.takhin("cluster rebalance -r 3");
+  assertStringIncludes(
+    (await node.takhin("cluster rebalance -r 3")).err,
+    "needs 3 running brokers",
+  );
   assertEquals(await node.values(), [2, 1, 2]);
   await node.takhin("cluster set-min-isr 3");
   await node.takhin("cluster rebalance -r 3");

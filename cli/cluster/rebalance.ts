@@ -100,6 +100,11 @@ export const clusterRebalance: Command = {
         if (down.length > 0) {
           complain(`what is on nodes that are down stays there: ${down.map(({ id }) => id)}`);
         }
+        if (up.length < replicas) {
+          complain(
+            `replication factor ${replicas} needs ${replicas} running brokers, found ${up.length}; run this again once they are up`,
+          );
+        }
         const enough = withChanges(partitions, replicated(partitions, replicas, up));
         const placed = withChanges(enough, rebalanced(enough, up, down));
         return evenLeaders(placed, up.map(({ id }) => id));
