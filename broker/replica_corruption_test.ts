@@ -37,6 +37,7 @@ const badSector: Corruption = (disk, directory) => {
 const AFTER_CLEAN_SHUTDOWN: Readonly<Record<string, Corruption>> = {
   "a bad sector and a lost index": badSector,
   "a zeroed tail": rewrite((bytes) => bytes.fill(0, bytes.length - PAGE_BYTES)),
+  "zeros within the last batch": rewrite((bytes) => bytes.fill(0, bytes.length - 100)),
   "a segment that ends at an earlier batch": shorten,
   "a deleted partition directory": (disk, directory) => disk.remove(directory),
 };
@@ -54,7 +55,7 @@ function corrupt(cluster: ScriptedCluster, id: number, how: Corruption, topic = 
 
 async function assertReplicated(cluster: ScriptedCluster, topic = "t", expected = VALUES) {
   await cluster.inSync(topic);
-  const short = (values: readonly string[]) => values.map((value) => parseInt(value));
+  const short = (values: readonly string[]) => values.map((value) => value.replace(/\.+$/, ""));
   for (const id of NODE_IDS) {
     assertEquals(short(cluster.valuesOn(id, topic)), short(expected), `${topic} on node ${id}`);
   }

@@ -22,13 +22,13 @@ import {
   readPartitionMetadata,
   writePartitionMetadata,
 } from "./files_format.ts";
+import { removeOrphanedIndexes, requireSegments } from "./missing_segments.ts";
 import { createLog } from "./new_log.ts";
 import { ProducerState } from "./producer_state.ts";
 import { DamagedLogError, remedyFor } from "./recovery/damage.ts";
 import { recoverLog } from "./recovery/recover_log.ts";
 import type { RecoveryJob, RecoveryResult } from "./recovery/recovery.ts";
 import {
-  LOG_SUFFIX,
   offsetFileName,
   type Segment,
   segmentBaseOffsets,
@@ -36,7 +36,7 @@ import {
   TXN_INDEX_SUFFIX,
 } from "./segment.ts";
 import { describeRebuild } from "./segment_indexes.ts";
-import { readEnd, readNextOffset, type SegmentEnd } from "./segment_scan.ts";
+import { isTailValid, readEnd, readNextOffset, type SegmentEnd } from "./segment_scan.ts";
 import { completeSwaps, isLeftover } from "./swap_recovery.ts";
 import {
   CLUSTER_METADATA_TOPIC,
@@ -55,6 +55,8 @@ export interface LoadOptions {
   readonly logStartOffset: number;
   /** See `RecoveryJob`. */
   readonly hasCopies?: boolean;
+  /** See `RecoveryJob`. */
+  readonly isReplicated?: boolean;
   readonly recoveryPoint: number;
   readonly highWatermark: number;
   /** Told in words what recovery did. */
@@ -83,6 +85,7 @@ export function tryLoadLog(
   // Files are asked for by this list: one that is not there costs much more to look for.
   const names = fileNames(files, options.directory);
   if (names.size === 0) return createLog(environment, options);
+  if (options.isReplicated) requireSegments(files, names, options);
   const folder = openFolder(environment, options, names);
   const { unsafe, end } = checkFolder(folder, options);
   if (unsafe.length > 0) return recoveryJob(environment, folder, options, unsafe);
@@ -193,21 +196,6 @@ function claimDirectory(
   return true;
 }
 
-const INDEX_NAME = /^(\d{20})\.(?:index|timeindex|txnindex)$/;
-
-/** Removes indexes without their log. */
-function removeOrphanedIndexes(
-  files: FileSystem,
-  directory: string,
-  names: ReadonlySet<string>,
-): void {
-  for (const name of names) {
-    const segment = INDEX_NAME.exec(name)?.[1];
-    if (segment === undefined || names.has(segment + LOG_SUFFIX)) continue;
-    files.remove(joinPath(directory, name));
-  }
-}
-
 /** Opens the segments. Returns the base offsets of those that need new indexes. */
 function openSegments(
   names: ReadonlySet<string>,
@@ -253,14 +241,18 @@ function rebuilt(error: unknown, baseOffset: number, report: (message: string) =
  * the log ends, if that could be found.
  */
 function checkFolder(
-  { segments, unindexed }: LogFolder,
-  { clean, recoveryPoint, report }: LoadOptions,
+  { segments, unindexed, leaderEpochs }: LogFolder,
+  { clean, recoveryPoint, logStartOffset, isReplicated, report }: LoadOptions,
 ): { unsafe: number[]; end?: SegmentEnd } {
   if (segments.count === 0) return { unsafe: [] };
   const { active, baseOffsets } = segments;
   const isIndexed = !unindexed.includes(active.baseOffset);
-  const end = isIndexed ? findEnd(segments) : undefined;
+  const end = isIndexed ? findEnd(segments, isReplicated) : undefined;
   const isWhole = end?.position === active.size;
+  // Without its epochs a follower cannot detect divergence, so they are rebuilt from the batches.
+  const hasRecords = (end?.nextOffset ?? Infinity) > Math.max(logStartOffset, baseOffsets[0]);
+  const isFsynced = hasRecords && (clean || recoveryPoint > baseOffsets[0]);
+  if (isReplicated && isFsynced && !leaderEpochs.latest) return { unsafe: [...baseOffsets], end };
   if (clean) {
     const unsafe = [...unindexed];
     if (isWhole) unsafe.push(...checkEnd(active, end, report));
@@ -291,10 +283,11 @@ function checkEnd(
 }
 
 /** Where the last segment ends; undefined where that cannot be found for damage. */
-function findEnd({ active }: LogSegments): SegmentEnd | undefined {
+function findEnd({ active }: LogSegments, isReplicated = false): SegmentEnd | undefined {
   return unlessCorrupt(() => {
     active.indexes.check();
-    return readEnd(active);
+    // A replica must not rejoin the ISR with a corrupt tail that it could fetch again.
+    return !isReplicated || isTailValid(active) ? readEnd(active) : undefined;
   });
 }
 

@@ -185,6 +185,7 @@ export class LogOpener {
       config,
       clean: state.clean,
       hasCopies,
+      isReplicated: log.isReplicated,
       logStartOffset: known(state.logStartOffsets),
       recoveryPoint: known(state.recoveryPoints),
       highWatermark: known(state.highWatermarks),

@@ -103,6 +103,17 @@ export function readEnd(segment: Segment): SegmentEnd {
   return end;
 }
 
+/**
+ * Whether the batches from the last index entry on have valid checksums. Their headers alone would not
+ * reveal a tail that reads as zeros from within the last batch. Throws `CorruptBatchError` like `readEnd`.
+ */
+export function isTailValid(segment: Segment): boolean {
+  for (const { batch } of scanBatches(segment, segment.indexes.last.position, HEADER_SCAN_BYTES)) {
+    if (!batch.isValid) return false;
+  }
+  return true;
+}
+
 /** The offset after the last batch of the segment; its base offset where it is empty. */
 export function readNextOffset(segment: Segment): number {
   return readEnd(segment).nextOffset;
