@@ -197,6 +197,7 @@ export class Replication implements PartitionHost {
 
   private brokerLost(brokerId: number): void {
     this.options.logger.info("a follower is gone", { broker: brokerId });
+    this.silence.forget(brokerId); // Otherwise all partitions would be scanned again.
     this.scans.run(`follower ${brokerId} lost`, (partition) => partition.followerLost(brokerId));
   }
 
