@@ -10,8 +10,8 @@ import { partitionsOf, REPLICATION_FACTOR, type TopicPartition, Workload } from 
 
 const BASELINE_PARTITIONS = 10;
 const TOPIC_PARTITIONS_MAX = 1000;
-/** The most partitions that one CreateTopics request may create. */
-const REQUEST_PARTITIONS_MAX = 10_000;
+/** A CreateTopics request may result in at most 10,000 records, including those for topics and configs. */
+const REQUEST_PARTITIONS_MAX = 9000;
 
 const WARMUP_MS = 5000;
 const MEASURED_MS = 5000;
