@@ -65,16 +65,16 @@ class Controllers implements Disposable {
     return results!;
   }
 
-  async registerBroker(): Promise<BrokerHeartbeatRequest> {
-    const identity = { brokerId: 9, clusterId: CLUSTER_ID, incarnationId: idOf(1) };
-    const request = { ...identity, features: FEATURES, logDirs: [directoryOf(9)] };
+  async registerBroker(brokerId = 9): Promise<BrokerHeartbeatRequest> {
+    const identity = { brokerId, clusterId: CLUSTER_ID, incarnationId: idOf(1) };
+    const request = { ...identity, features: FEATURES, logDirs: [directoryOf(brokerId)] };
     const registered = this.active.registerBroker(
       requestOf(BrokerRegistrationRequest, request),
       false,
     );
     await this.outcomes(registered);
     const { brokerEpoch } = await registered;
-    const heartbeat = { brokerId: 9, brokerEpoch, currentMetadataOffset: brokerEpoch };
+    const heartbeat = { brokerId, brokerEpoch, currentMetadataOffset: brokerEpoch };
     return requestOf(BrokerHeartbeatRequest, heartbeat);
   }
 
@@ -138,4 +138,24 @@ Deno.test("controller: concurrent requests without records share one NoOpRecord,
   );
   assertEquals(outcomes, ["success", "success", "TOPIC_ALREADY_EXISTS"]);
   assertEquals(raft.logEndOffset, endOffset + 1);
+});
+
+Deno.test("controller: the stale progress of a replaced disk does not stall a controlled shutdown", async () => {
+  using test = await Controllers.start();
+  const { active, quorum } = test;
+  const replaced = quorum.members.find((member) => member !== quorum.leader)!;
+  const [staying, leaving] = [await test.registerBroker(replaced.id), await test.registerBroker()];
+  await test.outcomes(active.heartbeat(staying), active.heartbeat(leaving));
+  quorum.crash(replaced);
+  quorum.wipe(replaced);
+  await quorum.start(replaced);
+  const { brokerId, brokerEpoch } = leaving;
+  const change = { brokerId, brokerEpoch, inControlledShutdown: 1 };
+  const records = [metadataRecord("BrokerRegistrationChangeRecord", 1, change)];
+  await test.outcomes(active.decide(() => ({ records, response: null })));
+  const shutDown = () => active.heartbeat({ ...leaving, wantShutDown: true });
+  await test.outcomes(shutDown());
+  await quorum.run(1000);
+  const [reply] = await test.outcomes(shutDown().then(({ shouldShutDown }) => shouldShutDown));
+  assertEquals(reply, true);
 });

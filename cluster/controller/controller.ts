@@ -312,8 +312,13 @@ export class Controller implements RaftListener {
   private isKnown(endOffset: number, except: number): boolean {
     const { raft, nodeId } = this.options;
     const { voters = [], observers = [] } = raft.describe() ?? {};
-    return [...voters, ...observers].every(({ replicaId, logEndOffset }) =>
-      logEndOffset >= endOffset || replicaId === except || replicaId === nodeId ||
+    const replicas = [...voters, ...observers];
+    // A broker whose disk was replaced is also listed with its old directory, which never fetches again.
+    const informed = new Set(
+      replicas.filter((each) => each.logEndOffset >= endOffset).map((each) => each.replicaId),
+    );
+    return replicas.every(({ replicaId }) =>
+      informed.has(replicaId) || replicaId === except || replicaId === nodeId ||
       !isActive(this.latest.image, replicaId)
     );
   }
