@@ -21,6 +21,7 @@ import type { Decoded } from "../protocol/schema/schema.ts";
 import type { LeaderAndEpoch, RaftListener } from "../raft/raft_listener.ts";
 import type { LogDirectory } from "../storage/log_directory.ts";
 import type { ControllerChannel } from "./controller_channel.ts";
+import { registrationLost } from "./node_failure.ts";
 
 /** The pause after a heartbeat whose answer is not the one that is waited for, in milliseconds. */
 const AGAIN_MS = 10;
@@ -310,7 +311,10 @@ export class BrokerLifecycle implements RaftListener {
       this.registrationMs,
       async () => (await this.heartbeat()).isFenced ? null : true,
       "the controller does not let this broker in",
-    );
+    ).catch((error) => {
+      const isStale = hasCode(error, ErrorCode.STALE_BROKER_EPOCH);
+      throw isStale ? registrationLost(this.options.nodeId) : error;
+    });
     this.isRunning = true;
     this.reportOffline();
     this.reportCordoned();
@@ -378,13 +382,6 @@ export class BrokerLifecycle implements RaftListener {
 
 function hasCode(error: unknown, code: number): boolean {
   return error instanceof KafkaError && error.code === code;
-}
-
-function registrationLost(nodeId: number): Error {
-  return new Error(
-    `this broker was unregistered, or another process has registered with node.id=${nodeId}; ` +
-      "stop any duplicate, then restart this node",
-  );
 }
 
 /** Throws what the controller has answered, where it is an error. */
