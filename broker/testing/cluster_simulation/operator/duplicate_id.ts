@@ -12,6 +12,9 @@ const POLL_MS = 10;
 /** How long the stray process runs after the last fault, at most. */
 const LINGER_MS_MAX = 2000;
 
+/** A stray process that advertises the original's address may never manage to take over. */
+const TAKEOVER_MS_MAX = 4000;
+
 /** The time after which a service manager restarts a process that has exited. */
 const RESTART_MS = 500;
 
@@ -45,6 +48,19 @@ async function watchOriginal(deployment: Deployment, original: Machine, isOver: 
   }
 }
 
+/** Keeps `original` away until the stray process has replaced it, and then brings it back. */
+async function awaitTakeover({ world, network }: Deployment, original: Machine, stray: Machine) {
+  if (world.chance(50)) original.end("killed");
+  world.tell(`node ${original.id} is isolated`);
+  network.isolated.add(original.address);
+  const deadlineMs = world.nowMs + TAKEOVER_MS_MAX;
+  while (stray.broker === null && world.nowMs < deadlineMs) await world.pause(POLL_MS);
+  await world.pause(world.between(0, LINGER_MS_MAX));
+  network.heal();
+  world.tell("the network heals");
+  original.start();
+}
+
 export async function duplicateNodeId(deployment: Deployment): Promise<void> {
   const { world, machines } = deployment;
   await deployment.startCluster(0);
@@ -59,20 +75,20 @@ export async function duplicateNodeId(deployment: Deployment): Promise<void> {
   const others = machines.filter((machine) => machine !== original);
   let isOver = false;
   if (isOriginalLive) world.watch(watchOriginal(deployment, original, () => isOver));
-  else deployment.allowExit(original, /node\.id/);
+  else deployment.allowExit(original, /node\.id|epoch has changed/);
   world.watch((async () => {
     await world.pause(world.between(0, RESTART_MS));
     for (; !isOver; await world.pause(RESTART_MS)) {
       if (stray.isUp) continue;
       world.tell(`a stray copy of node ${original.id} starts`);
-      stray.start();
+      stray.start().then((broker) => broker && world.count("operator: stray took over"));
     }
   })());
+  if (!isOriginalLive && world.chance(60)) await awaitTakeover(deployment, original, stray);
   const victims = isOriginalLive ? others : [original, original, world.pick(others)];
   await disrupt(deployment, victims, world.between(isOriginalLive ? 0 : 1, 3));
   await world.pause(world.between(0, LINGER_MS_MAX));
   isOver = true;
-  if (stray.broker !== null) world.count("operator: stray took over");
   world.tell("the operator stops the stray process");
   if (world.chance(50)) await stray.stop();
   stray.end("killed");
