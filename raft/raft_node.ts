@@ -311,7 +311,9 @@ export class RaftNode {
   private noteFailure(error: unknown): void {
     if (this.failure !== null) return;
     this.failure = { error };
-    this.delivery.tellLeader({ leaderId: -1, epoch: this.leaderAndEpoch.epoch }, error);
+    // Any other error would become UNKNOWN_SERVER_ERROR, which clients and brokers do not retry.
+    const reason = error instanceof KafkaError ? error : new KafkaError("NOT_CONTROLLER");
+    this.delivery.tellLeader({ leaderId: -1, epoch: this.leaderAndEpoch.epoch }, reason);
     this.delivery.fail(error);
     // Before that, `start` throws the error.
     if (this.isStarted) this.reportFatal(error);
