@@ -3,6 +3,8 @@ import { TestBroker } from "../broker/testing/test_broker.ts";
 import { batchOf, produceBatch } from "../broker/testing/records.ts";
 import { createTopic } from "../broker/testing/test_broker.ts";
 import { type Configs } from "../broker/testing/test_broker.ts";
+import { replace } from "../lib/patches.ts";
+import { Progress } from "./output.ts";
 import { lines, run, runWith } from "./testing/run.ts";
 
 /** A node with two topics, and a folder for what is made of them. */
@@ -55,14 +57,10 @@ Deno.test("snapshot: taken of chosen topics, verified, restored", async () => {
 Deno.test("snapshot: a terminal is shown how far it is", async () => {
   await using made = await withTopics();
   const to = made.path("snapshot");
-  // Progress comes once a second: here the clock runs that fast.
-  const original = performance.now;
-  let now = 0;
-  performance.now = () => now += 1001;
+  const restoreInterval = replace(Progress, "INTERVAL_MS", { value: 0 });
   const args = ["snapshot", "create", "--all-topics", "--to", to, ...made.address];
-  const { code, err } = await runWith({ isTerminal: true }, ...args)
-    .finally(() => performance.now = original);
-  assertEquals(code, 0);
+  const { code, err } = await runWith({ isTerminal: true }, ...args).finally(restoreInterval);
+  assertEquals(code, 0, err);
   assertStringIncludes(err, "taking orders-1");
   assertStringIncludes(err, "checking orders-1");
 });
