@@ -9,6 +9,7 @@ const CODES = ["EIO", "ENOSPC", "EROFS", "EACCES", "EISDIR"];
 /** A fault is limited to one group of paths. Otherwise the most frequent writes would hide the others. */
 const TARGETS = [
   /quorum-state/,
+  /quorum-state|leader-epoch-checkpoint/,
   /__cluster_metadata/,
   /\.checkpoint/,
   /-checkpoint|cleanshutdown/,
@@ -16,7 +17,7 @@ const TARGETS = [
 ];
 
 /** The probability that a type of operation is the one that fails, in percent. */
-const SELECTED_PERCENT = 40;
+const SELECTED_PERCENT = 50;
 
 /**
  * Fails one type of operation on one type of file, either once or every time. Each type is considered only

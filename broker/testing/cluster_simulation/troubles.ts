@@ -48,9 +48,12 @@ const CAUSES_OF_WRITES: readonly Trouble[] = [
   "kill",
   "restart",
   "isolateController",
-  "hang",
+  "isolateController",
   "move",
 ];
+
+/** An I/O fault that has not occurred after this many other faults is withdrawn. */
+const CAUSES_MAX = 2;
 
 export class Troubles {
   private readonly world: World;
@@ -249,15 +252,25 @@ export class Troubles {
       machine.end("killed");
       machine.start();
     }
+    let hasEnded = false;
     world.watch(machine.exited.then(async (error) => {
+      hasEnded = true;
       if (error === null) return;
       await world.pause(world.between(1, SHORT_MS_MAX));
       machine.start();
     }));
     const isOver = Promise.withResolvers<void>();
-    const failing = machine.failIo(randomIoError(world), isOver.promise);
-    await this[world.pick(CAUSES_OF_WRITES)]();
-    await this.last();
+    const failure = randomIoError(world);
+    let hasFailed = false;
+    const failing = machine.failIo((operation, path) => {
+      const error = failure(operation, path);
+      hasFailed ||= error !== null;
+      return error;
+    }, isOver.promise);
+    for (let i = 0; i < CAUSES_MAX && !hasFailed && !hasEnded; i++) {
+      await this[world.pick(CAUSES_OF_WRITES)]();
+      await this.last();
+    }
     isOver.resolve();
     await failing;
   }
