@@ -6,16 +6,21 @@ import { ArgumentError, readArguments } from "../lib/args.ts";
 import { SCENARIO_NAMES } from "../broker/testing/cluster_simulation/simulation.ts";
 import type { HistoryDone, HistoryWanted } from "../broker/testing/cluster_simulation/worker.ts";
 
+const SCENARIOS = [...SCENARIO_NAMES, "operator"] as const;
+
 const OPTIONS = {
   runs: { value: "N", summary: "short histories; 1000 unless given" },
   long: { value: "N", summary: "long histories; none unless given" },
   seed: { value: "N", summary: "the first seed; 1 unless given" },
   threads: { value: "N", summary: "one for each processor unless given" },
-  scenario: { value: "NAME", summary: `run only one of ${SCENARIO_NAMES.join(", ")}` },
+  scenario: { value: "NAME", summary: `run only one of ${SCENARIOS.join(", ")}` },
 } as const;
 
 /** How many troubles there are in a long history. */
 const LONG_TROUBLES = 40;
+
+/** One in this many short histories simulates operator actions. */
+const OPERATOR_PERIOD = 20;
 
 /** Of so many failures all is told, of others the seed. */
 const TOLD_MAX = 3;
@@ -75,9 +80,9 @@ function main(): Promise<boolean> {
   const given = readArguments(Deno.args, OPTIONS);
   const seed = given.integer("seed", 0) ?? 1;
   const name = given.text("scenario");
-  const scenario = SCENARIO_NAMES.find((each) => each === name);
+  const scenario = SCENARIOS.find((each) => each === name);
   if (name !== undefined && scenario === undefined) {
-    throw new ArgumentError(`--scenario must be one of ${SCENARIO_NAMES.join(", ")}, not ${name}`);
+    throw new ArgumentError(`--scenario must be one of ${SCENARIOS.join(", ")}, not ${name}`);
   }
   const histories = (count: number, troubles?: number) =>
     Array.from(
@@ -85,7 +90,11 @@ function main(): Promise<boolean> {
       (_, i): HistoryWanted => ({ seed: seed + i, troubles, scenario }),
     );
   const long = histories(given.integer("long", 0) ?? 0, LONG_TROUBLES);
-  const short = histories(given.integer("runs", 0) ?? 1000);
+  const short = histories(given.integer("runs", 0) ?? 1000).map((history): HistoryWanted =>
+    history.seed % OPERATOR_PERIOD === 0
+      ? { ...history, scenario: scenario ?? "operator" }
+      : history
+  );
   const threads = given.integer("threads", 1) ?? navigator.hardwareConcurrency;
   return new Simulations([...long, ...short]).run(threads);
 }

@@ -20,10 +20,7 @@ const KINDS: readonly Trouble[] = [
   ...DEFAULT_KINDS,
   "restart",
   "restart",
-  "interruptStartup",
   "isolateController",
-  "isolateController",
-  "failIo",
   "failIo",
   "failIo",
 ];

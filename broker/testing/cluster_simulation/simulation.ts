@@ -28,7 +28,15 @@ export type ScenarioName = keyof typeof SCENARIOS;
 export const SCENARIO_NAMES = Object.keys(SCENARIOS) as readonly ScenarioName[];
 
 /** Consecutive seeds cycle through this list. */
-const SCENARIO_MIX: readonly ScenarioName[] = ["transactions"];
+const SCENARIO_MIX: readonly ScenarioName[] = [
+  "transactions",
+  "metadata",
+  "corruption",
+  "transactions",
+  "metadata",
+  "corruption",
+  "transactions",
+];
 
 export interface HistoryOptions {
   /** The scenario to run (default: selected by the seed). */

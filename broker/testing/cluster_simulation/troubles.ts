@@ -34,14 +34,12 @@ export const DEFAULT_KINDS = [
   "isolate",
   "cutLink",
   "breakConnections",
+  "restartAll",
+  "interruptStartup",
+  "isolateController",
+  "failIo",
 ] as const;
-
-export type Trouble =
-  | typeof DEFAULT_KINDS[number]
-  | "restartAll"
-  | "interruptStartup"
-  | "isolateController"
-  | "failIo";
+export type Trouble = typeof DEFAULT_KINDS[number];
 
 /** These faults cause elections, truncations and checkpoints, so an I/O fault has writes to hit. */
 const CAUSES_OF_WRITES: readonly Trouble[] = [

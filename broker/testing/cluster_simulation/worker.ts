@@ -1,5 +1,6 @@
 /** A thread that simulates clusters for `tools/simulate.ts`, one history after the other. */
 import { BrokenPromiseError, type Counts } from "../simulation/world.ts";
+import { simulateOperator } from "./operator/simulation.ts";
 import { prepareCluster } from "./prepared_cluster.ts";
 import { type ScenarioName, simulateCluster } from "./simulation.ts";
 
@@ -9,7 +10,7 @@ export interface HistoryWanted {
   /** How many troubles there are; as many as the seed says unless given. */
   readonly troubles?: number;
   /** The scenario to run (default: selected by the seed). */
-  readonly scenario?: ScenarioName;
+  readonly scenario?: ScenarioName | "operator";
 }
 
 /** What came of it. */
@@ -29,7 +30,8 @@ const cluster = prepareCluster();
 async function simulate({ seed, troubles, scenario }: HistoryWanted): Promise<HistoryDone> {
   const counts: Counts = new Map();
   try {
-    await simulateCluster(seed, await cluster, counts, { troubles, scenario });
+    if (scenario === "operator") await simulateOperator(seed, counts);
+    else await simulateCluster(seed, await cluster, counts, { troubles, scenario });
     return { counts, failure: null };
   } catch (error) {
     if (error instanceof BrokenPromiseError) return { counts, failure: error.message };
