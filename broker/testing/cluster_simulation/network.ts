@@ -184,7 +184,7 @@ export class Network {
 
   isCut(from: number, to: number): boolean {
     const { cuts, isolated } = this;
-    return cuts.has(`${from} ${to}`) || isolated.has(from) || isolated.has(to);
+    return (cuts.size > 0 && cuts.has(`${from} ${to}`)) || isolated.has(from) || isolated.has(to);
   }
 
   listen(host: Host): Listen {

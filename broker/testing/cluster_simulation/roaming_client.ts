@@ -16,6 +16,12 @@ const PATIENCE_MS = 700;
 /** Between two attempts, in milliseconds. */
 const RETRY_MS = 20;
 
+/** Clients double their backoff up to one of these limits, in milliseconds. */
+const BACKOFFS_MS_MAX = [RETRY_MS, 80, 160];
+
+/** The backoff is reset after this long without a retry, in milliseconds. */
+const BACKOFF_RESET_MS = 300;
+
 /** How long clients rest at most between two pieces of work, in milliseconds: some are busy, others are not. */
 const RESTS_MS_MAX = [50, 100, 300];
 
@@ -38,6 +44,9 @@ export class RoamingClient {
   private readonly epochs = new Map<string, number>();
   private readonly coordinators = new Map<string, number>();
   private readonly restMsMax: number;
+  private readonly backoffMsMax: number;
+  private backoffMs = RETRY_MS;
+  private lastRetryMs = -Infinity;
 
   constructor(
     readonly world: World,
@@ -48,6 +57,7 @@ export class RoamingClient {
   ) {
     this.host = { machine, life: new Life(world.clock) };
     this.restMsMax = world.pick(RESTS_MS_MAX);
+    this.backoffMsMax = world.pick(BACKOFFS_MS_MAX);
   }
 
   /** What `work` comes to, or null where it fails or takes too long. */
@@ -105,7 +115,11 @@ export class RoamingClient {
   }
 
   pause(): Promise<void> {
-    return this.world.pause(this.world.between(RETRY_MS / 2, RETRY_MS));
+    const { world } = this;
+    const isRepeated = world.nowMs - this.lastRetryMs < BACKOFF_RESET_MS;
+    this.backoffMs = isRepeated ? Math.min(2 * this.backoffMs, this.backoffMsMax) : RETRY_MS;
+    this.lastRetryMs = world.nowMs;
+    return world.pause(world.between(this.backoffMs / 2, this.backoffMs));
   }
 
   /** What is done is done, and there is time until the next thing. */

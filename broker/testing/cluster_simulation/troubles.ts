@@ -13,6 +13,10 @@ import { lackingIn } from "./wholeness.ts";
 const SHORT_MS_MAX = 150;
 const LONG_MS_MAX = 1500;
 
+/** The time that a node has to shut down without a quorum, and with one, in milliseconds. */
+const GRACE_MS = 2200;
+const STOP_MS_MAX = 15_000;
+
 /** How many changes of its disk a process gets past, at most, before it is killed at one. */
 const CHANGES_MAX = 100;
 const STARTUP_CHANGES_MAX = 40;
@@ -203,9 +207,21 @@ export class Troubles {
     const machine = this.world.pick(ready);
     // A slow disk prolongs the shutdown, so metadata changes arrive during it.
     if (this.world.chance(30)) this.world.watch(machine.slowDisk(this.last()));
-    await machine.stop();
+    await this.stop(machine);
     await this.last();
     machine.start();
+  }
+
+  /** A graceful shutdown must not stall. Without a quorum it may, and a supervisor then kills the node. */
+  private async stop(machine: Machine): Promise<void> {
+    const { world } = this;
+    const hasQuorum = () => this.up.length > this.machines.length / 2;
+    const timers = [
+      world.clock.schedule(GRACE_MS, () => hasQuorum() || machine.end("killed")),
+      world.clock.schedule(STOP_MS_MAX, () => world.fail(`node ${machine.id} does not shut down`)),
+    ];
+    await machine.stop();
+    for (const timer of timers) timer.cancel();
   }
 
   /** Stops all nodes, each gracefully or not, and starts them in another order. */
@@ -214,7 +230,7 @@ export class Troubles {
     await this.becomeInSync();
     const gracefulPercent = world.pick([50, 100, 100]);
     for (const machine of world.shuffled(machines)) {
-      if (world.chance(gracefulPercent)) await machine.stop();
+      if (world.chance(gracefulPercent)) await this.stop(machine);
       else machine.end("killed");
     }
     world.count("all restarted");
@@ -228,7 +244,7 @@ export class Troubles {
   private async interruptStartup(): Promise<void> {
     const { world } = this;
     const machine = world.pick(this.machines);
-    if (world.chance(50)) await machine.stop();
+    if (world.chance(50)) await this.stop(machine);
     machine.end("killed");
     const started = machine.start().then(() => {});
     if (world.chance(70)) {
