@@ -107,7 +107,10 @@ export class ReplicaFiles {
     const { world, disk } = this;
     const paths = this.paths(".log");
     if (paths.length === 0) return null;
-    const fault = world.pick(Object.keys(SEGMENT_FAULTS) as SegmentFault[]);
+    // A power failure leaves holes, so they are the most common fault after an unclean stop.
+    const fault = this.fsyncedOffset < Infinity && world.chance(30)
+      ? "hole"
+      : world.pick(Object.keys(SEGMENT_FAULTS) as SegmentFault[]);
     const isTail = fault.endsWith("tail");
     const path = isTail || world.chance(40) ? paths.at(-1)! : world.pick(paths);
     const content = disk.readFile(path);

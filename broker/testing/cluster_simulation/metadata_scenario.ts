@@ -64,10 +64,9 @@ export const metadataScenario: Scenario = async (cluster, faults, kinds = KINDS)
   const running = [producer, settings, ...topics]
     .map((each) => world.watch(each.run(() => isOver)));
   await new Troubles(cluster, [WRITTEN], kinds).run(faults);
-  cluster.endFaults();
   isOver = true;
-  await Promise.all(running);
   await cluster.heal();
+  await Promise.all(running);
   const consumer = new Reader(cluster.newClient(), WRITTEN, false);
   await checkConsumed(cluster, consumer, producer.acknowledged);
   await cluster.untilIdle();
