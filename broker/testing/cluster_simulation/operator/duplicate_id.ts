@@ -12,8 +12,8 @@ const POLL_MS = 10;
 /** How long the stray process runs after the last fault, at most. */
 const LINGER_MS_MAX = 2000;
 
-/** A stray process that advertises the original's address may never manage to take over. */
-const TAKEOVER_MS_MAX = 4000;
+/** Longer than a broker session. A stray process that advertises the original's address may never take over. */
+const TAKEOVER_MS_MAX = 6000;
 
 /** The time after which a service manager restarts a process that has exited. */
 const RESTART_MS = 500;
