@@ -8,6 +8,7 @@
  */
 import { afterSockets, type Clock, inLaterTurn } from "../../lib/clock.ts";
 import type { LogOutput } from "../../lib/log_output.ts";
+import { STEP_MS_MAX } from "../../lib/pacer.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { PERCENT_PER_MS } from "../../quota/quota_managers.ts";
 import type { BufferPool } from "./buffer_pool.ts";
@@ -17,9 +18,11 @@ import { LeavingAnswers, type Slot } from "./leaving_answers.ts";
 import type { RequestBuffers } from "./request_buffers.ts";
 import {
   type FileSender,
+  LARGE_PIECE_BYTES,
   type OutgoingResponse,
   type RequestTimes,
   ResponseStream,
+  SMALL_PIECE_BYTES,
 } from "./response.ts";
 
 /** How many Produce requests of one connection may wait for their acknowledgements. */
@@ -27,14 +30,6 @@ const PRODUCE_REQUESTS_IN_FLIGHT_MAX = 64;
 
 /** After so many pieces of files that a fast reader takes, requests of others are looked for. */
 const FILE_PIECES_PER_TURN = 8;
-
-/**
- * Answers leave in pieces of these sizes, in bytes: a larger one is taken for what does not fit a
- * small one, while there is memory enough. The small one has room for a batch as producers make them
- * (`batch.size` is 16 KiB) and what is around it.
- */
-const SMALL_PIECE_BYTES = 32 * 1024;
-const LARGE_PIECE_BYTES = 1024 * 1024;
 
 /** How long a client that sends nothing more may wait for its last answers, in milliseconds. */
 const LINGER_MS_MAX = 30_000;
@@ -283,7 +278,8 @@ export class Connection {
   private async write(): Promise<void> {
     // What is answered in the same turn leaves in the same write.
     await Promise.resolve();
-    const { outputPool } = this.options;
+    const { outputPool, clock } = this.options;
+    let yieldAtMs: number | null = null;
     const next = () => this.nextResponse();
     const fill = () => this.responses.fill(piece, next);
     let piece = outputPool.lend(SMALL_PIECE_BYTES);
@@ -301,6 +297,12 @@ export class Connection {
           outputPool.giveBack(piece);
           piece = outputPool.lend(LARGE_PIECE_BYTES);
         }
+        if (!isMidResponse) continue;
+        // A write to a socket with free buffer space completes without yielding to other sockets.
+        yieldAtMs ??= clock.monotonic() + STEP_MS_MAX;
+        if (clock.monotonic() < yieldAtMs) continue;
+        await new Promise<void>((resolve) => afterSockets(clock, resolve));
+        yieldAtMs = null;
       }
     } finally {
       outputPool.giveBack(piece);

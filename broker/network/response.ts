@@ -129,6 +129,17 @@ export interface FileSender {
   sendFile?(...part: Parameters<SendFile>): ReturnType<SendFile>;
 }
 
+/**
+ * Answers leave in pieces of these sizes, in bytes: a larger one is taken for what does not fit a
+ * small one, while there is memory enough. The small one has room for a batch as producers make them
+ * (`batch.size` is 16 KiB) and what is around it.
+ */
+export const SMALL_PIECE_BYTES = 32 * 1024;
+export const LARGE_PIECE_BYTES = 1024 * 1024;
+
+/** The most partitions whose records one call of `fill` copies: each may have to open and read a cold file. */
+const SLOTS_PER_FILL_MAX = 32;
+
 /** The answers of one connection on their way into pieces. */
 export class ResponseStream {
   private current: Encoded | null = null;
@@ -136,6 +147,7 @@ export class ResponseStream {
   private taken = 0;
   private slot = 0;
   private slotTaken = 0;
+  private slotsLeft = Infinity;
 
   constructor(private readonly connection: FileSender = {}) {}
 
@@ -188,6 +200,7 @@ export class ResponseStream {
    * anything else before it. Throws where record data is no longer there.
    */
   fill(piece: Uint8Array, next: () => OutgoingResponse | null): number {
+    this.slotsLeft = SLOTS_PER_FILL_MAX;
     let at = this.current === null ? 0 : this.take(piece, 0);
     while (this.current === null && piece.length - at >= PIECE_REST_BYTES) {
       const response = next();
@@ -225,7 +238,8 @@ export class ResponseStream {
         this.current = null;
         break;
       }
-      if (at > 0 && this.isOnFile(slot)) break;
+      if (at > 0 && (this.slotsLeft <= 0 || this.isOnFile(slot))) break;
+      this.slotsLeft--;
       at = this.takeSlot(slot, piece, at);
     }
     return at;

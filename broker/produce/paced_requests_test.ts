@@ -6,9 +6,10 @@ import { MemoryFiles } from "../../lib/memory_files.ts";
 import { patchMethod } from "../../lib/patches.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { batchOf, fetchPartitions, NAMED_VERSION, valuesIn } from "../testing/records.ts";
+import { LogSlice } from "../../storage/log_slice.ts";
 import { createTopic, TestBroker } from "../testing/test_broker.ts";
 
-const INDEXES = Array.from({ length: 60 }, (_, index) => index);
+const INDEXES = Array.from({ length: 100 }, (_, index) => index);
 const ALL = INDEXES.map((partition) => ({ topic: "t", partition }));
 
 /** A node on which each call of a partition's method takes one virtual millisecond. */
@@ -33,6 +34,7 @@ async function slowNode(
   return {
     client,
     calls,
+    work: (ms: number) => workedMs += ms,
     async [Symbol.asyncDispose]() {
       undo();
       await node[Symbol.asyncDispose]();
@@ -68,4 +70,30 @@ Deno.test("paced fetch: a large request yields, and does not miss a write to a p
   const [{ records }] = await fetchPartitions(slow.client, ALL, { maxWaitMs: 30_000 });
   assertEquals(valuesIn(records), ["meanwhile"]);
   assert(slow.calls.mostWithoutYield < 20, `${slow.calls.mostWithoutYield} reads in a row`);
+});
+
+Deno.test("paced fetch: copying the records of many partitions into the response yields", async () => {
+  await using slow = await slowNode("append");
+  const partitionData = INDEXES.map((index) => ({ index, records: batchOf([`${index}`]) }));
+  const topicData = [{ name: "t", partitionData }];
+  await slow.client.request(Produce, NAMED_VERSION, { acks: -1, timeoutMs: 10_000, topicData });
+  let copies = 0;
+  let copiesBeforeTimer = 0;
+  const undo = patchMethod(
+    LogSlice,
+    "copyTo",
+    (copyTo) =>
+      function (target: Uint8Array, from: number) {
+        if (copies++ === 0) setTimeout(() => copiesBeforeTimer = copies);
+        slow.work(1);
+        return copyTo.call(this, target, from);
+      },
+  )();
+  try {
+    const partitions = await fetchPartitions(slow.client, ALL);
+    assertEquals(partitions.map(({ records }) => valuesIn(records)), INDEXES.map((i) => [`${i}`]));
+  } finally {
+    undo();
+  }
+  assert(0 < copiesBeforeTimer && copiesBeforeTimer < INDEXES.length, `${copiesBeforeTimer}`);
 });
