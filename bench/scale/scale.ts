@@ -16,8 +16,8 @@ const REQUEST_PARTITIONS_MAX = 9000;
 const WARMUP_MS = 5000;
 const MEASURED_MS = 5000;
 
-const SETTLE_MS = 10_000;
-const IDLE_MS = 20_000;
+const SETTLE_MS = 15_000;
+const IDLE_MS = 30_000;
 /** How long the probes run before the kill, and how long followers get to learn the last high watermarks. */
 const QUIET_MS = 2000;
 

@@ -1,5 +1,6 @@
 /** The client side of the scale benchmark: it remembers every acknowledged record, to check the replicas at the end. */
 import { ClusterClient, mayPass, requireNoError } from "../../client/cluster.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
@@ -228,7 +229,16 @@ export class Workload implements Disposable {
     const firstOffset = (key: string) => this.acknowledged.get(key)?.keys().next().value ?? 0;
     for (const id of this.nodes.ids) {
       const stored = new Map<string, string>();
-      for (const { key, data } of await this.fetch(id, partitions, firstOffset)) {
+      let read: Awaited<ReturnType<Workload["fetch"]>> = [];
+      await this.until(`reads from node ${id}`, POLL_MS, async () => {
+        read = await this.fetch(id, partitions, firstOffset);
+        // An offset that is out of range is a loss. Other errors say nothing about the records.
+        for (const { data: { errorCode } } of read) {
+          if (errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) requireNoError(errorCode);
+        }
+        return true;
+      });
+      for (const { key, data } of read) {
         for (const batch of batchesOf(data.records ?? new Uint8Array(0))) {
           for (const { offset, value } of readRecords(batch)) {
             stored.set(`${key}@${offset}`, new TextDecoder().decode(value!));
