@@ -2,6 +2,7 @@ import { TestBroker } from "../../broker/testing/test_broker.ts";
 import { ClusterClient } from "../../client/cluster.ts";
 import { readMinIsr } from "../../client/min_isr.ts";
 import { assertEquals, assertStringIncludes } from "../../lib/assert.ts";
+import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
 import { lines, run } from "../testing/run.ts";
 import { readMinIsrOneTopics } from "./min_isr.ts";
 
@@ -72,4 +73,33 @@ Deno.test("readMinIsrOneTopics() lists only topics with several replicas and a m
     replicas: i < 2 ? [1, 2] : [1],
   }));
   assertEquals(await readMinIsrOneTopics(node.client, partitions), ["pinned"]);
+});
+
+Deno.test("cluster rebalance: succeeds with a warning if it may not change configs", async () => {
+  await using node = await TestBroker.start({
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+  });
+  const [CLUSTER, LITERAL, ALTER, ALLOW] = [4, 3, 7, 3];
+  await (await node.connect()).request(CreateAcls, 3, {
+    creations: [{
+      resourceType: CLUSTER,
+      resourceName: "kafka-cluster",
+      resourcePatternType: LITERAL,
+      principal: "User:ANONYMOUS",
+      host: "*",
+      operation: ALTER,
+      permissionType: ALLOW,
+    }],
+  });
+  const { code, err } = await run(
+    "cluster",
+    "rebalance",
+    "-r",
+    "3",
+    "-b",
+    `127.0.0.1:${node.port}`,
+  );
+  assertEquals(code, 0, err);
+  assertStringIncludes(err, "min.insync.replicas was not raised (CLUSTER_AUTHORIZATION_FAILED)");
 });

@@ -2,6 +2,7 @@
 import type { ClusterClient } from "../../client/cluster.ts";
 import { applyMinIsr, planConfiguredMinIsr } from "../../client/min_isr.ts";
 import type { Arguments } from "../../lib/args.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import { type Command, ExitCode, InputError, noArguments, onlyArgument } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connect.ts";
 import { complain, counted, printLine } from "../output.ts";
@@ -69,9 +70,20 @@ async function carryOut(args: Arguments, cluster: ClusterClient, plan: Plan): Pr
 
 /** Must run after the replicas are copied: until then, a higher minimum would block acks=all. */
 async function raiseMinIsr(args: Arguments, cluster: ClusterClient): Promise<void> {
-  const changes = await cluster.retrying(() => planConfiguredMinIsr(cluster));
-  if (!args.has("dry-run")) await cluster.retrying(() => applyMinIsr(cluster, changes));
-  printMinIsrChanges(changes);
+  try {
+    const changes = await cluster.retrying(() => planConfiguredMinIsr(cluster));
+    if (!args.has("dry-run")) await cluster.retrying(() => applyMinIsr(cluster, changes));
+    printMinIsrChanges(changes);
+  } catch (error) {
+    // Rebalancing itself needs only the Alter permission, and has succeeded.
+    if (!(error instanceof KafkaError && error.errorName.endsWith("AUTHORIZATION_FAILED"))) {
+      throw error;
+    }
+    complain(
+      `min.insync.replicas was not raised (${error.errorName}); run "takhin cluster set-min-isr" ` +
+        "with the DescribeConfigs and AlterConfigs permissions",
+    );
+  }
 }
 
 export const clusterRebalance: Command = {
