@@ -12,6 +12,10 @@ import { ReplicaProducer } from "./replica_producer.ts";
 
 const STEPS = 30;
 const NODES = [1, 2, 3];
+const CONTROLLER = 0;
+
+/** One in this many histories starts with an ISR shrink that the controller never receives. */
+const LOST_SHRINK_PERIOD = 4;
 
 export class ReplicaHistory {
   private readonly random: SeededRandom;
@@ -19,7 +23,7 @@ export class ReplicaHistory {
   private readonly checker: ReplicaChecker;
   private readonly producers: ReplicaProducer[];
 
-  constructor(seed: number) {
+  constructor(private readonly seed: number) {
     this.random = new SeededRandom(seed);
     this.cluster = new ReplicaCluster({ nodes: NODES });
     this.cluster.latencyMs = () => {
@@ -88,6 +92,23 @@ export class ReplicaHistory {
     cluster.inform();
   }
 
+  /**
+   * The leader loses its links to the controller and to its successor, proposes to remove the successor from the
+   * ISR, and is then replaced by it. Random events rarely coincide like this while the ISR is complete.
+   */
+  private async loseShrink(): Promise<void> {
+    const { cluster } = this;
+    const [leader, successor] = NODES;
+    cluster.cut(leader, CONTROLLER);
+    cluster.cut(leader, successor);
+    cluster.cut(successor, leader);
+    await this.pass(2500);
+    cluster.fence(leader);
+    await this.pass(50);
+    cluster.heal();
+    this.elect(leader);
+  }
+
   private async pass(ms: number): Promise<void> {
     for (let at = 0; at < ms; at += 5) {
       for (const producer of this.producers) {
@@ -104,6 +125,7 @@ export class ReplicaHistory {
     await this.cluster.startAll();
     this.cluster.createTopic("t", [NODES], { "min.insync.replicas": "2" });
     await this.pass(50);
+    if (this.seed % LOST_SHRINK_PERIOD === 0) await this.loseShrink();
     for (let step = 0; step < STEPS; step++) {
       await this.happen();
       const { random } = this;
