@@ -9,7 +9,11 @@
 import { assertEquals, assertRejects } from "../lib/assert.ts";
 import { CLUSTER_FAULTS } from "./testing/cluster_simulation/faults.ts";
 import { prepareCluster } from "./testing/cluster_simulation/prepared_cluster.ts";
-import { type ScenarioName, simulateCluster } from "./testing/cluster_simulation/simulation.ts";
+import {
+  SCENARIO_NAMES,
+  type ScenarioName,
+  simulateCluster,
+} from "./testing/cluster_simulation/simulation.ts";
 import { BrokenPromiseError, type Counts } from "./testing/simulation/world.ts";
 
 const RUNS = Number(Deno.env.get("CLUSTER_RUNS") ?? 10);
@@ -31,8 +35,10 @@ Deno.test("cluster: what was acknowledged is there once and in order, and all he
 
 Deno.test("cluster: a seed of the simulation gives the same run again", async () => {
   const cluster = await prepareCluster();
-  const first = await simulateCluster(SEED, cluster, new Map());
-  assertEquals(await simulateCluster(SEED, cluster, new Map()), first);
+  for (const scenario of SCENARIO_NAMES) {
+    const first = await simulateCluster(SEED, cluster, new Map(), { scenario });
+    assertEquals(await simulateCluster(SEED, cluster, new Map(), { scenario }), first);
+  }
 });
 
 for (const [name, { plant, kinds, scenario = "transactions" }] of Object.entries(CLUSTER_FAULTS)) {

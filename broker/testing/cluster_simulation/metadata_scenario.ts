@@ -64,6 +64,8 @@ export const metadataScenario: Scenario = async (cluster, faults, kinds = KINDS)
   const running = [producer, settings, ...topics]
     .map((each) => world.watch(each.run(() => isOver)));
   await new Troubles(cluster, [WRITTEN], kinds).run(faults);
+  // The last fault may have restarted a node that is still loading its logs.
+  await world.pause(world.between(1, LOADING_MS_MAX));
   isOver = true;
   await cluster.heal();
   await Promise.all(running);

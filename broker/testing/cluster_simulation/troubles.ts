@@ -80,10 +80,11 @@ export class Troubles {
     const { world } = this;
     const all: Promise<void>[] = [];
     for (let i = 0; i < count; i++) {
+      // Time without faults is the least useful, so this pause is shorter than most faults.
+      if (i > 0) await world.pause(world.between(1, SHORT_MS_MAX * (world.chance(70) ? 1 : 6)));
       const trouble = world.watch(this[world.pick(this.kinds)]());
       all.push(trouble);
       await (world.chance(70) ? trouble : world.pause(world.between(1, LONG_MS_MAX)));
-      await this.last();
     }
     await Promise.all(all);
   }
