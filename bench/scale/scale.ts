@@ -13,7 +13,8 @@ const TOPIC_PARTITIONS_MAX = 1000;
 /** A CreateTopics request may result in at most 10,000 records, including those for topics and configs. */
 const REQUEST_PARTITIONS_MAX = 9000;
 
-const WARMUP_MS = 5000;
+/** Enough for the JIT compiler to settle. A cold baseline would make the latency ratio look better than it is. */
+const WARMUP_WRITES = 10_000;
 const MEASURED_MS = 5000;
 
 const SETTLE_MS = 15_000;
@@ -133,7 +134,7 @@ class ScaleRun {
     const latencies: number[] = [];
     let writes = 0;
     const write = () => this.workload.produce([this.small[writes++ % this.small.length]]);
-    for (const endMs = performance.now() + WARMUP_MS; performance.now() < endMs;) await write();
+    while (writes < WARMUP_WRITES) await write();
     const cpuMs = this.startCpuMeter();
     for (const endMs = performance.now() + MEASURED_MS; performance.now() < endMs;) {
       const startMs = performance.now();
