@@ -81,7 +81,8 @@ export class CorruptedPartition {
   /** The corruptions that the victim has not removed from its disk. */
   private get remaining(): Corruption[] {
     const { corruptions, victim } = this.round;
-    return corruptions.filter((corruption) => corruption.remainsOn(victim.disk));
+    // A new corruption is added only after the previous one is gone, and may have the same bytes.
+    return corruptions.slice(-1).filter((corruption) => corruption.remainsOn(victim.disk));
   }
 
   /** Called before a machine starts. */
