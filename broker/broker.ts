@@ -9,6 +9,7 @@ import { afterSockets, inLaterTurn } from "../lib/clock.ts";
 import { descriptorLimit } from "../lib/descriptor_limit.ts";
 import { hostPort } from "../lib/ip_address.ts";
 import { Pacer } from "../lib/pacer.ts";
+import { KafkaError } from "../protocol/errors.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import type { LogManager } from "../storage/log_manager.ts";
 import { answerOwn } from "./answer.ts";
@@ -214,7 +215,10 @@ export class Broker {
     await this.replicas.directoriesReported();
     await lifecycle.unfence();
     if (controller.isActive) {
-      await controller.decide((context) => markRecovered(this.nodeId, context));
+      // After a controller failover, the next ISR update of each partition reports the recovery.
+      await controller.decide((context) => markRecovered(this.nodeId, context)).catch((error) => {
+        if (!(error instanceof KafkaError && error.errorName === "NOT_CONTROLLER")) throw error;
+      });
     }
     this.coordinators.start();
     this.server.start("broker");
