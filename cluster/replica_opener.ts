@@ -25,6 +25,9 @@ import type { StartupLogs } from "./startup_logs.ts";
 /** A replica whose log cannot be used until the next start. */
 export const OFFLINE = Symbol("offline");
 
+const HEALS_ITSELF = "the log is replicated again automatically once another replica leads; " +
+  "repair it only if the partition stays without a leader";
+
 export type Replica = Partition | CorruptReplica | typeof OFFLINE;
 
 export interface ReplicaOpenerOptions {
@@ -62,8 +65,9 @@ export class ReplicaOpener {
       if (!isChecked) return replica;
       if (!this.rememberLoss(replica, expectedEnd) && !recovered?.isTruncated) return replica;
     } catch (error) {
-      this.logFailure(name, error);
-      if (!isChecked || !isCorruption(error)) replica = OFFLINE;
+      const canHeal = isChecked && isCorruption(error);
+      this.logFailure(name, error, canHeal);
+      if (!canHeal) replica = OFFLINE;
       else {
         replica = new CorruptReplica(topic.name, topic.id, index, state, recovered?.readableEnd);
         replication.comparison.expectEnd(replica, expectedEnd);
@@ -114,7 +118,7 @@ export class ReplicaOpener {
     }
   }
 
-  private logFailure(name: string, error: unknown): void {
+  private logFailure(name: string, error: unknown, canHeal: boolean): void {
     if (error instanceof KafkaError && error.errorName === "KAFKA_STORAGE_ERROR") {
       this.unreachable++;
       return;
@@ -122,6 +126,7 @@ export class ReplicaOpener {
     this.options.logger.error("log cannot be opened; the partition is offline", {
       log: name,
       error: error instanceof Error ? error.message : String(error),
+      ...canHeal && { note: HEALS_ITSELF },
     });
   }
 
