@@ -23,6 +23,8 @@ export interface CheckpointFileOptions {
   readonly loaded: Offsets;
   /** Adds the current offsets to the map. */
   readonly collect: (offsets: Offsets) => Steps<void>;
+  /** Whether `collect` is certain to yield these offsets. It allocates nothing per partition. */
+  readonly isUnchanged: (offsets: Offsets) => Steps<boolean>;
   /** Whether the directory may still be written. */
   readonly isWritable: () => boolean;
   /** Called when a write fails, before its promise rejects. */
@@ -100,8 +102,7 @@ export class CheckpointFile {
     try {
       for (;;) {
         this.requireWritable();
-        const offsets: Offsets = this.inFlight = new Map();
-        const prepared = pacer.run(this.prepare(offsets));
+        const prepared = pacer.run(this.prepare());
         const content = prepared instanceof Promise ? await prepared : prepared;
         this.requireWritable();
         try {
@@ -113,7 +114,7 @@ export class CheckpointFile {
           await pause(clock, RETRY_MS);
           continue;
         }
-        this.onDisk = offsets;
+        this.onDisk = this.inFlight ?? this.onDisk;
         this.inFlight = null;
         this.hasBeenWritten = true;
         this.isUncertain = false;
@@ -136,10 +137,15 @@ export class CheckpointFile {
   }
 
   /** Returns the new content, or null if the file is up to date. */
-  private *prepare(offsets: Offsets): Steps<Uint8Array | null> {
+  private *prepare(): Steps<Uint8Array | null> {
+    const isKnown = this.hasBeenWritten && !this.isUncertain;
+    // On an idle node, a new map every few seconds would cause most of the garbage collection.
+    if (isKnown && this.inFlight === null && (yield* this.options.isUnchanged(this.onDisk))) {
+      return null;
+    }
+    const offsets: Offsets = this.inFlight = new Map();
     yield* this.options.collect(offsets);
-    const isCurrent = this.hasBeenWritten && !this.isUncertain &&
-      (yield* areEqual(offsets, this.onDisk));
+    const isCurrent = isKnown && (yield* areEqual(offsets, this.onDisk));
     return isCurrent ? null : yield* serialize(offsets);
   }
 }

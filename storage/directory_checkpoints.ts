@@ -28,6 +28,9 @@ const FILE_NAMES = {
 
 export type CheckpointKind = keyof typeof FILE_NAMES;
 
+/** Comparing one offset costs less than yielding does. */
+const LOGS_PER_STEP = 64;
+
 const KINDS = Object.keys(FILE_NAMES) as CheckpointKind[];
 
 export interface DirectoryCheckpointsOptions {
@@ -60,6 +63,7 @@ export class DirectoryCheckpoints {
       path: joinPath(directory.path, FILE_NAMES[kind]),
       loaded,
       collect: (offsets) => this.collect(kind, offsets),
+      isUnchanged: (offsets) => this.isUnchanged(kind, offsets),
       isWritable: () => directory.isWritable,
       onFailure: (error) => options.onFailure(directory, error),
       onRetry: (error) => options.onRetry(directory, error),
@@ -130,15 +134,32 @@ export class DirectoryCheckpoints {
     }
   }
 
+  /** The log's entry in a checkpoint, if it has one. */
+  private entryOf(kind: CheckpointKind, log: PartitionLog): number | undefined {
+    // The name of the first segment already records a log start offset that equals it.
+    const isImplied = kind === "logStartOffsets" && log.logStartOffset <= log.firstSegmentOffset;
+    return isImplied ? undefined : this.offsetOf(kind, log);
+  }
+
+  private *isUnchanged(kind: CheckpointKind, offsets: Offsets): Steps<boolean> {
+    const { logs, state } = this.directory;
+    if (state[kind].size > 0) return false; // Only `collect` handles logs that are not open.
+    let [visited, entries] = [0, 0];
+    for (const log of logs) {
+      const offset = this.entryOf(kind, log);
+      if (offset !== offsets.get(log.name)) return false;
+      if (offset !== undefined) entries++;
+      if (++visited % LOGS_PER_STEP === 0) yield;
+    }
+    return entries === offsets.size;
+  }
+
   private *collect(kind: CheckpointKind, offsets: Offsets): Steps<void> {
     const { logs, state } = this.directory;
-    const isStart = kind === "logStartOffsets";
     for (const log of logs) {
       if (kind !== "cleanedOffsets") state[kind].delete(log.name);
-      const offset = this.offsetOf(kind, log);
-      // The name of the first segment already records a log start offset that equals it.
-      const isImplied = isStart && log.logStartOffset <= log.firstSegmentOffset;
-      if (offset !== undefined && !isImplied) offsets.set(log.name, offset);
+      const offset = this.entryOf(kind, log);
+      if (offset !== undefined) offsets.set(log.name, offset);
       yield;
     }
     yield* this.collectUnopened(kind, offsets);
