@@ -189,7 +189,9 @@ export class RaftNode {
     if (peers !== undefined) await this.files.sync();
     const own = peers?.voters.find(({ id, host }) => id === nodeId && host !== "");
     const joinMarker = new JoinMarker(files, directory);
-    if (own !== undefined && this.log.endOffset === 0) await joinMarker.set();
+    // The only configured voter has no quorum to join.
+    const mustJoin = own !== undefined && peers!.voters.length > 1;
+    if (mustJoin && this.log.endOffset === 0) await joinMarker.set();
     const ownEndpoints = endpoints.map((each) =>
       each.name === peers?.listenerName ? { ...each, ...own } : each
     );
