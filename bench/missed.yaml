@@ -75,3 +75,7 @@ Metrics and console:
   "a producer's p99 beside an open overview and a search : alone": >-
     Browser, search, load generator and node share two cores. Each piece of a search is a new buffer, and these
     have the node's garbage collector stop it for 2 to 5 ms now and then.
+Three nodes with many partitions:
+  idle CPU of the busiest node: >-
+    The measurement starts 15 s after a write to every partition. In a separate profile, most 5-second intervals
+    cost 1.5 to 2 % of a core, and garbage collection took over half of the busy time, in spikes of about 250 ms.
