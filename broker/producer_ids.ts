@@ -3,7 +3,7 @@ import { ErrorCode, errorName, KafkaError } from "../protocol/errors.ts";
 import { AllocateProducerIds } from "../protocol/messages/67_allocate_producer_ids.ts";
 import type { ControllerChannel } from "./controller_channel.ts";
 
-/** How long a client waits for a block before it is told to retry, in milliseconds. */
+/** How long a client waits for a block before it gets a retriable error, in milliseconds. */
 const ALLOCATION_TIMEOUT_MS = 3_000;
 
 export class ProducerIds {

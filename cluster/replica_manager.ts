@@ -6,7 +6,6 @@ import type { TopicTraffics } from "../metrics/topic_traffic.ts";
 import { atOnce, type Pacer, type Steps } from "../lib/pacer.ts";
 import { type ErrorName, KafkaError } from "../protocol/errors.ts";
 import type { PartitionLog } from "../storage/log.ts";
-import type { LogManager } from "../storage/log_manager.ts";
 import { canHaveFuture, partitionDirectoryName } from "../storage/topic_partition.ts";
 import { claimFolders } from "./claimed_folders.ts";
 import { CorruptReplica } from "./corrupt_replica.ts";
@@ -33,7 +32,6 @@ import { StartupLogs } from "./startup_logs.ts";
 import { TopicLogConfigs } from "./topic_log_configs.ts";
 
 export interface ReplicaManagerOptions extends ReplicationOptions, ReplicaDirectoriesOptions {
-  readonly logs: LogManager;
   readonly pacer: Pacer;
   /** Where partitions count; absent: nowhere. */
   readonly traffic?: TopicTraffics;

@@ -1,7 +1,7 @@
 /**
  * What a controller does about its own place among the voters (KIP-853). One whose disk was replaced is somebody
  * else to the quorum: it replaces the old voter once it has the log and the old voter has stopped fetching. One
- * that has moved says where it is now.
+ * that has moved reports its new endpoints.
  */
 import { atMost, type Clock, type Timer } from "../lib/clock.ts";
 import type { LogOutput } from "../lib/log_output.ts";

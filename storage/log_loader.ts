@@ -82,7 +82,7 @@ export function tryLoadLog(
 ): PartitionLog | RecoveryJob {
   const { files } = environment;
   files.makeDirectory(options.directory);
-  // Files are asked for by this list: one that is not there costs much more to look for.
+  // One listing is much cheaper than probing for each file that may be missing.
   const names = fileNames(files, options.directory);
   if (names.size === 0) return createLog(environment, options);
   if (options.isReplicated) requireSegments(files, names, options);

@@ -38,7 +38,7 @@ export class InSyncProbe {
     const counts = this.counts.get(topicsById) ?? pacer.run(countPending(topicsById, nodeId));
     this.counts.set(topicsById, counts);
     const { leaderless, outOfSync } = await counts;
-    // The controller may not know yet, and it never learns of a single corrupt log.
+    // The controller may not know yet, and it is never notified of a corrupt unreplicated log.
     const { offline } = replicas.countReplicas();
     if (offline > 0) return `offline replicas: ${offline}`;
     if (leaderless > 0) return `partitions without a leader: ${leaderless}`;

@@ -35,7 +35,7 @@ export interface PartitionImage {
 
 /**
  * The replicas that compare logs to nominate a leader, because no replica is known to have all
- * committed records (ADR 11). The controller elects a partition's only replica by itself.
+ * committed records (ADR 11). A partition's only replica is elected without a comparison.
  */
 export function candidatesOf(partition: PartitionImage): readonly number[] {
   const { isr, elr, lastKnownElr, replicas } = partition;
