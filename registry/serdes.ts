@@ -10,11 +10,26 @@ import { Registration } from "./core/registering.ts";
 import type { StoredSchema } from "./core/state.ts";
 import type { ChangeAudit } from "./audit.ts";
 import { type Registry, type RegistryView, sharedRegistry } from "./registry.ts";
-import { type ParsedSchema, type SchemaSource, type SchemaType } from "./schemas/parsed_schema.ts";
+import type {
+  DecodeOptions,
+  EncodeOptions,
+  ParsedSchema,
+  SchemaSource,
+  SchemaType,
+} from "./schemas/parsed_schema.ts";
 import { withParsers } from "./schemas/parsers.ts";
-import { type Header, markOf, PREFIX_BYTES, readData, type SchemaMark } from "./schemas/payload.ts";
+import {
+  type Header,
+  markOf,
+  type PayloadWithHeader,
+  PREFIX_BYTES,
+  readData,
+  type SchemaMark,
+  withGuidHeader,
+} from "./schemas/payload.ts";
 
-export { type Header, headerOfGuid } from "./schemas/payload.ts";
+export { type Header, headerOfGuid, type PayloadWithHeader } from "./schemas/payload.ts";
+export type { DecodeOptions, EncodeOptions } from "./schemas/parsed_schema.ts";
 
 /** An id that is not known is looked for in what was written since, but not for each record, in milliseconds. */
 const UNKNOWN_MS = 1000;
@@ -113,12 +128,13 @@ export class Serdes {
     topic: string,
     isKey: boolean,
     headers: readonly Header[] = [],
+    options?: DecodeOptions,
   ): Promise<DecodedData | null> {
     const marked = markOf(payload, isKey, headers);
     const schema = marked && await this.schemaOf(marked.mark, topic, isKey);
     if (schema === null) return null;
     const { parsed, id, subject, version, type } = schema;
-    const json = readData(parsed, marked!.data);
+    const json = readData(parsed, marked!.data, options);
     return json === null ? null : { json, schemaId: id, subject, version, type };
   }
 
@@ -144,12 +160,25 @@ export class Serdes {
   }
 
   /** A payload with the schema's id before the data. Throws `SchemaDataError`. */
-  encode({ id, parsed }: RegisteredSchema, json: string): Uint8Array {
-    const data = parsed.fromJson(json);
+  encode({ id, parsed }: RegisteredSchema, json: string, options?: EncodeOptions): Uint8Array {
+    const data = parsed.fromJson(json, options);
     const payload = new Uint8Array(PREFIX_BYTES + data.length);
     new DataView(payload.buffer).setUint32(1, id);
     payload.set(data, PREFIX_BYTES);
     return payload;
+  }
+
+  /**
+   * Like `encode`, but identifies the schema by its GUID in a record header. The caller must replace any
+   * existing header of that name. Throws `SchemaDataError`.
+   */
+  encodeWithHeader(
+    { guid, parsed }: RegisteredSchema,
+    json: string,
+    isKey: boolean,
+    options?: EncodeOptions,
+  ): PayloadWithHeader {
+    return withGuidHeader(parsed, guid, parsed.fromJson(json, options), isKey);
   }
 }
 

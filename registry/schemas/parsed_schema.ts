@@ -43,6 +43,23 @@ export interface TaggedEntity {
 /** How strictly JSON Schemas are compared (`compatibilityPolicy`). */
 export type CompatibilityPolicy = "STRICT" | "LENIENT" | "LOGICAL";
 
+export interface DecodeOptions {
+  /**
+   * Render Avro decimals as exact JSON numbers, and dates, times and timestamps as ISO 8601 strings
+   * (default: the underlying type, as in Avro's JSON encoding).
+   */
+  readonly logicalTypes?: boolean;
+}
+
+export interface EncodeOptions {
+  /** Accept the readable forms of Avro logical types in addition to the underlying types. */
+  readonly logicalTypes?: boolean;
+  /** The full name of the Protobuf message (default: the first). Other schema types ignore it. */
+  readonly message?: string;
+  /** Add JSON Schema defaults for missing properties, as Confluent's REST proxy does (default: false). */
+  readonly addDefaults?: boolean;
+}
+
 export interface ParsedSchema {
   readonly type: SchemaType;
   /** The text by which two schemas are the same one. */
@@ -62,11 +79,13 @@ export interface ParsedSchema {
    * Data as JSON text, with every number exact. For Protobuf the payload begins with its message indexes.
    * Throws `SchemaDataError`.
    */
-  toJson(payload: Uint8Array): string;
+  toJson(payload: Uint8Array, options?: DecodeOptions): string;
   /** The shape of what `toJson` returned for this payload; absent if that is plain JSON. */
   jsonShape?(payload: Uint8Array): JsonShape | null;
   /** The payload for such a text. Throws `SchemaDataError`, which names the place. */
-  fromJson(json: string): Uint8Array;
+  fromJson(json: string, options?: EncodeOptions): Uint8Array;
+  /** The full names of a Protobuf schema's messages, including nested ones but not map entries. */
+  messageNames?(): readonly string[];
   /**
    * By which `RecordNameStrategy` names the subject of such a payload: a record's or message's full name, or the
    * title of a JSON Schema. Null where there is none.

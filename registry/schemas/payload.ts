@@ -2,7 +2,7 @@
 import { concatenate } from "../../lib/bytes.ts";
 import { hyphenatedUuid } from "../../lib/uuid.ts";
 import type { JsonShape } from "./json_shape.ts";
-import { type ParsedSchema, SchemaDataError } from "./parsed_schema.ts";
+import { type DecodeOptions, type ParsedSchema, SchemaDataError } from "./parsed_schema.ts";
 
 const MAGIC_ID = 0;
 const MAGIC_GUID = 1;
@@ -51,23 +51,65 @@ function markAtStart(bytes: Uint8Array): MarkedPayload | null {
   return { mark: { guid: hyphenatedUuid(bytes.subarray(1, end)) }, data: bytes.subarray(end) };
 }
 
+/** A key or value without a prefix, and the record header that identifies its schema. */
+export interface PayloadWithHeader {
+  readonly payload: Uint8Array;
+  readonly header: readonly [name: string, value: Uint8Array];
+}
+
+/** The inverse of `markOf` for a GUID in a header. `data` is the result of `fromJson`. */
+export function withGuidHeader(
+  { type }: ParsedSchema,
+  guid: string,
+  data: Uint8Array,
+  isKey: boolean,
+): PayloadWithHeader {
+  const split = type === "PROTOBUF" ? messageIndexesLength(data) : 0;
+  const id = Uint8Array.fromHex(guid.replaceAll("-", ""));
+  const value = concatenate([Uint8Array.of(MAGIC_GUID), id, data.subarray(0, split)]);
+  return { payload: data.subarray(split), header: [headerOfGuid(isKey), value] };
+}
+
+/** The size in bytes of Protobuf message indexes: a zigzag varint count, followed by that many varints. */
+function messageIndexesLength(data: Uint8Array): number {
+  let at = 0;
+  const varint = () => {
+    let value = 0;
+    for (let factor = 1;; factor *= 0x80) {
+      const byte = data[at++];
+      value += (byte & 0x7f) * factor;
+      if (!(byte & 0x80)) return value;
+    }
+  };
+  for (let count = varint() / 2; count > 0; count--) varint();
+  return at;
+}
+
 export interface RenderedData {
   readonly json: string;
   readonly shape: JsonShape | null;
 }
 
 /** Data as JSON; null where it does not fit the schema. */
-export function readData(parsed: ParsedSchema, data: Uint8Array): string | null {
-  return renderData(parsed, data)?.json ?? null;
+export function readData(
+  parsed: ParsedSchema,
+  data: Uint8Array,
+  options?: DecodeOptions,
+): string | null {
+  return renderData(parsed, data, options)?.json ?? null;
 }
 
 /** Like `readData`, with the shape of the JSON. */
-export function renderData(parsed: ParsedSchema, data: Uint8Array): RenderedData | null {
+export function renderData(
+  parsed: ParsedSchema,
+  data: Uint8Array,
+  options?: DecodeOptions,
+): RenderedData | null {
   // One client leaves out the place of the message where it is the first.
   const forms = parsed.type === "PROTOBUF" ? [data, concatenate([FIRST_MESSAGE, data])] : [data];
   for (const form of forms) {
     try {
-      return { json: parsed.toJson(form), shape: parsed.jsonShape?.(form) ?? null };
+      return { json: parsed.toJson(form, options), shape: parsed.jsonShape?.(form) ?? null };
     } catch (error) {
       if (!(error instanceof SchemaDataError)) throw error;
     }
