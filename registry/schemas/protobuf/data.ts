@@ -17,10 +17,12 @@ import {
   toJsonString,
 } from "./runtime.ts";
 import { ProtobufShapes } from "./shape.ts";
-import { join, type Types } from "./types.ts";
+import { join, mapTypeOf, type Types } from "./types.ts";
 
 /** No schema has messages as deep as this. */
 const INDEXES_MAX = 100;
+/** How many message names an error lists. */
+const LISTED_NAMES_MAX = 20;
 
 function messagesIn(types: readonly TypeElement[]): readonly MessageElement[] {
   return types.filter((type) => type.kind === "message");
@@ -38,11 +40,27 @@ export function homeFile(
   return references.get(path) ?? knownFile(path) ?? file;
 }
 
+/** The message indexes of the wire format by full name, in declaration order and without map entries. */
+export function messageIndexes(file: FileElement): Map<string, readonly number[]> {
+  const found = new Map<string, readonly number[]>();
+  const visit = (types: readonly TypeElement[], scope: string, path: readonly number[]) => {
+    for (const [index, message] of messagesIn(types).entries()) {
+      if (mapTypeOf(message) !== undefined) continue;
+      const name = join(scope, message.name);
+      found.set(name, [...path, index]);
+      visit(message.types, name, [...path, index]);
+    }
+  };
+  visit(file.types, file.package ?? "", []);
+  return found;
+}
+
 /** Reads and writes data of one file. */
 export class ProtobufData {
   readonly #registry: FileRegistry;
   readonly #home: FileElement;
   readonly #shapes: ProtobufShapes;
+  #indexes: ReadonlyMap<string, readonly number[]> | undefined;
 
   /** `references` are by the path of their import. */
   constructor(
@@ -116,12 +134,28 @@ export class ProtobufData {
     return this.#shapes.of(guard(() => this.#begin(payload).message));
   }
 
-  /** Data of the first message. */
-  fromJson(json: string): Uint8Array {
+  #indexesOf(name: string): readonly number[] {
+    const all = this.#indexes ??= messageIndexes(this.#home);
+    const indexes = all.get(name.replace(/^\./, ""));
+    if (indexes !== undefined) return indexes;
+    const names = [...all.keys()];
+    const listed = names.slice(0, LISTED_NAMES_MAX).join(", ");
+    const more = names.length > LISTED_NAMES_MAX ? ", ..." : "";
+    throw new SchemaDataError(
+      `message "${name}" not found in the schema; its messages are: ${listed || "none"}${more}`,
+    );
+  }
+
+  /** Encodes the message with this full name (default: the first message). */
+  fromJson(json: string, name?: string): Uint8Array {
     return guard(() => {
-      const message = this.#message([0]);
+      const indexes = name === undefined ? [0] : this.#indexesOf(name);
+      const message = this.#message(indexes);
       const data = toBinary(message, fromJsonString(message, json, { registry: this.#registry }));
-      return new BinaryWriter().sint32(0).raw(data).finish();
+      const writer = new BinaryWriter();
+      const isFirst = indexes.length === 1 && indexes[0] === 0;
+      for (const value of isFirst ? [0] : [indexes.length, ...indexes]) writer.sint32(value);
+      return writer.raw(data).finish();
     });
   }
 }

@@ -10,7 +10,7 @@ import {
 } from "../parsed_schema.ts";
 import { checkFile } from "./check.ts";
 import { compareFiles } from "./compare.ts";
-import { homeFile, ProtobufData } from "./data.ts";
+import { homeFile, messageIndexes, ProtobufData } from "./data.ts";
 import { compileFile } from "./descriptor.ts";
 import type { FileElement } from "./elements.ts";
 import { Normalizer } from "./normalize.ts";
@@ -77,8 +77,12 @@ class ProtobufSchema implements ParsedSchema {
     return this.#reader().jsonShape(payload);
   }
 
-  fromJson(json: string): Uint8Array {
-    return this.#reader().fromJson(json);
+  fromJson(json: string, options?: { readonly message?: string }): Uint8Array {
+    return this.#reader().fromJson(json, options?.message);
+  }
+
+  messageNames(): readonly string[] {
+    return [...messageIndexes(homeFile(this.#file, this.#references)).keys()];
   }
 
   recordName(payload: Uint8Array): string | null {

@@ -129,7 +129,7 @@ export type FieldType =
   | { readonly kind: "enum"; readonly info: TypeInfo; readonly element: EnumElement }
   | { readonly kind: "message"; readonly info: TypeInfo; readonly element: MessageElement };
 
-function mapTypeOf({ options, fields }: MessageElement): string | undefined {
+export function mapTypeOf({ options, fields }: MessageElement): string | undefined {
   const isEntry = options.some(({ name, value }) => {
     return name === "map_entry" && "text" in value && value.text === "true";
   });
