@@ -58,8 +58,7 @@ function textOf(bytes: Uint8Array): string {
     text = decodeText(withPlainComments(bytes));
   }
   if (!text.includes("\0")) return text;
-  const problem = "it is UTF-16 without a byte-order mark, or no text";
-  throw new TextEncodingError(`${problem}; save it as UTF-8 and try again`);
+  throw new TextEncodingError("it contains NUL characters; save the file as UTF-8 text");
 }
 
 const [TAB, NEWLINE, RETURN, BLANK, QUESTION_MARK] = new TextEncoder().encode("\t\n\r ?");

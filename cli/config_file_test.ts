@@ -42,18 +42,16 @@ Deno.test("config file: one that Windows saved has the same keys", () => {
     assertEquals(pairs(name, text), expected);
     assertEquals(pairs(name, `\ufeff${text}`), expected);
     assertEquals(pairs(name, utf16(`\ufeff${text}`)), expected);
+    assertEquals(pairs(name, utf16(text)), expected);
   }
 });
 
 Deno.test("config file: an encoding that cannot be known is refused, but not in a comment", () => {
   for (const name of ["server.properties", "server.yaml"]) {
     const unknown = refused(name, latin1("# a\nbroker.rack: caf\xe9\n"));
-    assertEquals(
-      unknown,
-      "--config: cannot read PATH: it is not UTF-8 in line 2; save it as UTF-8 and try again",
-    );
-    const unmarked = refused(name, utf16("num.partitions: 3\n"));
-    assert(unmarked.includes("UTF-16 without a byte-order mark"), unmarked);
+    assert(unknown.startsWith("--config: cannot read PATH: line 2 is not valid UTF-8"), unknown);
+    const binary = refused(name, "num.partitions: 3\0\n");
+    assert(binary.includes("contains NUL characters"), binary);
     const comment = latin1("\t# r\xe9seau\nnum.partitions: 3\n");
     assertEquals(pairs(name, comment), { "num.partitions": "3" });
   }

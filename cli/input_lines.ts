@@ -3,7 +3,8 @@
  * byte-order mark is no part of the first. They stay bytes, so that what is no text comes through.
  */
 import { concatenate } from "../lib/bytes.ts";
-import { byteOrderMark, MARK_BYTES_MAX } from "../lib/text_encoding.ts";
+import { chunkDecoder } from "../lib/text_chunk_decoders.ts";
+import { byteOrderMark, isPartialMark } from "../lib/text_encoding.ts";
 import { InputError } from "./command.ts";
 
 /** The longest line that is taken as one record, in bytes. */
@@ -82,36 +83,33 @@ export async function* inputLines(
   if (!line.isEmpty) yield { number: ++number, bytes: line.take() };
 }
 
-/** The stream without its byte-order mark, UTF-16 as UTF-8. */
+/** Removes a byte-order mark, and converts the encoding that it names to UTF-8. Other input is left as it is. */
 async function* unmarked(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const encoder = new TextEncoder();
   let head: Uint8Array | null = new Uint8Array(0);
-  let decoder: TextDecoder | null = null;
-  const decoded = (bytes: Uint8Array, isOpen: boolean) => {
-    if (decoder === null) return bytes;
-    try {
-      return encoder.encode(decoder.decode(bytes, { stream: isOpen }));
-    } catch (error) {
-      if (!(error instanceof TypeError)) throw error;
-      throw new InputError("the input begins like UTF-16 but is not; save it as UTF-8");
-    }
-  };
-  const begin = (bytes: Uint8Array) => {
+  let convert = (bytes: Uint8Array, _isLast: boolean) => bytes;
+  const start = (bytes: Uint8Array) => {
     const { encoding, length } = byteOrderMark(bytes);
-    if (encoding !== "utf-8") decoder = new TextDecoder(encoding, { fatal: true, ignoreBOM: true });
+    if (encoding === "utf-8") return bytes.subarray(length);
+    const decoder = chunkDecoder(encoding);
+    convert = (chunk, isLast) => {
+      const { text, invalid } = decoder.decode(chunk, isLast);
+      if (invalid === null) return encoder.encode(text);
+      throw new InputError(`the input is not valid ${encoding.toUpperCase()}; save it as UTF-8`);
+    };
     return bytes.subarray(length);
   };
-  for await (const piece of stream) {
-    let bytes = piece;
+  for await (const chunk of stream) {
+    let bytes = chunk;
     if (head !== null) {
-      head = concatenate([head, piece]);
-      // Whoever types a line gets it written at once: only what may be a mark is waited for.
-      if (head.length < MARK_BYTES_MAX && (head.length === 0 || head[0] >= 0xef)) continue;
-      bytes = begin(head);
+      head = concatenate([head, chunk]);
+      // A line typed at a terminal must not wait for more input.
+      if (isPartialMark(head)) continue;
+      bytes = start(head);
       head = null;
     }
-    yield decoded(bytes, true);
+    yield convert(bytes, false);
   }
-  if (head !== null) yield decoded(begin(head), true);
-  yield decoded(new Uint8Array(0), false);
+  const rest = head === null ? new Uint8Array(0) : start(head);
+  yield convert(rest, true);
 }
