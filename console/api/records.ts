@@ -35,16 +35,27 @@ export const Content = z.object({
   size: Count.meta({ description: "Bytes of the whole, as stored" }),
   truncated: z.boolean().meta({ description: "Whether `data` is only the beginning" }),
   masked: z.boolean().meta({ description: "Whether something in it is hidden" }),
+  lossy: z.literal(true).optional().meta({
+    description: "Set if `data` has U+FFFD in place of bytes that are not UTF-8",
+  }),
+  original: z.string().optional().meta({
+    description: "Exports only: the original bytes, if `data` does not determine them",
+  }),
   schema: z.object({
     id: z.number().int(),
     type: z.string().meta({ example: "AVRO" }),
     subject: z.string().nullable(),
+    message: z.string().optional().meta({ description: "Full name of the Protobuf message" }),
   }).nullable().meta({ description: "What `schema` was decoded by" }),
 }).meta({ id: "Content" });
 export type Content = z.infer<typeof Content>;
 
-export const Header = z.object({ name: z.string(), value: Content.nullable() })
-  .meta({ id: "Header" });
+export const Header = z.object({
+  name: z.string(),
+  nameLossy: z.literal(true).optional().meta({ description: "Set if the name is not UTF-8" }),
+  nameOriginal: z.string().optional().meta({ description: "The original bytes of a lossy name" }),
+  value: Content.nullable(),
+}).meta({ id: "Header" });
 export type Header = z.infer<typeof Header>;
 
 /** What a record has in common with those that were written together with it. */
