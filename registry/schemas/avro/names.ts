@@ -1,13 +1,11 @@
 /** Names of types, fields and symbols (Avro specification, "Names"). */
 import { InvalidSchemaError } from "../parsed_schema.ts";
 
-/** What new schemas may use, and what older ones in a registry may have: letters of all languages. */
-const STRICT = /^[A-Za-z_][A-Za-z0-9_]*$/;
-const LENIENT = /^[\p{L}_][\p{L}\p{Nd}_]*$/u;
+const VALID_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
 
-/** Throws `InvalidSchemaError`. */
+/** Like Confluent's registry, this accepts any name in a stored or imported schema. Throws `InvalidSchemaError`. */
 export function checkName(name: string, isStored: boolean): string {
-  if ((isStored ? LENIENT : STRICT).test(name)) return name;
+  if (isStored || VALID_NAME.test(name)) return name;
   throw new InvalidSchemaError(
     name === ""
       ? "A name is empty"
