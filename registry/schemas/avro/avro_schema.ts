@@ -1,6 +1,8 @@
 /** Avro behind the interface of all schema types. */
 import type { JsonShape } from "../json_shape.ts";
 import {
+  type DecodeOptions,
+  type EncodeOptions,
   type Incompatibility,
   InvalidSchemaError,
   type ParsedSchema,
@@ -58,16 +60,16 @@ class AvroSchema implements ParsedSchema {
     return avroIncompatibilities(this.root, writer.root);
   }
 
-  toJson(payload: Uint8Array): string {
-    return readData(this.root, payload);
+  toJson(payload: Uint8Array, options?: DecodeOptions): string {
+    return readData(this.root, payload, options);
   }
 
   jsonShape(): JsonShape | null {
     return avroShape(this.root);
   }
 
-  fromJson(json: string): Uint8Array {
-    return writeData(this.root, json);
+  fromJson(json: string, options?: EncodeOptions): Uint8Array {
+    return writeData(this.root, json, options);
   }
 
   recordName(): string | null {

@@ -118,3 +118,27 @@ Deno.test("avro: a default beyond a double is as good as Infinity", () => {
     }).canonical;
   assertEquals(withDefault("1e999"), withDefault("Infinity"));
 });
+
+Deno.test("Avro: only a top-level bytes value has no length prefix", () => {
+  const decimal = { type: "bytes", logicalType: "decimal", precision: 20 };
+  for (const type of ["bytes", { type: "bytes" }, decimal]) {
+    for (const [json, hex] of [['"hello"', "68656c6c6f"], ['"\\u0004ab"', "046162"], ['""', ""]]) {
+      assertEquals(parse(type).fromJson(json).toHex(), hex);
+      assertEquals(parse(type).toJson(Uint8Array.fromHex(hex)), json);
+    }
+  }
+  assertEquals(parse(["bytes"]).fromJson('{"bytes":"a"}').toHex(), "000261");
+  assertEquals(parse({ type: "array", items: "bytes" }).fromJson('["a"]').toHex(), "02026100");
+  assertEquals(parse("string").fromJson('"a"').toHex(), "0261");
+});
+
+Deno.test("Avro: a stored schema may have any names, and a corrected version can read its data", () => {
+  const state = { type: "enum", name: "2nd state", symbols: ["in-stock", "", "$"] };
+  const old = record({ name: "first-name", type: "string" }, { name: "a.b", type: [state] });
+  assertThrows(() => parse(old), InvalidSchemaError);
+  const stored = parseAvroSchema({ text: JSON.stringify(old), references: [], isStored: true });
+  const json = '{"first-name":"Ana","a.b":{"2nd state":"in-stock"}}';
+  assertEquals(stored.toJson(stored.fromJson(json)), json);
+  const corrected = parse(record({ name: "first_name", type: "string", aliases: ["first-name"] }));
+  assertEquals(corrected.incompatibilities(stored), []);
+});

@@ -1,6 +1,7 @@
 /** Avro's binary encoding as JSON text (Avro specification, "JSON Encoding"), with every number exact. */
-import { SchemaDataError } from "../parsed_schema.ts";
+import { type DecodeOptions, SchemaDataError } from "../parsed_schema.ts";
 import { shortestFloat } from "./json.ts";
+import { bytesCodecOf, integerCodecOf } from "./logical_values.ts";
 import { type AvroType, fullName } from "./types.ts";
 
 /** How deep values may be within each other. */
@@ -12,8 +13,10 @@ const EMPTY_ELEMENTS_MAX = 100_000;
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Throws `SchemaDataError`. */
-export function readData(type: AvroType, bytes: Uint8Array): string {
-  const reader = new DataReader(bytes);
+export function readData(type: AvroType, bytes: Uint8Array, options: DecodeOptions = {}): string {
+  const reader = new DataReader(bytes, options.logicalTypes === true);
+  // Confluent's serializers write a top-level `bytes` value without its length.
+  if (type.kind === "bytes") return reader.bytesValue(type, bytes.length);
   const json = reader.value(type, 0);
   reader.end();
   return json;
@@ -36,7 +39,7 @@ class DataReader {
   private at = 0;
   private emptyElements = 0;
 
-  constructor(private readonly bytes: Uint8Array) {
+  constructor(private readonly bytes: Uint8Array, private readonly logicalTypes: boolean) {
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
@@ -85,6 +88,12 @@ class DataReader {
     return utf8.decode(this.take(this.length("A text")));
   }
 
+  bytesValue(type: AvroType, length: number): string {
+    const bytes = this.take(length);
+    const codec = this.logicalTypes ? bytesCodecOf(type) : null;
+    return codec?.format(bytes) ?? JSON.stringify(latin1(bytes));
+  }
+
   value(type: AvroType, depth: number): string {
     if (depth > DEPTH_MAX) this.fail(`Values are more than ${DEPTH_MAX} deep within each other`);
     switch (type.kind) {
@@ -93,8 +102,11 @@ class DataReader {
       case "boolean":
         return this.take(1)[0] === 0 ? "false" : "true";
       case "int":
-      case "long":
-        return String(this.long());
+      case "long": {
+        const value = this.long();
+        const codec = this.logicalTypes ? integerCodecOf(type) : null;
+        return codec?.format(BigInt(value)) ?? String(value);
+      }
       case "float": {
         this.take(4);
         return decimalText(shortestFloat(this.view.getFloat32(this.at - 4, true)));
@@ -106,9 +118,9 @@ class DataReader {
       case "string":
         return JSON.stringify(this.string());
       case "bytes":
-        return JSON.stringify(latin1(this.take(this.length("A value"))));
+        return this.bytesValue(type, this.length("A value"));
       case "fixed":
-        return JSON.stringify(latin1(this.take(type.size)));
+        return this.bytesValue(type, type.size);
       case "enum": {
         const index = Number(this.long());
         const symbol = type.symbols[index];

@@ -1,13 +1,14 @@
 /** JSON in Avro's form (Avro specification, "JSON Encoding") as Avro's binary encoding. */
-import { SchemaDataError } from "../parsed_schema.ts";
+import { type EncodeOptions, SchemaDataError } from "../parsed_schema.ts";
 import { integerOf, isObject, type Json, numberText, parseJson } from "./json.ts";
+import { bytesCodecOf, integerCodecOf } from "./logical_values.ts";
 import { type AvroType, fullName, type UnionType } from "./types.ts";
 
 const INITIAL_BYTES = 256;
 const utf8 = new TextEncoder();
 
 /** Throws `SchemaDataError`, which names the place. */
-export function writeData(type: AvroType, json: string): Uint8Array {
+export function writeData(type: AvroType, json: string, options: EncodeOptions = {}): Uint8Array {
   let value: Json;
   try {
     value = parseJson(json);
@@ -15,7 +16,9 @@ export function writeData(type: AvroType, json: string): Uint8Array {
     if (!(error instanceof SyntaxError)) throw error;
     throw new SchemaDataError(`The data is no JSON: ${error.message}`);
   }
-  const writer = new DataWriter();
+  const writer = new DataWriter(options.logicalTypes === true);
+  // Confluent's serializers write a top-level `bytes` value without its length.
+  if (type.kind === "bytes") return writer.bytesValue(type, value, "");
   writer.value(type, value, "");
   return writer.written();
 }
@@ -42,6 +45,8 @@ class DataWriter {
   private bytes = new Uint8Array(INITIAL_BYTES);
   private view = new DataView(this.bytes.buffer);
   private at = 0;
+
+  constructor(private readonly logicalTypes: boolean) {}
 
   written(): Uint8Array {
     return this.bytes.slice(0, this.at);
@@ -84,8 +89,14 @@ class DataWriter {
     this.append(bytes);
   }
 
-  private integer(json: Json | undefined, bits: number, path: string): void {
-    const value = integerOf(json);
+  bytesValue(type: AvroType, json: Json | undefined, path: string): Uint8Array {
+    const codec = this.logicalTypes ? bytesCodecOf(type) : null;
+    return codec?.parse(json, (expected) => fail(path, expected, json)) ?? bytesOf(json, path);
+  }
+
+  private integer(type: AvroType, json: Json | undefined, bits: number, path: string): void {
+    const codec = this.logicalTypes ? integerCodecOf(type) : null;
+    const value = codec?.parse(json, (expected) => fail(path, expected, json)) ?? integerOf(json);
     if (value === undefined || BigInt.asIntN(bits, value) !== value) {
       fail(path, `a whole number of ${bits} bits`, json);
     }
@@ -101,9 +112,9 @@ class DataWriter {
           ? this.byte(Number(json))
           : fail(path, "true or false", json);
       case "int":
-        return this.integer(json, 32, path);
+        return this.integer(type, json, 32, path);
       case "long":
-        return this.integer(json, 64, path);
+        return this.integer(type, json, 64, path);
       case "float": {
         const value = decimalOf(json, path);
         const at = this.room(4);
@@ -119,9 +130,9 @@ class DataWriter {
           ? this.withLength(utf8.encode(json))
           : fail(path, "text", json);
       case "bytes":
-        return this.withLength(bytesOf(json, path));
+        return this.withLength(this.bytesValue(type, json, path));
       case "fixed": {
-        const bytes = bytesOf(json, path);
+        const bytes = this.bytesValue(type, json, path);
         if (bytes.length !== type.size) fail(path, `text for ${type.size} bytes`, json);
         return this.append(bytes);
       }
