@@ -7,25 +7,19 @@ import { listSubjects } from "../registry/core/queries.ts";
 import { Registration, type SchemaRequest } from "../registry/core/registering.ts";
 import type { RegistryState, StoredSchema } from "../registry/core/state.ts";
 import { ALL_CONTEXTS } from "../registry/core/subjects.ts";
-import { SCHEMA_TYPES, type SchemaType } from "../registry/schemas/parsed_schema.ts";
 import { type Command, ExitCode, JSON_OPTION, keyValue, onlyArgument } from "./command.ts";
 import { CONNECT_OPTIONS } from "./connect.ts";
 import { print, printLine } from "./output.ts";
+import { readSchemaFile, SCHEMA_FILE_OPTIONS } from "./schema_file.ts";
 import { withRegistry } from "./schema_registry.ts";
 import { table } from "./table.ts";
 
 const LATEST = -1;
 
-const TYPE_OF_FILE: Readonly<Record<string, SchemaType>> = {
-  avsc: "AVRO",
-  json: "JSON",
-  proto: "PROTOBUF",
-};
-
 const DELETED_OPTION = { summary: "Shows what is deleted, but not for good, as well." } as const;
 const VERSION_OPTION = { value: "N", summary: "One version (the latest)." } as const;
 const SCHEMA_OPTIONS = {
-  type: { value: "TYPE", summary: "avro, json or protobuf (by the file's name)." },
+  ...SCHEMA_FILE_OPTIONS,
   reference: {
     value: "NAME=SUBJECT:VERSION",
     letter: "r",
@@ -108,17 +102,6 @@ function referenceFrom(text: string): Reference {
   throw new ArgumentError(`--reference: "${text}" is not of the form NAME=SUBJECT:VERSION`);
 }
 
-function typeFrom(args: Arguments, path: string): SchemaType {
-  const name = args.text("type")?.toUpperCase() ?? TYPE_OF_FILE[path.split(".").at(-1)!];
-  const type = SCHEMA_TYPES.find((each) => each === name);
-  if (type !== undefined) return type;
-  throw new ArgumentError(
-    args.text("type") === undefined
-      ? `${path} does not tell the schema's type: say --type avro, json or protobuf`
-      : `--type: ${args.text("type")} is none of avro, json, protobuf`,
-  );
-}
-
 /** Throws `ArgumentError`. */
 async function schemaFrom(args: Arguments): Promise<readonly [subject: string, SchemaRequest]> {
   const [subject, path, surplus] = args.positional;
@@ -126,14 +109,9 @@ async function schemaFrom(args: Arguments): Promise<readonly [subject: string, S
     throw new ArgumentError(`the ${subject === undefined ? "subject" : "file"} is missing`);
   }
   if (surplus !== undefined) throw new ArgumentError(`${surplus} is one argument too many`);
-  const type = typeFrom(args, path);
   const references = args.texts("reference").map(referenceFrom);
-  try {
-    const text = await Deno.readTextFile(path);
-    return [subject, { type, text, references, metadata: null, ruleSet: null }];
-  } catch (error) {
-    throw new ArgumentError(`cannot read ${path}: ${(error as Error).message}`);
-  }
+  const { type, text } = await readSchemaFile(args, path);
+  return [subject, { type, text, references, metadata: null, ruleSet: null }];
 }
 
 export const schemaRegister: Command = {

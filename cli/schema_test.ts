@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { TestBroker } from "../broker/testing/test_broker.ts";
 import { assertEquals, assertMatch, assertStringIncludes } from "../lib/assert.ts";
 import { lines, run } from "./testing/run.ts";
@@ -9,9 +10,9 @@ const ID = { name: "id", type: "long" };
 async function withSchemas() {
   const node = await TestBroker.start();
   const schema = (...args: string[]) => run("schema", ...args, "-b", `127.0.0.1:${node.port}`);
-  const file = async (name: string, text: string) => {
+  const file = async (name: string, content: string | Uint8Array) => {
     const path = `${node.folder}/${name}`;
-    await Deno.writeTextFile(path, text);
+    await Deno.writeFile(path, typeof content === "string" ? Buffer.from(content) : content);
     return path;
   };
   const on = (...args: string[]) => run(...args, "-b", `127.0.0.1:${node.port}`);
@@ -75,4 +76,33 @@ Deno.test("produce and consume: records are written and shown by their schemas",
   assertStringIncludes(shown[0], '"value":{"id":9223372036854775807}');
   const unknown = await on("produce", "orders", "--schema", "none", "-f", input);
   assertEquals([unknown.code, unknown.err.includes("neither a subject nor an id none")], [2, true]);
+});
+
+Deno.test("schema register: a file is the same schema in any encoding, with any line endings and name", async () => {
+  await using made = await withSchemas();
+  const { schema, file } = made;
+  const sources = {
+    avsc: order({ name: "city", type: "string", default: "Zürich" }).replaceAll(",", ",\n"),
+    json: '{\n"type":"string",\n"default":"Zürich"\n}',
+    proto:
+      '// Orders\nsyntax = "proto2";\nmessage A { optional string b = 1 [default = "Zürich"]; }',
+  };
+  for (const [extension, text] of Object.entries(sources)) {
+    const register = async (name: string, content: string | Uint8Array, ...options: string[]) =>
+      await schema("register", extension, await file(name, content), ...options);
+    const name = `a.${extension}`;
+    const legacy = Buffer.from(text, "latin1");
+    const rejected = await register(name, legacy);
+    assertMatch(rejected.err, /line \d+ is not valid UTF-8 .*Zürich.* --encoding windows-1252/);
+    const { out } = await register(name, text);
+    assertStringIncludes((await schema("show", extension)).out, "Zürich");
+    const results = [
+      await register(name, `\ufeff${text.replaceAll("\n", "\r\n")}`),
+      await register(name, text.replaceAll("\n", "\r")),
+      await register(name.toUpperCase(), Buffer.from(`\ufeff${text}`, "utf16le")),
+      await register(`${name}.txt`, Buffer.from(text, "utf16le").swap16()),
+      await register(name, legacy, "--encoding", "windows-1252"),
+    ];
+    for (const result of results) assertEquals(result.out, out, result.err);
+  }
 });

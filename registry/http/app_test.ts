@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { TestBroker } from "../../broker/testing/test_broker.ts";
 import { assertEquals, assertStringIncludes } from "../../lib/assert.ts";
 import { REGISTRY } from "../mount.ts";
@@ -209,4 +210,27 @@ Deno.test("registry: requests that are none get the codes that clients know", as
   assertEquals(await code("POST", "/subjects/a/versions", { schema: "{" }), [422, 42201]);
   assertEquals(await code("GET", "/subjects/a/versions/0"), [422, 42202]);
   assertEquals(await code("GET", "/subjects/a/versions/1"), [404, 40401]);
+});
+
+Deno.test("registry: a request body is decoded by its byte-order mark or charset, and never garbled", async () => {
+  await using made = await withRegistry();
+  const schema = '{"type":"record","name":"A","doc":"Zürich","fields":[]}';
+  const json = JSON.stringify({ schema });
+  const register = async (body: Uint8Array, type = TYPE) => {
+    const response = await fetch(`${made.node.broker.httpUrl}/registry/subjects/a/versions`, {
+      method: "POST",
+      headers: { "content-type": type },
+      body: Uint8Array.from(body),
+    });
+    return await response.json();
+  };
+  const rejected = await register(Buffer.from(json, "latin1"));
+  assertEquals(rejected.error_code, 400);
+  assertStringIncludes(rejected.message, "line 1 is not valid UTF-8");
+  const accepted = [
+    await register(Buffer.from(json, "latin1"), `${TYPE}; charset=ISO-8859-1`),
+    await register(Buffer.from(`\ufeff${json}`, "utf16le")),
+    await register(Buffer.from(JSON.stringify({ schema: `\ufeff${schema}` }))),
+  ];
+  assertEquals(accepted.map((each) => each.schema), [schema, schema, schema]);
 });

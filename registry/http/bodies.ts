@@ -1,5 +1,6 @@
 /** What clients send, checked. Unknown fields are passed over, null is as good as nothing. */
 import { z } from "zod";
+import { charsetOf, decodeText, TextEncodingError } from "../../lib/text_encoding.ts";
 import { invalidLevel, invalidMode, RegistryError } from "../core/errors.ts";
 import { checkRuleSet, normalMetadata, normalRuleSet, type RuleSet } from "../core/metadata.ts";
 import type { SchemaRequest, TagChange } from "../core/registering.ts";
@@ -114,8 +115,18 @@ const tagsBody = z.object({
   rulesToRemove: names.nullish(),
 });
 
+async function textOf(request: Request): Promise<string> {
+  const bytes = new Uint8Array(await request.arrayBuffer());
+  try {
+    return decodeText(bytes, charsetOf(request.headers.get("content-type")));
+  } catch (error) {
+    if (!(error instanceof TextEncodingError)) throw error;
+    throw new RegistryError(400, `Cannot decode the request body: ${error.message}`);
+  }
+}
+
 async function read<T>(request: Request, schema: z.ZodType<T>): Promise<T> {
-  const sent = (await request.text()).trim();
+  const sent = (await textOf(request)).trim();
   if (sent === "" || sent === "null") throw new RegistryError(422, "The request has no body");
   let json: unknown;
   try {
@@ -137,7 +148,8 @@ export async function readSchema(
   const body = await read(request, schemaBody);
   if (checksRules && body.ruleSet) checkRuleSet(body.ruleSet);
   return {
-    text: body.schema ?? "",
+    // A script that copies a schema file into the request also copies its byte-order mark.
+    text: body.schema?.replace(/^\ufeff/, "") ?? "",
     type: body.schemaType ?? "AVRO",
     references: body.references ?? [],
     metadata: body.metadata ?? null,
