@@ -1,14 +1,23 @@
 /** `consume`: reads records by partition and offset or time. */
-import type { TopicMetadata } from "../client/cluster.ts";
 import type { StartPosition } from "../client/reader.ts";
+import {
+  type CompactRecord,
+  formatCompact,
+  type SchemaRendering,
+} from "../client/record_files/write_compact.ts";
 import { ArgumentError, type Arguments } from "../lib/args.ts";
-import type { Record } from "../protocol/records/read.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM, timestamp } from "./command.ts";
 import { CONNECT_OPTIONS, withCluster } from "./connect.ts";
 import { BufferedOutput, complain, counted, Progress } from "./output.ts";
 import type { Serdes } from "../registry/serdes.ts";
+import {
+  chosenPartitions,
+  ISOLATION_OPTION,
+  isolationFrom,
+  openTransactionWarning,
+} from "./read_options.ts";
 import { Reading } from "./reading.ts";
-import { displayText, recordToJson, separatorFrom } from "./record_text.ts";
+import { displayText, separatorFrom } from "./record_text.ts";
 
 function positionFrom(args: Arguments): StartPosition {
   const time = args.text("time");
@@ -23,7 +32,7 @@ function positionFrom(args: Arguments): StartPosition {
   return { offset: args.integer("offset")! };
 }
 
-type Writer = (topic: string, partition: number, record: Record) => void;
+type Writer = (topic: string, partition: number, record: CompactRecord) => void;
 
 const encoder = new TextEncoder();
 
@@ -31,12 +40,14 @@ const encoder = new TextEncoder();
 function recordWriter(args: Arguments, output: BufferedOutput): Writer {
   if (args.has("json")) {
     return (topic, partition, record) =>
-      output.writeText(`${recordToJson(topic, partition, record)}\n`);
+      output.writeText(`${formatCompact(topic, partition, record)}\n`);
   }
   const chosen = separatorFrom(args);
   const separator = chosen ?? "\t";
   const withKeys = args.has("keys") || chosen !== undefined;
   const newline = encoder.encode("\n");
+  const writePart = (bytes: Uint8Array | null, decoded?: SchemaRendering | null) =>
+    output.write(decoded ? encoder.encode(decoded.json) : bytes ?? encoder.encode("null"));
   return (_topic, _partition, record) => {
     if (args.has("headers")) {
       const headers = record.headers.map(([name, value]) =>
@@ -45,10 +56,10 @@ function recordWriter(args: Arguments, output: BufferedOutput): Writer {
       output.writeText(`${headers.join(",")}${separator}`);
     }
     if (withKeys) {
-      output.write(record.key ?? encoder.encode("null"));
+      writePart(record.key, record.decodedKey);
       output.writeText(separator);
     }
-    output.write(record.value ?? encoder.encode("null"));
+    writePart(record.value, record.decodedValue);
     output.write(newline);
   };
 }
@@ -73,6 +84,7 @@ export const consume: Command = {
     time: { value: "TIME", summary: "Begins at a time: milliseconds since 1970, or ISO 8601." },
     follow: { letter: "f", summary: "Goes on with what comes in, until it is stopped." },
     max: { value: "N", letter: "n", summary: "Ends after so many records." },
+    isolation: ISOLATION_OPTION,
     keys: { letter: "k", summary: "Writes keys before values." },
     "key-separator": {
       value: "TEXT",
@@ -95,44 +107,33 @@ async function read(args: Arguments, serdes?: Serdes): Promise<number> {
   const position = positionFrom(args);
   const max = args.integer("max", 1) ?? Infinity;
   const output = new BufferedOutput();
-  const prepare = serdes && (await import("./record_schemas.ts")).recordDecoder(serdes, topic);
+  const prepare = serdes && (await import("./decode_records.ts")).recordDecoder(serdes, topic);
   const write = recordWriter(args, output);
-  return await withCluster(args, async (cluster, { readsCommitted }) => {
-    if (readsCommitted) {
-      complain("isolation.level has no effect yet: aborted transactions are read too");
-    }
+  return await withCluster(args, async (cluster, config) => {
     const partitions = chosenPartitions(args, await cluster.topic(topic));
     const progress = new Progress(() => `${counted(reading.count, "record")} read`);
-    const reading = new Reading(
-      cluster,
-      topic,
+    const warn = (message: string) => complain(`${PROGRAM}: ${message}`);
+    const reading = new Reading(cluster, topic, {
       max,
-      (partition, record) => write(topic, partition, record),
-      () => {
+      isolation: isolationFrom(args, config),
+      onRecord: (partition, record) => write(topic, partition, record),
+      onProgress() {
         // On a terminal the records themselves show that it goes on.
         output.flush();
         if (!Deno.stdout.isTerminal()) progress.tick();
       },
-      (message) => complain(`${PROGRAM}: ${message}`),
+      warn,
       prepare,
-    );
-    if (args.has("follow")) await reading.follow(partitions, position);
-    else for (const partition of partitions) await reading.read(partition, position);
-    output.flush();
-    progress.end();
+    });
+    try {
+      if (args.has("follow")) await reading.follow(partitions, position);
+      else for (const partition of partitions) await reading.read(partition, position);
+    } finally {
+      output.flush();
+      progress.end();
+    }
+    if (reading.blocked.length > 0) warn(openTransactionWarning(reading.blocked));
     if (Deno.stderr.isTerminal()) complain(`${counted(reading.count, "record")} read.`);
     return ExitCode.OK;
-  });
-}
-
-/** The partitions that were asked for, or all. Throws `ArgumentError` for one that there is not. */
-function chosenPartitions(args: Arguments, { name, partitions }: TopicMetadata): number[] {
-  const all = partitions.map(({ partitionIndex }) => partitionIndex).sort((a, b) => a - b);
-  const chosen = args.texts("partition");
-  if (chosen.length === 0) return all;
-  return chosen.map((text) => {
-    const partition = all.find((index) => String(index) === text);
-    if (partition !== undefined) return partition;
-    throw new ArgumentError(`--partition: ${name} has no partition ${text}`);
   });
 }

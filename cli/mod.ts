@@ -13,6 +13,7 @@ import { configCheck, configList, configShow } from "./config.ts";
 import { consume } from "./consume.ts";
 import { debugBundle } from "./debug_bundle.ts";
 import { dumpLog } from "./dump_log.ts";
+import { exportCommand } from "./export.ts";
 import { groupDelete, groupDescribe, groupList, groupMembers } from "./group.ts";
 import { logRepair } from "./log_repair.ts";
 import { produce } from "./produce.ts";
@@ -35,6 +36,7 @@ export const COMMANDS: readonly Command[] = [
   topicAlter,
   produce,
   consume,
+  exportCommand,
   groupList,
   groupDescribe,
   groupMembers,

@@ -39,10 +39,13 @@ async function follow(broker: FakeBroker, max: number) {
   const reading = new Reading(
     cluster,
     "t",
-    max,
-    (_, { value }) => values.push(new TextDecoder().decode(value!)),
-    () => {},
-    (message) => told.push(message),
+    {
+      max,
+      isolation: "committed",
+      onRecord: (_, { value }) => values.push(new TextDecoder().decode(value!)),
+      onProgress() {},
+      warn: (message) => told.push(message),
+    },
   );
   await reading.follow([0], "beginning");
   return { values, told };

@@ -1,4 +1,5 @@
 /** Reading partitions as they are stored: whole batches, and what is known beside them. */
+import { pause, systemClock } from "../lib/clock.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
 import { type ClusterClient, requireNoError } from "./cluster.ts";
@@ -49,21 +50,28 @@ export async function fetchBatches(
 ): Promise<Map<number, FetchedBatches>> {
   const [first] = offsets.keys();
   const { topicId } = await cluster.topic(topic);
-  const answer = await cluster.askLeader(topic, first, Fetch, {
-    maxWaitMs,
-    minBytes: 1,
-    maxBytes: bytesMax,
-    isolationLevel: ISOLATION[isolation],
-    topics: [{
-      topic,
-      topicId,
-      partitions: Array.from(offsets, ([partition, fetchOffset]) => ({
-        partition,
-        fetchOffset,
-        partitionMaxBytes: bytesMax,
-      })),
-    }],
-  });
+  const request = () =>
+    cluster.askLeader(topic, first, Fetch, {
+      maxWaitMs,
+      minBytes: 1,
+      maxBytes: bytesMax,
+      isolationLevel: ISOLATION[isolation],
+      topics: [{
+        topic,
+        topicId,
+        partitions: Array.from(offsets, ([partition, fetchOffset]) => ({
+          partition,
+          fetchOffset,
+          partitionMaxBytes: bytesMax,
+        })),
+      }],
+    });
+  let answer = await request();
+  // A client that exceeds its quota gets a response without any partition (KIP-219).
+  while (answer.errorCode === 0 && answer.responses.length === 0 && answer.throttleTimeMs > 0) {
+    await pause(systemClock, answer.throttleTimeMs);
+    answer = await request();
+  }
   requireNoError(answer.errorCode);
   const fetched = new Map<number, FetchedBatches>();
   for (const result of answer.responses.flatMap(({ partitions }) => partitions)) {

@@ -35,10 +35,11 @@ export async function resolvePosition(
   topic: string,
   partition: number,
   position: StartPosition,
+  isolation?: Isolation,
 ): Promise<number> {
   const beginning = () => listOffset(cluster, topic, partition, EARLIEST);
   if (position === "beginning") return await beginning();
-  const end = await listOffset(cluster, topic, partition, LATEST);
+  const end = (await listOffsets(cluster, topic, [partition], LATEST, isolation)).get(partition)!;
   if (position === "end") return end;
   if ("timestamp" in position) {
     const found = await listOffset(cluster, topic, partition, position.timestamp);

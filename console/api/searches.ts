@@ -1,6 +1,6 @@
 /** Searches through a topic: `/topics/{topic}/searches`, `/searches/{id}`; what they find can be exported. */
 import { z } from "zod";
-import { Count, PartitionIndex, queryInteger, Timestamp } from "./common.ts";
+import { Count, PartitionIndex, QueryFlag, queryInteger, Timestamp } from "./common.ts";
 import { Encoding, Record, Unreadable } from "./records.ts";
 
 /** A search pauses when it has found so many, unless told. */
@@ -42,7 +42,7 @@ export const RecordFilter = z.strictObject({
   }),
   isolation: z.enum(["committed", "uncommitted"]).optional().meta({
     description:
-      "`committed` leaves out open and aborted transactions; `uncommitted`, unless given",
+      "`committed` omits open and aborted transactions (default: `committed` for exports, otherwise `uncommitted`)",
   }),
 }).meta({ id: "RecordFilter" });
 export type RecordFilter = z.infer<typeof RecordFilter>;
@@ -64,6 +64,24 @@ export const SearchRequest = RecordFilter.extend({
   valueAs: Encoding.optional(),
 }).meta({ id: "SearchRequest" });
 export type SearchRequest = z.infer<typeof SearchRequest>;
+
+export const ExportRequest = SearchRequest.omit({ limit: true }).meta({ id: "ExportRequest" });
+
+export const ExportQuery = z.strictObject({
+  format: z.enum(["jsonl", "csv"]).optional().meta({
+    description: "JSON Lines or CSV; both can be imported again (default: `jsonl`)",
+  }),
+  bom: QueryFlag.optional().meta({
+    description: "true: start with a UTF-8 byte-order mark, which Excel needs for CSV",
+  }),
+  isolation: RecordFilter.shape.isolation.meta({
+    description: "Overrides `isolation` of the search or the request body (default: `committed`)",
+  }),
+  order: SearchRequest.shape.order.meta({
+    description: "Overrides `order` of the search or the request body (default: `oldest`)",
+  }),
+});
+export type ExportQuery = z.infer<typeof ExportQuery>;
 
 export const SEARCH_STATES = ["waiting", "running", "paused", "done", "failed"] as const;
 

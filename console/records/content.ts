@@ -1,7 +1,9 @@
 /** Bytes of records as text: as what they are, or as somebody wants to see them. */
+import { formatOriginal } from "../../client/record_files/original.ts";
+import { utf8Text } from "../../client/record_files/write_compact.ts";
 import type { JsonShape } from "../../registry/schemas/json_shape.ts";
 import type { MaskedText } from "./json_masker.ts";
-import { jsonOf } from "./json_text.ts";
+import { isJsonContainer, isValidJson } from "./json_text.ts";
 import { HIDDEN, type Masks } from "./masks.ts";
 import type { ContentJson, Encoding, SchemaJson } from "./record_json.ts";
 
@@ -26,9 +28,10 @@ export interface ContentOptions {
   readonly masks: Masks;
   /** Whether the record says that the bytes were written with a schema. */
   readonly namesSchema?: boolean;
+  /** Add the original bytes if the text does not determine them. Requires `bytesMax` to be Infinity. */
+  readonly withOriginal?: boolean;
 }
 
-const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const lenient = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 
@@ -38,13 +41,13 @@ const CONTROL = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]/;
 
 /** The text that bytes are; null where they are something else. */
 export function textOf(bytes: Uint8Array): string | null {
-  try {
-    const text = utf8.decode(bytes);
-    return CONTROL.test(text) ? null : text;
-  } catch (error) {
-    if (error instanceof TypeError) return null;
-    throw error;
-  }
+  const text = utf8Text(bytes);
+  return text === null || CONTROL.test(text) ? null : text;
+}
+
+/** Whether lenient decoding replaced some of the bytes with U+FFFD in `text`. */
+export function isLossy(bytes: Uint8Array, text: string): boolean {
+  return text.includes("\ufffd") && utf8Text(bytes) === null;
 }
 
 /** The first bytes, without half a character at the end. */
@@ -83,29 +86,44 @@ function encodingOf(bytes: Uint8Array, bytesMax: number): Encoding {
   const isWhole = bytes.length <= bytesMax;
   const text = textOf(isWhole ? bytes : beginning(bytes, bytesMax));
   if (text === null) return "hex";
-  const isJson = isWhole ? jsonOf(text) !== undefined : looksLikeJson(bytes);
+  const isJson = isWhole ? isJsonContainer(text) : looksLikeJson(bytes);
   return isJson ? "json" : "text";
 }
 
 function schemaOf(decoded: Decoded | null): SchemaJson | null {
   if (decoded === null) return null;
-  const { id, type, subject } = decoded;
-  return { id, type, subject };
+  const { id, type, subject, message } = decoded;
+  return message === undefined ? { id, type, subject } : { id, type, subject, message };
 }
 
 function plainContent(
   bytes: Uint8Array,
   decoded: Decoded | null,
-  { format, bytesMax }: ContentOptions,
+  { format, bytesMax, masks, withOriginal }: ContentOptions,
 ): ContentJson {
   const size = bytes.length;
   const isFree = format === "auto" || format === "schema";
   if (decoded !== null && isFree) {
     const shown = cut(encoder.encode(decoded.json), "schema", bytesMax);
-    return { encoding: "schema", ...shown, size, masked: false, schema: schemaOf(decoded) };
+    const schema = schemaOf(decoded);
+    const content: ContentJson = { encoding: "schema", ...shown, size, masked: false, schema };
+    // The bytes can hold more than the rendering that the masks were checked against.
+    return withOriginal && masks.isEmpty ? addOriginal(content, bytes) : content;
   }
   const encoding = isFree ? encodingOf(bytes, bytesMax) : format;
-  return { encoding, ...cut(bytes, encoding, bytesMax), size, masked: false, schema: null };
+  const { data, truncated } = cut(bytes, encoding, bytesMax);
+  const content: ContentJson = { encoding, data, truncated, size, masked: false, schema: null };
+  if (isFree) return content;
+  if (isLossy(bytes, data)) content.lossy = true;
+  const needsOriginal = withOriginal &&
+    (content.lossy || (encoding === "json" && !isValidJson(data)));
+  return needsOriginal ? addOriginal(content, bytes) : content;
+}
+
+function addOriginal(content: ContentJson, bytes: Uint8Array): ContentJson {
+  const { data: text, schema } = content;
+  const original = formatOriginal(bytes, { text, schemaId: schema?.id, message: schema?.message });
+  return { ...content, original };
 }
 
 /** Null if the data cannot be inspected. */

@@ -22,6 +22,21 @@ export function jsonOf(text: string): unknown {
   }
 }
 
+export function isValidJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch (error) {
+    if (error instanceof SyntaxError || error instanceof RangeError) return false;
+    throw error;
+  }
+}
+
+/** Whether the text is a JSON object or array. This is faster than `jsonOf`, which keeps numbers exact. */
+export function isJsonContainer(text: string): boolean {
+  return startsLikeJson(text) && text.length <= JSON_BYTES_MAX && isValidJson(text);
+}
+
 /** The number of object keys in valid JSON text, including duplicates. */
 export function countKeys(text: string): number {
   let count = 0;

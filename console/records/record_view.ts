@@ -1,4 +1,5 @@
 /** Records of a topic as somebody sees them. */
+import { formatOriginal } from "../../client/record_files/original.ts";
 import { type BatchView, NO_SEQUENCE } from "../../protocol/records/batch.ts";
 import { compressionName } from "../../protocol/records/compression/compression.ts";
 import { type Header, type MarkedPayload, markOf } from "../../registry/schemas/payload.ts";
@@ -7,6 +8,7 @@ import {
   type ContentOptions,
   type Decoded,
   type Format,
+  isLossy,
   SHOWN_BYTES_MAX,
 } from "./content.ts";
 import { HIDDEN, type Masks } from "./masks.ts";
@@ -38,9 +40,20 @@ export interface RecordViewOptions {
   readonly valueFormat?: Format;
   /** Of each key and value; Infinity for all. */
   readonly bytesMax?: number;
+  /** For exports: add the original bytes to keys and values whose text does not determine them. */
+  readonly withOriginal?: boolean;
 }
 
+const NO_TIMESTAMP = -1;
+
 const lenient = new TextDecoder();
+const keepingBom = new TextDecoder("utf-8", { ignoreBOM: true });
+
+function headerName(bytes: Uint8Array): Omit<RecordJson["headers"][number], "value"> {
+  const name = keepingBom.decode(bytes);
+  if (!isLossy(bytes, name)) return { name };
+  return { name, nameLossy: true, nameOriginal: formatOriginal(bytes, { text: name }) };
+}
 
 function named([name, value]: StoredRecord["headers"][number]): Header {
   return [lenient.decode(name), value];
@@ -89,7 +102,7 @@ function batchJson(batch: BatchView): BatchJson {
 }
 
 function timestampType(batch: BatchView, timestamp: number): TimestampType {
-  if (timestamp < 0) return "none";
+  if (timestamp === NO_TIMESTAMP) return "none";
   return batch.isLogAppendTime ? "append" : "create";
 }
 
@@ -122,7 +135,7 @@ export class RecordView {
   shown(partition: number, decoded: DecodedRecord): RecordJson {
     const { record } = decoded;
     const { topic, keyFormat = "auto", valueFormat = "auto" } = this.options;
-    const { bytesMax = SHOWN_BYTES_MAX } = this.options;
+    const { bytesMax = SHOWN_BYTES_MAX, withOriginal } = this.options;
     const masks = this.options.masks.forRecord(record);
     const { batch, timestamp } = record;
     const type = timestampType(batch, timestamp);
@@ -132,12 +145,13 @@ export class RecordView {
       offset: String(record.offset),
       timestamp: type === "none" ? null : String(timestamp),
       timestampType: type,
-      key: partJson(decoded, "key", { format: keyFormat, bytesMax, masks }),
-      value: partJson(decoded, "value", { format: valueFormat, bytesMax, masks }),
-      headers: record.headers.map(([bytes, value]) => {
-        const name = lenient.decode(bytes);
-        return { name, value: headerJson(name, value, { format: "auto", bytesMax, masks }) };
-      }),
+      key: partJson(decoded, "key", { format: keyFormat, bytesMax, masks, withOriginal }),
+      value: partJson(decoded, "value", { format: valueFormat, bytesMax, masks, withOriginal }),
+      headers: record.headers.map(([bytes, value]) => ({
+        ...headerName(bytes),
+        // A leading byte-order mark must not exempt a header from its mask.
+        value: headerJson(lenient.decode(bytes), value, { format: "auto", bytesMax, masks }),
+      })),
       control: record.control,
       transaction: record.transaction,
       batch: batchJson(batch),

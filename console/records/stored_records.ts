@@ -33,6 +33,8 @@ export interface StoredBatch {
   readonly bytes: number;
   /** How many records it has, wanted or not. */
   readonly recordCount: number;
+  /** Whether compaction has removed some of its records. */
+  readonly hasGaps: boolean;
   /** Times of its oldest record from `from` on and of its newest one, or later, as far as its header tells. */
   readonly firstTime: number;
   readonly lastTime: number;
@@ -82,10 +84,12 @@ function recordsIn(
   from: number,
   transaction: TransactionState | null,
   wanted: Wanted | null,
+  bytesMax: number,
 ): StoredRecord[] {
+  if (!batch.isValid) throw new InvalidRecordError("The batch is corrupt: its CRC does not match");
   if (wanted?.batch(batch) === false) return [];
   const stored = batch.bytes.subarray(batch.recordsStart, batch.end);
-  const data = decompress(batch.compression as CompressionId, stored, BATCH_BYTES_MAX);
+  const data = decompress(batch.compression as CompressionId, stored, bytesMax);
   if (wanted?.data(data, batch) === false) return [];
   const { isControl } = batch;
   const records: StoredRecord[] = [];
@@ -98,11 +102,14 @@ function recordsIn(
 }
 
 function factsOf(batch: BatchView, from: number) {
-  if (batch.magic !== MAGIC_V2) return { recordCount: 0, firstTime: NaN, lastTime: NaN };
+  if (batch.magic !== MAGIC_V2) {
+    return { recordCount: 0, hasGaps: false, firstTime: NaN, lastTime: NaN };
+  }
   const { recordCount, maxTimestamp: lastTime } = batch;
   // The place of the first record's time may have another one.
   const isOther = batch.isLogAppendTime || batch.hasDeleteHorizon || batch.baseOffset < from;
-  return { recordCount, firstTime: isOther ? lastTime : batch.baseTimestamp, lastTime };
+  const hasGaps = recordCount < batch.nextOffset - batch.baseOffset;
+  return { recordCount, hasGaps, firstTime: isOther ? lastTime : batch.baseTimestamp, lastTime };
 }
 
 /**
@@ -113,6 +120,7 @@ export function* storedBatches(
   { bytes, aborted, lastStableOffset }: FetchedBatches,
   from: number,
   wanted: Wanted | null = null,
+  batchBytesMax = BATCH_BYTES_MAX,
 ): Generator<StoredBatch> {
   const outcomes = new Outcomes(aborted, lastStableOffset);
   for (const batch of batchesOf(bytes)) {
@@ -130,7 +138,7 @@ export function* storedBatches(
       if (batch.magic !== MAGIC_V2) {
         throw new InvalidRecordError("It has a format from before 2017");
       }
-      yield { ...whole, records: recordsIn(batch, from, transaction, wanted) };
+      yield { ...whole, records: recordsIn(batch, from, transaction, wanted, batchBytesMax) };
     } catch (error) {
       if (!(error instanceof DecompressError || error instanceof InvalidRecordError)) throw error;
       const offset = Math.max(from, batch.baseOffset);

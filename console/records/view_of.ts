@@ -31,7 +31,7 @@ function decoder(surface: Surface): DecodeBySchema {
   return async ({ mark, data }, topic, isKey) => {
     const { registryOf } = await import("../../registry/serdes.ts");
     const schema = await registryOf(surface).schemaOf(mark, topic, isKey);
-    const rendered = schema && renderData(schema.parsed, data);
+    const rendered = schema && renderData(schema.parsed, data, { logicalTypes: true });
     if (schema === null || rendered === null) return null;
     const { id, type, subject, isAmbiguous } = schema;
     return { ...rendered, id, type, subject, isAmbiguous };

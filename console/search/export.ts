@@ -1,43 +1,40 @@
-/** All records that a search finds, one a line, for as long as somebody takes them. */
+/** Streams all records that a search matches as an HTTP response body. */
 import { type Asker, includes, type Role, type Surface } from "../../broker/surface.ts";
 import { KafkaError } from "../../protocol/errors.ts";
+import { blockedPartitions, type ExportOptions, ExportText } from "./export_text.ts";
 import { type OpenScan, openScan } from "./open_scan.ts";
 import type { PlannedSearch } from "./plan_search.ts";
-import { CSV_HEAD } from "../records/record_csv.ts";
 import { searchesOf } from "./searches.ts";
 
-export const EXPORT_FORMATS = {
-  jsonl: { writtenAs: "json", contentType: "application/jsonl; charset=utf-8", end: "\n" },
-  csv: { writtenAs: "csv", contentType: "text/csv; charset=utf-8", end: "\r\n" },
-} as const;
-export type ExportFormat = keyof typeof EXPORT_FORMATS;
-
-/** At the same time, of a node. */
+/** The maximum number of concurrent exports on a node. */
 const EXPORTS_MAX = 4;
-
-/** Matches of one step. */
-const MATCHES_MAX = 2_000;
 
 const encoder = new TextEncoder();
 
 const underWay = new WeakMap<Surface, number>();
 
-/** Throws `KafkaError` and `ConditionError`; the stream fails where the topic cannot be read further. */
+export interface StartedExport {
+  /** Fails instead of ending if a record cannot be read. */
+  readonly body: ReadableStream<Uint8Array>;
+  /** The partitions in which the export stops at an open transaction. */
+  readonly blocked: readonly number[];
+}
+
+/** Throws `KafkaError` and `ConditionError`. */
 export async function exportRecords(
   surface: Surface,
   asker: Asker,
   topic: string,
-  request: PlannedSearch,
-  format: ExportFormat,
-): Promise<ReadableStream<Uint8Array>> {
+  planned: PlannedSearch,
+  options: ExportOptions,
+): Promise<StartedExport> {
   requireExport(surface, asker);
   const others = underWay.get(surface) ?? 0;
   if (others >= EXPORTS_MAX) {
     throw new KafkaError("THROTTLING_QUOTA_EXCEEDED", `${EXPORTS_MAX} exports are under way`);
   }
-  const { writtenAs, end } = EXPORT_FORMATS[format];
+  const request = { ...planned, isolation: planned.isolation ?? "committed" };
   const { worker } = searchesOf(surface);
-  const spec = { shownBytesMax: Infinity, writtenAs };
   underWay.set(surface, others + 1);
   let opened: OpenScan | null = null;
   let isOver = false;
@@ -50,43 +47,56 @@ export async function exportRecords(
     opened?.client.close();
   };
   try {
-    opened = await openScan(topic, request, { surface, asker, worker, order: "oldest", spec });
-    const { scan } = opened;
-    const nextLines = async () => {
-      const { found } = await scan.step(MATCHES_MAX);
+    const exportFormat = options.format;
+    opened = await openScan(topic, request, {
+      surface,
+      asker,
+      worker,
+      order: "oldest",
+      exportFormat,
+    });
+    const blocked = await blockedPartitions(opened.client, topic, request);
+    const text = new ExportText(opened.scan, options);
+    const nextChunk = async () => {
+      const chunk = await text.next();
       surface.requireAccess(asker, topic);
-      return found.map(({ text }) => text + end).join("");
+      return chunk;
+    };
+    const abort = (controller: ReadableStreamDefaultController<Uint8Array>, error: unknown) => {
+      // Finishing closes the client, which fails the read that was in progress.
+      if (isOver) return;
+      finish();
+      const cause = error instanceof Error ? error.message : String(error);
+      surface.logger.warn("export aborted", { topic, records: text.records, error: cause });
+      // The runtime prints this reason to standard error, with a stack trace if it is an Error.
+      controller.error(`The export of ${topic} was aborted; the download is incomplete.`);
     };
     // The first step runs before the response starts, so that its failure gets an HTTP status.
-    const head = (format === "csv" ? CSV_HEAD : "") + await nextLines();
-    const pull = async (controller: ReadableStreamDefaultController<Uint8Array>) => {
-      try {
-        // A pull that brings nothing would be the last one.
-        while (!isOver) {
-          if (scan.isDone) {
-            controller.close();
-            return finish();
-          }
-          const lines = await nextLines();
-          if (lines !== "" && !isOver) return controller.enqueue(encoder.encode(lines));
-        }
-      } catch (error) {
-        finish();
-        throw error;
-      }
-    };
-    return new ReadableStream<Uint8Array>({
+    const first = await nextChunk();
+    const body = new ReadableStream<Uint8Array>({
       start(controller) {
-        if (head !== "") controller.enqueue(encoder.encode(head));
+        if (first !== "") controller.enqueue(encoder.encode(first));
         // A stalled export never pulls, and would keep its slot after access is revoked.
-        unwatch = surface.watchAccess(asker, topic, (error) => {
-          controller.error(error);
-          finish();
-        });
+        unwatch = surface.watchAccess(asker, topic, (error) => abort(controller, error));
       },
-      pull,
+      async pull(controller) {
+        try {
+          // A pull that enqueues nothing would be the last one.
+          while (!isOver) {
+            if (text.isDone) {
+              controller.close();
+              return finish();
+            }
+            const chunk = await nextChunk();
+            if (chunk !== "" && !isOver) return controller.enqueue(encoder.encode(chunk));
+          }
+        } catch (error) {
+          abort(controller, error);
+        }
+      },
       cancel: finish,
     }, { highWaterMark: 1 });
+    return { body, blocked };
   } catch (error) {
     finish();
     throw error;

@@ -13,6 +13,7 @@ export type Filter = Omit<RecordFilter, "isolation">;
 
 const encoder = new TextEncoder();
 const lenient = new TextDecoder();
+const keepingBom = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The bytes that somebody may mean who writes a key as it is shown: those of the text, or in hex. */
 function keysOf(text: string): readonly Uint8Array[] {
@@ -68,9 +69,9 @@ export class Matcher {
   private hasHeaders(headers: DecodedRecord["record"]["headers"]): boolean {
     return (this.filter.headers ?? []).every((wanted) =>
       headers.some(([name, value]) => {
-        if (lenient.decode(name) !== wanted.name) return false;
+        if (keepingBom.decode(name) !== wanted.name) return false;
         if (wanted.value === undefined) return true;
-        return value !== null && lenient.decode(value) === wanted.value;
+        return value !== null && keepingBom.decode(value) === wanted.value;
       })
     );
   }

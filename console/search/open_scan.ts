@@ -1,11 +1,12 @@
 /** Begins to search a topic for somebody. */
 import type { Asker, Surface } from "../../broker/surface.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
+import type { ExportFormat } from "../../client/record_files/write.ts";
 import { pause } from "../../lib/clock.ts";
 import { maskingClientOf } from "../records/view_of.ts";
 import type { SearchPiece } from "./partition_scan.ts";
-import type { SearchSpec } from "./piece.ts";
-import { type PlannedSearch, rangesOf, specOf } from "./plan_search.ts";
+import { type PlannedSearch, sizesOf, specOf } from "./plan_search.ts";
+import { rangesOf } from "./ranges.ts";
 import type { SearchInWorker } from "./search_in_worker.ts";
 import { type Order, TopicScan } from "./topic_scan.ts";
 import { withSchemas } from "./with_schemas.ts";
@@ -28,6 +29,13 @@ function givingWay(surface: Surface, search: SearchPiece): SearchPiece {
   };
 }
 
+function searchInWorker(surface: Surface, worker: SearchInWorker): SearchPiece {
+  const registry = async () => (await import("../../registry/serdes.ts")).registryOf(surface);
+  return withSchemas(registry, (piece) =>
+    // The worker takes ownership of the buffer, which other requests may share.
+    worker.search({ ...piece, fetched: { ...piece.fetched, bytes: piece.fetched.bytes.slice() } }));
+}
+
 export interface OpenScan {
   readonly scan: TopicScan;
   /** To be closed when the search is given up or done. */
@@ -40,22 +48,26 @@ export interface ScanOptions {
   readonly worker: SearchInWorker;
   /** Unless the request says which. */
   readonly order: Order;
-  readonly spec?: Partial<SearchSpec>;
+  readonly exportFormat?: ExportFormat;
 }
 
 /** Throws `KafkaError` and `ConditionError`. */
 export async function openScan(
   topic: string,
   request: PlannedSearch,
-  { surface, asker, worker, order, spec: others }: ScanOptions,
+  { surface, asker, worker, order, exportFormat: format }: ScanOptions,
 ): Promise<OpenScan> {
-  const spec = { ...specOf(surface, asker, topic, request), ...others };
+  let spec = specOf(surface, asker, topic, request);
   const client = maskingClientOf(surface, asker);
   try {
-    const ranges = await rangesOf(surface, client, topic, request);
+    if (format !== undefined) {
+      spec = { ...spec, export: { format, topicId: (await client.topic(topic)).topicId } };
+    }
+    const sizeOf = format === undefined ? await sizesOf(surface, topic) : null;
+    const ranges = await rangesOf(client, topic, request, sizeOf);
     // Planning needs only DESCRIBE. A missing READ must fail here, before a response has started.
     surface.requireAccess(asker, topic);
-    const search = givingWay(surface, withSchemas(surface, worker));
+    const search = givingWay(surface, searchInWorker(surface, worker));
     const scan = new TopicScan({ client, spec, search }, ranges, request.order ?? order);
     return { scan, client };
   } catch (error) {

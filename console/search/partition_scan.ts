@@ -1,10 +1,11 @@
 /** The way of a search through one partition: piece by piece, from either end. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { FetchedBatches } from "../../client/fetch.ts";
-import { EARLIEST, listOffset } from "../../client/reader.ts";
+import { EARLIEST, LATEST, listOffset, listOffsets } from "../../client/reader.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import type { Unreadable } from "../api/records.ts";
+import { fetchExisting, unreadableError } from "../records/complete_read.ts";
 import { fetchStored } from "../records/fetch_stored.ts";
 import type { Found, Piece, PieceResult, SearchSpec } from "./piece.ts";
 
@@ -26,6 +27,8 @@ export interface PartitionRange {
   readonly to: number;
   /** Of an offset, as far as it is known; null where it is not. */
   readonly bytesPerOffset: number | null;
+  /** Whether `to` was the end of the partition. */
+  readonly reachesEnd: boolean;
 }
 
 /** Searches a piece, with whatever schemas it takes. */
@@ -55,6 +58,8 @@ export class PartitionScan {
   private to: number;
   private searchedBytes = 0;
   private searchedOffsets = 0;
+  /** Whether compacted offsets were found since `to` was set. */
+  private hasGaps = false;
 
   constructor(
     private readonly context: ScanContext,
@@ -85,7 +90,21 @@ export class PartitionScan {
     const step = this.isBackward ? await this.backward(matchesMax) : await this.forward(matchesMax);
     this.searchedBytes += step.bytes;
     this.searchedOffsets += before - (this.to - this.from);
+    if (this.isDone && this.hasGaps) await this.extendPastCompaction();
     return step;
+  }
+
+  /**
+   * Compaction may have removed a record in favor of one that was written after the export started. Stopping
+   * at the original end would then lose the key. This ends as soon as a pass finds only uncompacted offsets.
+   */
+  private async extendPastCompaction(): Promise<void> {
+    const { client, spec } = this.context;
+    const { partition, reachesEnd } = this.range;
+    if (spec.export === undefined || !reachesEnd) return;
+    const ends = await listOffsets(client, spec.topic, [partition], LATEST, spec.filter.isolation);
+    this.to = Math.max(this.to, ends.get(partition)!);
+    this.hasGaps = false;
   }
 
   private async forward(matchesMax: number): Promise<Step> {
@@ -95,6 +114,7 @@ export class PartitionScan {
       return NOTHING;
     }
     this.from = result.to;
+    this.hasGaps ||= result.hasGaps;
     this.found.push(...result.found);
     this.reachedTime = Math.max(this.reachedTime, result.lastTime);
     return result;
@@ -155,6 +175,7 @@ export class PartitionScan {
     try {
       fetched = await this.fetch(offset);
     } catch (error) {
+      if (spec.export !== undefined) throw error;
       if (!(error instanceof KafkaError) || error.errorName !== "OFFSET_OUT_OF_RANGE") throw error;
       // Records were deleted since it began.
       const begin = await listOffset(this.context.client, spec.topic, partition, EARLIEST);
@@ -166,14 +187,25 @@ export class PartitionScan {
     const from = Math.max(lowest, Math.min(offset, new BatchView(fetched.bytes).baseOffset));
     const limits = { keep, matchesMax, charactersMax };
     const result = await search({ spec, partition, fetched, from, to, ...limits });
+    if (spec.export !== undefined) {
+      const reason = "The batch is incomplete or has invalid offsets";
+      const stalled = result.to > offset ? undefined : { offset, lastOffset: to - 1, reason };
+      const unreadable = result.unreadable[0] ?? stalled;
+      if (unreadable !== undefined) throw unreadableError(spec.topic, partition, unreadable);
+    }
     return result.to > offset ? result : null;
   }
 
   private fetch(from: number): Promise<FetchedBatches> {
-    const { client, spec: { topic, filter: { isolation } } } = this.context;
+    const { client, spec } = this.context;
+    const { topic, filter: { isolation } } = spec;
     const { partition } = this.range;
+    const options = { isolation, maxWaitMs: 0, bytesMax: PIECE_BYTES };
+    if (spec.export !== undefined) {
+      const { topicId } = spec.export;
+      return fetchExisting(client, { topic, topicId, partition, offset: from }, options);
+    }
     return client.retrying(async () => {
-      const options = { isolation, maxWaitMs: 0, bytesMax: PIECE_BYTES };
       const answer = await fetchStored(client, topic, new Map([[partition, from]]), options);
       return answer.get(partition)!;
     });

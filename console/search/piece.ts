@@ -3,10 +3,12 @@
  * in and out is plain data, and what is found is text already.
  */
 import type { FetchedBatches } from "../../client/fetch.ts";
+import { EXPORT_WRITERS, type ExportFormat } from "../../client/record_files/write.ts";
 import type { Mask } from "../../config/mask_fields.ts";
+import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
 import type { RecordFilter } from "../api/searches.ts";
 import type { Unreadable } from "../api/records.ts";
-import type { Format } from "../records/content.ts";
+import { type Format, SHOWN_BYTES_MAX } from "../records/content.ts";
 import { Masks } from "../records/masks.ts";
 import { RecordView } from "../records/record_view.ts";
 import { storedBatches, type StoredRecord, type Wanted } from "../records/stored_records.ts";
@@ -17,7 +19,6 @@ import {
   type SchemaNeed,
   schemaReader,
 } from "./portable_schemas.ts";
-import { recordCsv } from "../records/record_csv.ts";
 
 /** What is searched for, and how it is to be told. */
 export interface SearchSpec {
@@ -29,9 +30,12 @@ export interface SearchSpec {
   readonly masks: readonly Mask[];
   readonly keyFormat: Format;
   readonly valueFormat: Format;
-  /** Of each key and value. */
-  readonly shownBytesMax: number;
-  readonly writtenAs: "json" | "csv";
+  /** Set for an export, which neither truncates nor skips a record. */
+  readonly export?: {
+    readonly format: ExportFormat;
+    /** The topic's ID when the export started. */
+    readonly topicId: string;
+  };
 }
 
 export interface Piece {
@@ -67,6 +71,8 @@ export interface PieceResult {
   readonly firstTime: number;
   readonly lastTime: number;
   readonly unreadable: readonly Unreadable[];
+  /** Whether compaction has removed some of the offsets that were searched. */
+  readonly hasGaps: boolean;
   /** Where this is not empty, the piece is to be searched again with these schemas. */
   readonly needed: readonly SchemaNeed[];
 }
@@ -120,17 +126,21 @@ export async function searchPiece(piece: Piece): Promise<PieceResult> {
   const { topic, filter } = spec;
   const masks = new Masks(spec.masks, topic);
   const matcher = new Matcher(filter, masks);
+  const isExport = spec.export !== undefined;
+  const writer = EXPORT_WRITERS[spec.export?.format ?? "jsonl"];
   const view = new RecordView({
     topic,
     masks,
     keyFormat: spec.keyFormat,
     valueFormat: spec.valueFormat,
-    bytesMax: spec.shownBytesMax,
+    bytesMax: isExport ? Infinity : SHOWN_BYTES_MAX,
+    withOriginal: isExport,
     decode,
   });
   const matches = new Matches(piece);
   const unreadable: Unreadable[] = [];
   let [bytes, records, next, firstTime, lastTime] = [0, 0, from, Infinity, -Infinity];
+  let hasGaps = false;
   const result = (to: number): PieceResult => ({
     found: matches.found,
     from: matches.edge ?? from,
@@ -140,13 +150,16 @@ export async function searchPiece(piece: Piece): Promise<PieceResult> {
     firstTime,
     lastTime,
     unreadable,
+    hasGaps,
     needed: [...needed.values()],
   });
-  for (const batch of storedBatches(fetched, from, wantedBy(spec, matcher))) {
+  const batchBytesMax = isExport ? MAX_DECOMPRESSED_BATCH_BYTES : undefined;
+  for (const batch of storedBatches(fetched, from, wantedBy(spec, matcher), batchBytesMax)) {
+    hasGaps ||= batch.hasGaps || batch.nextOffset - batch.recordCount > next;
     bytes += batch.bytes;
     records += batch.recordCount;
     if (batch.firstTime < firstTime) firstTime = batch.firstTime;
-    if (batch.unreadable !== null) {
+    if (batch.unreadable !== null && batch.unreadable.offset < to) {
       const { offset, lastOffset, reason } = batch.unreadable;
       unreadable.push({
         partition,
@@ -162,8 +175,7 @@ export async function searchPiece(piece: Piece): Promise<PieceResult> {
       if (filter.isolation === "committed" && !isDecided) continue;
       const decoded = view.decode(record);
       if (decoded instanceof Promise || !matcher.matches(decoded)) continue;
-      const shown = view.shown(partition, decoded);
-      const text = spec.writtenAs === "csv" ? recordCsv(shown) : JSON.stringify(shown);
+      const text = writer.format(view.shown(partition, decoded));
       matches.add({ offset: record.offset, timestamp: record.timestamp, text });
       if (keep === "first" && matches.isFull) {
         lastTime = Math.max(lastTime, record.timestamp);

@@ -75,7 +75,7 @@ export async function schemaReader(schemas: readonly PortableSchema[]): Promise<
     const need = { mark, isKey };
     const schema = known.get(keyOf(need));
     if (schema === undefined && known.size + needed.size < NEEDS_MAX) needed.set(keyOf(need), need);
-    const rendered = schema ? renderData(schema.parsed, data) : null;
+    const rendered = schema ? renderData(schema.parsed, data, { logicalTypes: true }) : null;
     if (!schema || rendered === null) return null;
     const { id, type, subject, isAmbiguous } = schema;
     return { ...rendered, id, type, subject, isAmbiguous };

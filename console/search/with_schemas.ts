@@ -1,29 +1,38 @@
-/** Has pieces searched in the worker, and gets the schemas that it turns out to need. */
-import type { Surface } from "../../broker/surface.ts";
+/** Searches pieces, and loads the schemas that their records turn out to need. */
+import type { Serdes } from "../../registry/serdes.ts";
 import type { SearchPiece } from "./partition_scan.ts";
+import type { Piece, PieceResult } from "./piece.ts";
 import type { PortableSchema, SchemaNeed } from "./portable_schemas.ts";
-import type { SearchInWorker } from "./search_in_worker.ts";
 
-/** For one search: it remembers the schemas. */
-export function withSchemas(surface: Surface, worker: SearchInWorker): SearchPiece {
+/** Returns the registry that decodes keys or values, or null to leave them undecoded. */
+export type RegistryFor = (isKey: boolean) => Promise<Serdes | null>;
+
+/** The result caches schemas, so it serves one search. */
+export function withSchemas(
+  registryFor: RegistryFor,
+  search: (piece: Piece) => Promise<PieceResult>,
+): SearchPiece {
   const schemas: PortableSchema[] = [];
   return async (piece) => {
     for (;;) {
-      // The worker takes the buffer, of which others may have parts.
-      const fetched = { ...piece.fetched, bytes: piece.fetched.bytes.slice() };
-      const result = await worker.search({ ...piece, fetched, schemas });
+      const result = await search({ ...piece, schemas });
       if (result.needed.length === 0) return result;
       const { topic } = piece.spec;
-      schemas.push(...await Promise.all(result.needed.map((each) => find(surface, topic, each))));
+      schemas.push(
+        ...await Promise.all(result.needed.map((each) => find(registryFor, topic, each))),
+      );
     }
   };
 }
 
-async function find(surface: Surface, topic: string, need: SchemaNeed): Promise<PortableSchema> {
-  const { registryOf } = await import("../../registry/serdes.ts");
-  const registry = registryOf(surface);
-  const found = await registry.schemaOf(need.mark, topic, need.isKey);
-  if (found === null) return { ...need, schema: null };
+async function find(
+  registryFor: RegistryFor,
+  topic: string,
+  need: SchemaNeed,
+): Promise<PortableSchema> {
+  const registry = await registryFor(need.isKey);
+  const found = registry && await registry.schemaOf(need.mark, topic, need.isKey);
+  if (registry === null || found === null) return { ...need, schema: null };
   const { id, type, subject, isAmbiguous } = found;
   const source = await registry.sourceOf(found);
   return { ...need, schema: { id, type, subject, isAmbiguous, source } };

@@ -1,9 +1,15 @@
 /** Searches through topics, and exports of what they find. */
 import { z } from "zod";
+import { EXPORT_WRITERS } from "../../../client/record_files/write.ts";
 import { TopicName } from "../../api/common.ts";
-import { Search, SearchQuery, SearchRequest } from "../../api/searches.ts";
-import { ExportQuery, ExportRequest } from "../../api/transfers.ts";
-import { EXPORT_FORMATS, exportRecords } from "../../search/export.ts";
+import {
+  ExportQuery,
+  ExportRequest,
+  Search,
+  SearchQuery,
+  SearchRequest,
+} from "../../api/searches.ts";
+import { exportRecords } from "../../search/export.ts";
 import { searchesOf } from "../../search/searches.ts";
 import type { ApiContext } from "../context.ts";
 import { operation } from "../operation.ts";
@@ -89,14 +95,18 @@ async function exported(
   { surface, asker }: ApiContext,
   topic: string,
   request: z.output<typeof ExportRequest>,
-  { format = "jsonl" }: z.output<typeof ExportQuery>,
+  query: ExportQuery,
 ): Promise<Response> {
-  const stream = await exportRecords(surface, asker, topic, request, format);
-  return new Response(stream, {
+  const { format = "jsonl", bom = false } = query;
+  const { isolation = request.isolation, order = request.order } = query;
+  const planned = { ...request, isolation, order };
+  const { body, blocked } = await exportRecords(surface, asker, topic, planned, { format, bom });
+  return new Response(body, {
     headers: {
-      "content-type": EXPORT_FORMATS[format].contentType,
+      "content-type": EXPORT_WRITERS[format].contentType,
       "content-disposition": `attachment; filename="${topic}.${format}"`,
       "cache-control": "no-store, no-transform",
+      ...(blocked.length === 0 ? {} : { "takhin-blocked-partitions": String(blocked.length) }),
     },
   });
 }
@@ -124,7 +134,10 @@ const exportTopic = operation({
   path: "/topics/{topic}/export",
   tag: "Records",
   summary: "Export records",
-  description: "The oldest first, unless told. What does not come to its end has failed.",
+  description:
+    "Exports committed records, oldest first, by default. If a record cannot be read, the " +
+    "connection is aborted. The response header `Takhin-Blocked-Partitions` counts the partitions " +
+    "in which the export stops at an open transaction.",
   role: "read",
   params: z.object({ topic: TopicName }),
   query: ExportQuery,
