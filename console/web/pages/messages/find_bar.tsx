@@ -1,8 +1,7 @@
 /** The line that searches the whole topic, and how far that is. */
 import { useEffect, useState } from "react";
-import { RequestError } from "../../data/request.ts";
+import { exportSearch } from "../../data/export.ts";
 import type { Found } from "../../data/search.ts";
-import { type Format, FORMATS, saveFound } from "../../data/transfer.ts";
 import { bytes, count } from "../../format.ts";
 import { changeQuery } from "../../router.ts";
 import { texts } from "../../text.ts";
@@ -10,6 +9,7 @@ import { Button } from "../../ui/button.tsx";
 import { Icon } from "../../ui/icon.tsx";
 import { Menu } from "../../ui/menu.tsx";
 import { Notice, Problem } from "../../ui/notice.tsx";
+import { useExportMenu } from "./export_menu.tsx";
 
 const useText = texts({
   search: "Search all messages",
@@ -30,8 +30,6 @@ const useText = texts({
   goOn: "Go on",
   end: "Show all messages",
   export: "Export all",
-  jsonl: "JSON lines",
-  csv: "CSV",
 }, {
   search: "搜索全部消息",
   how: "如何搜索",
@@ -51,8 +49,6 @@ const useText = texts({
   goOn: "继续",
   end: "显示全部消息",
   export: "全部导出",
-  jsonl: "JSON Lines",
-  csv: "CSV",
 });
 
 export function FindField({ value }: { readonly value: string }) {
@@ -107,7 +103,7 @@ export function FindField({ value }: { readonly value: string }) {
 export function Progress({ found }: { readonly found: Found }) {
   const text = useText();
   const { search, error, stop, goOn } = found;
-  const [refusal, setRefusal] = useState<RequestError | null>(null);
+  const exports = useExportMenu((choice) => exportSearch(search!.id, choice));
   if (error !== null) {
     return (
       <div className="bar">
@@ -117,15 +113,6 @@ export function Progress({ found }: { readonly found: Found }) {
   }
   if (search === null) return <div className="progress" />;
   const { state, pausedBy, searchedBytes, totalBytes, found: matches } = search;
-  const save = async (format: Format) => {
-    setRefusal(null);
-    try {
-      await saveFound(search.id, format);
-    } catch (error) {
-      if (!(error instanceof RequestError)) throw error;
-      setRefusal(error);
-    }
-  };
   const share = totalBytes === 0 ? 1 : Math.min(1, searchedBytes / totalBytes);
   const percent = `${Math.floor(share * 100)}%`;
   return (
@@ -146,13 +133,10 @@ export function Progress({ found }: { readonly found: Found }) {
       {state === "paused" && <Button small onClick={goOn}>{text.goOn}</Button>}
       <Menu
         trigger={<Button small icon="download">{text.export}</Button>}
-        items={FORMATS.map((format) => ({
-          label: text[format],
-          onClick: () => void save(format),
-        }))}
+        items={exports.items}
       />
       {state === "failed" && <Notice kind="bad">{search.error}</Notice>}
-      {refusal && <Problem error={refusal} />}
+      {exports.notice}
       <Button small kind="quiet" onClick={() => changeQuery({ find: null, record: null })}>
         {text.end}
       </Button>

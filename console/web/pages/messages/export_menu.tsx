@@ -1,0 +1,53 @@
+/** The menu items that export records, and the notice about the last export. */
+import { type ReactNode, useState } from "react";
+import type { ExportChoice } from "../../data/export.ts";
+import { RequestError } from "../../data/request.ts";
+import { counted, texts } from "../../text.ts";
+import type { MenuItem } from "../../ui/menu.tsx";
+import { Notice, Problem } from "../../ui/notice.tsx";
+
+const useText = texts({
+  committed: (format: string) => `Export all as ${format}`,
+  uncommitted: (format: string) => `Export with uncommitted (${format})`,
+  blocked: (n: number) =>
+    `The export stops at an open transaction in ${counted(n, "partition")}. ` +
+    "To include later records, export with uncommitted records or wait until it ends.",
+}, {
+  committed: (format: string) => `全部导出为 ${format}`,
+  uncommitted: (format: string) => `导出并包含未提交记录（${format}）`,
+  blocked: (n: number) =>
+    `${n} 个分区中有未结束的事务，导出到该事务为止。如需之后的记录，请导出并包含未提交记录，或等待事务结束。`,
+});
+
+const FORMATS = [["jsonl", "JSON Lines"], ["csv", "CSV"]] as const;
+const ISOLATIONS = ["committed", "uncommitted"] as const;
+
+export interface ExportMenu {
+  readonly items: readonly MenuItem[];
+  /** Null unless the last export failed or stopped at an open transaction. */
+  readonly notice: ReactNode;
+}
+
+/** `start` is `exportSearch` or `exportTopic`. */
+export function useExportMenu(start: (choice: ExportChoice) => Promise<number>): ExportMenu {
+  const text = useText();
+  const [outcome, setOutcome] = useState<RequestError | number>(0);
+  const run = async (choice: ExportChoice) => {
+    setOutcome(0);
+    try {
+      setOutcome(await start(choice));
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      setOutcome(error);
+    }
+  };
+  const items = ISOLATIONS.flatMap((isolation) =>
+    FORMATS.map(([format, name]): MenuItem => ({
+      icon: "download",
+      label: text[isolation](name),
+      onClick: () => void run({ format, isolation }),
+    }))
+  );
+  if (outcome instanceof RequestError) return { items, notice: <Problem error={outcome} /> };
+  return { items, notice: outcome === 0 ? null : <Notice>{text.blocked(outcome)}</Notice> };
+}
