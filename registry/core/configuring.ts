@@ -1,5 +1,6 @@
 /** Config and mode of a subject, a context or, for null, the default context. */
 import { invalidMode, notPermitted, referenceExists, subjectNotFound } from "./errors.ts";
+import { withHighestIds } from "./highest_ids.ts";
 import type { Change } from "./records.ts";
 import { type Decision, requireWritable } from "./registering.ts";
 import { changedConfig, type Config, type ConfigChange, type Mode } from "./settings.ts";
@@ -36,7 +37,7 @@ export function setMode(
     throw invalidMode("Forward mode only supported on global level");
   }
   const begins = mode === "IMPORT" && state.mode(subject) !== "IMPORT" && !force;
-  const changes: Change[] = begins ? emptied(state, subject) : [];
+  const changes: Change[] = begins ? withHighestIds(state, emptied(state, subject)) : [];
   return { changes: [...changes, { kind: "MODE", subject, value: mode }], answer: mode };
 }
 

@@ -9,6 +9,7 @@ import {
   versionNotSoftDeleted,
   versionSoftDeleted,
 } from "./errors.ts";
+import { withHighestIds } from "./highest_ids.ts";
 import type { Change } from "./records.ts";
 import { type Decision, requireWritable } from "./registering.ts";
 import type { RegistryState } from "./state.ts";
@@ -38,10 +39,10 @@ export function deleteVersion(
   if (!isDeleted) throw versionNotSoftDeleted(subject, version);
   const isLast = state.versions(subject).size === 1;
   return {
-    changes: [
+    changes: withHighestIds(state, [
       { kind: "SCHEMA", subject, version, value: null },
       ...(isLast ? withoutSettings(state, subject) : []),
-    ],
+    ]),
     answer: version,
   };
 }
@@ -74,7 +75,10 @@ export function deleteSubject(
   const changes = numbers.toReversed().map((version): Change => (
     { kind: "SCHEMA", subject, version, value: null }
   ));
-  return { changes: [...changes, ...withoutSettings(state, subject)], answer: numbers };
+  return {
+    changes: withHighestIds(state, [...changes, ...withoutSettings(state, subject)]),
+    answer: numbers,
+  };
 }
 
 function withoutSettings(state: RegistryState, subject: string): Change[] {

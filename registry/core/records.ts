@@ -6,6 +6,7 @@ import { SCHEMA_TYPES, type SchemaType } from "../schemas/parsed_schema.ts";
 import type { Reference } from "./guid.ts";
 import { type Metadata, normalMetadata, normalRuleSet, type RuleSet } from "./metadata.ts";
 import { type Config, type Mode, MODES } from "./settings.ts";
+import { parseSubject, prefixOf } from "./subjects.ts";
 
 /** A schema as a version of a subject. */
 export interface SchemaVersion {
@@ -34,9 +35,17 @@ export type Change =
   | { readonly kind: "DELETE_SUBJECT"; readonly subject: string; readonly version: number }
   /** What is soft-deleted in a subject or context is forgotten. */
   | { readonly kind: "CLEAR_SUBJECT"; readonly subject: string | null }
+  /** IDs up to this one have been assigned, even if compaction has removed their records. */
+  | { readonly kind: "HIGHEST_ID"; readonly context: string; readonly id: number }
   | { readonly kind: "CONTEXT"; readonly context: string; readonly isThere: boolean };
 
 const TENANT = "default";
+
+/**
+ * Confluent's format has no record for the highest ID, so it is an extra field in a CLEAR_SUBJECT record for this
+ * unused subject. Confluent's registry and earlier versions of Takhin apply that record without any effect.
+ */
+const HIGHEST_ID_SUBJECT = "__takhin_highest_id";
 
 export interface RecordText {
   readonly key: string;
@@ -73,6 +82,13 @@ export function encodeChange(change: Change): RecordText {
         key: key({ ...named(change.subject), magic: 0 }),
         value: text(named(change.subject)),
       };
+    case "HIGHEST_ID": {
+      const subject = prefixOf(change.context) + HIGHEST_ID_SUBJECT;
+      return {
+        key: encodeChange({ kind: "CLEAR_SUBJECT", subject }).key,
+        value: text({ subject, highestId: change.id }),
+      };
+    }
     case "CONTEXT": {
       const { context, isThere } = change;
       return {
@@ -156,8 +172,12 @@ export function decodeChange({ key, value }: RecordText): Change | null {
           subject: textOf(fields, "subject"),
           version: numberOf(fields, "version"),
         };
-    case "CLEAR_SUBJECT":
-      return fields && { kind: "CLEAR_SUBJECT", subject: scope };
+    case "CLEAR_SUBJECT": {
+      const { context, name } = parseSubject(scope ?? "");
+      return name === HIGHEST_ID_SUBJECT && fields?.highestId !== undefined
+        ? { kind: "HIGHEST_ID", context, id: numberOf(fields, "highestId") }
+        : fields && { kind: "CLEAR_SUBJECT", subject: scope };
+    }
     case "CONTEXT":
       return { kind: "CONTEXT", context: textOf(names, "context"), isThere: fields !== null };
     default: // NOOP, and what newer registries know besides schemas.

@@ -13,6 +13,7 @@ import {
   versionNotFound,
 } from "./errors.ts";
 import type { Reference } from "./guid.ts";
+import { withHighestIds } from "./highest_ids.ts";
 import {
   mergeMetadata,
   mergeRuleSets,
@@ -179,7 +180,7 @@ export class Registration {
       { kind: "SCHEMA", subject, version, value },
     ];
     const { isDeleted: _, ...registered } = value;
-    return { changes, answer: { ...registered, guid } };
+    return { changes: withHighestIds(state, changes), answer: { ...registered, guid } };
   }
 
   /** A schema by the rules of its subject; what is imported stays as it is. Throws `RegistryError`. */

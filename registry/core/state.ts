@@ -78,6 +78,11 @@ export class RegistryState {
           }
         }
         return;
+      case "HIGHEST_ID": {
+        const ids = this.idsOf(change.context);
+        ids.highest = Math.max(ids.highest, change.id);
+        return;
+      }
       case "CONTEXT":
         if (change.isThere) this.contexts.add(change.context);
         else this.contexts.delete(change.context);
