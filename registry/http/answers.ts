@@ -1,4 +1,4 @@
-/** How schemas and settings look to clients. What is empty is left out, and so is the type of Avro's schemas. */
+/** How schemas and settings look to clients. What is empty is left out. */
 import type { TaggedEntity } from "../schemas/parsed_schema.ts";
 import type { Config } from "../core/settings.ts";
 import type { RegisteredSchema, StoredSchema } from "../core/state.ts";
@@ -21,7 +21,7 @@ export function schemaAnswer(schema: Schema, { text, tags, aliases, maxId }: Sch
     version,
     id,
     guid,
-    ...(type !== "AVRO" && { schemaType: type }),
+    schemaType: type,
     ...(references.length > 0 && { references }),
     ...(metadata !== null && { metadata }),
     ...(ruleSet !== null && { ruleSet }),

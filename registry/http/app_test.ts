@@ -234,3 +234,25 @@ Deno.test("registry: a request body is decoded by its byte-order mark or charset
   ];
   assertEquals(accepted.map((each) => each.schema), [schema, schema, schema]);
 });
+
+Deno.test("registry: an imported Avro schema with invalid names can be looked up and corrected", async () => {
+  await using made = await withRegistry();
+  const { ask } = made;
+  const old = record("first-name");
+  assertEquals((await ask("POST", "/subjects/a/versions", old))[0], 422);
+  await ask("PUT", "/mode/a", { mode: "IMPORT" });
+  assertEquals((await ask("POST", "/subjects/a/versions", { ...old, id: 7, version: 1 }))[0], 200);
+  await ask("PUT", "/mode/a", { mode: "READWRITE" });
+  assertEquals((await ask("POST", "/subjects/a", old))[1].id, 7);
+  const schema = old.schema.replace('"first-name"', '"first_name","aliases":["first-name"]');
+  assertEquals((await ask("POST", "/subjects/a/versions", { schema }))[1].version, 2);
+});
+
+Deno.test("registry: responses include schemaType for Avro too", async () => {
+  await using made = await withRegistry();
+  const { ask } = made;
+  assertEquals((await ask("POST", "/subjects/a/versions", record("x")))[1].schemaType, "AVRO");
+  for (const path of ["/schemas/ids/1", "/subjects/a/versions/1"]) {
+    assertEquals((await ask("GET", path))[1].schemaType, "AVRO");
+  }
+});
