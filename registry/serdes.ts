@@ -20,10 +20,11 @@ import type {
 import { withParsers } from "./schemas/parsers.ts";
 import {
   type Header,
+  headerOfGuid,
   markOf,
   type PayloadWithHeader,
   PREFIX_BYTES,
-  readData,
+  renderDataOrError,
   type SchemaMark,
   withGuidHeader,
 } from "./schemas/payload.ts";
@@ -130,12 +131,33 @@ export class Serdes {
     headers: readonly Header[] = [],
     options?: DecodeOptions,
   ): Promise<DecodedData | null> {
+    const decoded = await this.decodeOrExplain(payload, topic, isKey, headers, options);
+    return "problem" in decoded ? null : decoded;
+  }
+
+  /** Like `decode`, but returns the reason instead of null. It completes the sentence "The value ...". */
+  async decodeOrExplain(
+    payload: Uint8Array,
+    topic: string,
+    isKey: boolean,
+    headers: readonly Header[],
+    options?: DecodeOptions,
+  ): Promise<DecodedData | { readonly problem: string }> {
     const marked = markOf(payload, isKey, headers);
-    const schema = marked && await this.schemaOf(marked.mark, topic, isKey);
-    if (schema === null) return null;
+    if (marked === null) {
+      return { problem: `has no schema ID, as a prefix or in the header ${headerOfGuid(isKey)}` };
+    }
+    const { mark, data } = marked;
+    const schema = await this.schemaOf(mark, topic, isKey);
+    if (schema === null) {
+      const name = "id" in mark ? `ID ${mark.id}` : `GUID ${mark.guid}`;
+      return { problem: `has schema ${name}, which is not registered` };
+    }
     const { parsed, id, subject, version, type } = schema;
-    const json = readData(parsed, marked!.data, options);
-    return json === null ? null : { json, schemaId: id, subject, version, type };
+    const rendered = renderDataOrError(parsed, data, options);
+    return rendered instanceof Error
+      ? { problem: `cannot be decoded with schema ID ${id}: ${rendered.message}` }
+      : { json: rendered.json, schemaId: id, subject, version, type };
   }
 
   /** Throws `RegistryError`: for what is not there, is no schema or may not follow the earlier ones. */

@@ -27,6 +27,20 @@ export async function readBody(request: Request, bytesMax = BODY_BYTES_MAX): Pro
   return concatenate(pieces);
 }
 
+const utf8 = new TextDecoder("utf-8", { fatal: true });
+
+/** Like Confluent's proxy, this reads UTF-8 whatever the declared charset. Throws an `HttpError`. */
+export function decodeBody(bytes: Uint8Array): string {
+  try {
+    return utf8.decode(bytes);
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    throw badBody(
+      "The request body is not valid UTF-8. Convert it, or send binary data as base64.",
+    );
+  }
+}
+
 /** Throws an `HttpError` for what is no JSON. */
 export function parseBody(text: string): unknown {
   try {

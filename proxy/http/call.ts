@@ -1,7 +1,7 @@
 /** A request to the proxy, as its operations see it. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { Surface, Visit } from "../../broker/surface.ts";
-import { parseBody, readBody } from "./body.ts";
+import { decodeBody, parseBody, readBody } from "./body.ts";
 import { notFound, payloadError } from "./errors.ts";
 import { Links } from "./links.ts";
 
@@ -15,8 +15,6 @@ export interface CallOptions {
   readonly bodyType: string;
   readonly answerType: string;
 }
-
-const decoder = new TextDecoder();
 
 export class Call implements Disposable {
   private opened: ClusterClient | null = null;
@@ -71,7 +69,7 @@ export class Call implements Disposable {
 
   /** The body; undefined where there is none. Throws an `HttpError` for what is no JSON. */
   async json(): Promise<unknown> {
-    const text = decoder.decode(await readBody(this.request));
+    const text = decodeBody(await readBody(this.request));
     return text.trim() === "" ? undefined : parseBody(text) ?? undefined;
   }
 

@@ -1,6 +1,6 @@
 /** Parses a body whose list is long, in steps. */
 import type { Steps } from "../../lib/pacer.ts";
-import { parseBody } from "./body.ts";
+import { decodeBody, parseBody } from "./body.ts";
 import { JsonSpans } from "./json_spans.ts";
 
 /** The items of a list that is a member of the body: `{"records":[{...},...]}`. */
@@ -8,8 +8,6 @@ const ITEM_LEVEL = 2;
 
 /** So many bytes are looked through in one step. */
 const SCANNED_AT_ONCE = 256 * 1024;
-
-const decoder = new TextDecoder();
 
 /**
  * The body without the items of its lists, and these; undefined where there is no body. Items that are no
@@ -28,16 +26,16 @@ export function* parseLongBody(
     for (let at = from; (at = spans.next(piece, at)) >= 0;) {
       if (spans.isInside) {
         begin = at - 1;
-        rest += `${decoder.decode(bytes.subarray(end, begin))}0`;
+        rest += `${decodeBody(bytes.subarray(end, begin))}0`;
       } else {
-        items.push(parseBody(decoder.decode(bytes.subarray(begin, at))));
+        items.push(parseBody(decodeBody(bytes.subarray(begin, at))));
         end = at;
         yield;
       }
     }
     yield;
   }
-  rest += decoder.decode(bytes.subarray(end));
+  rest += decodeBody(bytes.subarray(end));
   if (rest.trim() === "") return undefined;
   const body = parseBody(rest);
   return body === null ? undefined : { body, items };

@@ -32,5 +32,8 @@ export function plainBytes(
   if (format === "BINARY") return fromBinary(data);
   if (format === "JSON") return texts.of(JSON.stringify(data));
   if (typeof data !== "string") throw badRequest(`data=${shown(data)} is not a string.`);
+  if (!data.isWellFormed()) {
+    throw badRequest(`data=${shown(data)} has an unpaired surrogate, which UTF-8 cannot encode.`);
+  }
   return texts.of(data);
 }

@@ -3,7 +3,13 @@ import type { Call } from "../http/call.ts";
 import { badRequest, HttpError, unprocessable } from "../http/errors.ts";
 import { parseExactJson } from "../../lib/exact_json.ts";
 import type { Asker, Surface } from "../../broker/surface.ts";
-import type { RegisteredSchema, Serdes } from "../../registry/serdes.ts";
+import type { Record as KafkaRecord } from "../../protocol/records/read.ts";
+import type {
+  EncodeOptions,
+  PayloadWithHeader,
+  RegisteredSchema,
+  Serdes,
+} from "../../registry/serdes.ts";
 import type { SchemaType } from "../../registry/schemas/parsed_schema.ts";
 import { recordName } from "./record_name.ts";
 
@@ -19,6 +25,9 @@ export const SCHEMA_TYPES: Readonly<Record<string, SchemaType>> = {
   JSONSCHEMA: "JSON",
   PROTOBUF: "PROTOBUF",
 };
+
+/** Confluent's proxy adds JSON Schema defaults, and takes Avro logical types in their raw form. */
+const ENCODE_OPTIONS: EncodeOptions = { addDefaults: true };
 
 /** So many schemas are remembered that came with records as a text. */
 const TEXTS_MAX = 100;
@@ -208,35 +217,56 @@ export class RecordSchemas {
 
   /** The bytes of data by a schema. Throws an `HttpError` where they do not fit each other. */
   encode(schema: RegisteredSchema, data: unknown): Uint8Array | Promise<Uint8Array> {
-    if (this.writing === null) return this.encodeFirst(schema, data);
+    return this.encoding(data, (serdes, json) => serdes.encode(schema, json, ENCODE_OPTIONS));
+  }
+
+  /** Like `encode`, with the schema's GUID in a header instead of the prefix. */
+  encodeWithHeader(
+    schema: RegisteredSchema,
+    data: unknown,
+    isKey: boolean,
+  ): PayloadWithHeader | Promise<PayloadWithHeader> {
+    return this.encoding(
+      data,
+      (serdes, json) => serdes.encodeWithHeader(schema, json, isKey, ENCODE_OPTIONS),
+    );
+  }
+
+  private encoding<T>(data: unknown, encode: (serdes: Serdes, json: string) => T): T | Promise<T> {
+    if (this.writing === null) {
+      return loadWriting(this.surface).then((writing) => {
+        this.writing = writing;
+        return this.encoding(data, encode);
+      });
+    }
     const { serdes, SchemaDataError } = this.writing;
     try {
-      return serdes.encode(schema, JSON.stringify(data ?? null));
+      return encode(serdes, JSON.stringify(data ?? null));
     } catch (error) {
       if (error instanceof SchemaDataError) throw badRequest(error.message);
       throw error;
     }
   }
-
-  private async encodeFirst(schema: RegisteredSchema, data: unknown): Promise<Uint8Array> {
-    this.writing = await loadWriting(this.surface);
-    return this.encode(schema, data);
-  }
 }
+
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The data of a key or value. Throws an `HttpError` for what no schema of the registry has written. */
 export async function decodeData(
   surface: Surface,
   topic: string,
-  bytes: Uint8Array | null,
-  isKey: boolean,
+  record: KafkaRecord,
+  part: "key" | "value",
 ): Promise<unknown> {
+  const bytes = record[part];
   if (bytes === null) return null;
-  const decoded = await (await serdesOf(surface)).decode(bytes, topic, isKey);
-  if (decoded !== null) return parseExactJson(decoded.json);
+  const headers = record.headers.map(([name, value]) => [decoder.decode(name), value] as const);
+  const serdes = await serdesOf(surface);
+  const decoded = await serdes.decodeOrExplain(bytes, topic, part === "key", headers);
+  if ("json" in decoded) return parseExactJson(decoded.json);
   throw new HttpError(
     408,
     40801,
-    `The record's ${isKey ? "key" : "value"} does not begin with the id of a schema that it fits`,
+    `The ${part} at offset ${record.offset} of topic ${topic} ${decoded.problem}`,
   );
 }

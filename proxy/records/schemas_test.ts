@@ -132,3 +132,19 @@ Deno.test("a record whose key and value both do not fit is refused, and does no 
     assertEquals((await proxy.ask("POST", path, { body: { key, value } })).body.error_code, 400);
   }
 });
+
+Deno.test("the proxy adds JSON Schema defaults only for drafts 4 to 7", async () => {
+  await using proxy = await ProxyNode.start();
+  const sizes = { "draft-07/schema#": '{"unit":"EUR"}'.length, "draft/2020-12/schema": 2 };
+  for (const [draft, size] of Object.entries(sizes)) {
+    await proxy.createTopic(`t${size}`);
+    const schema = JSON.stringify({
+      $schema: `http://json-schema.org/${draft}`,
+      properties: { unit: { default: "EUR" } },
+    });
+    const { body } = await proxy.ask("POST", `${proxy.cluster}/topics/t${size}/records`, {
+      body: { value: { type: "JSONSCHEMA", schema, data: {} } },
+    });
+    assertEquals(body.value.size, 5 + size);
+  }
+});

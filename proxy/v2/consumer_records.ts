@@ -52,7 +52,7 @@ export function converterFor(
   const { surface } = services;
   return async (polled) => {
     const { topic, record } = polled;
-    const key = await decodeData(surface, topic, record.key, true);
-    return told(polled, key, await decodeData(surface, topic, record.value, false));
+    const key = await decodeData(surface, topic, record, "key");
+    return told(polled, key, await decodeData(surface, topic, record, "value"));
   };
 }

@@ -4,7 +4,7 @@
  */
 import { concatenate } from "../../lib/bytes.ts";
 import { Answer, type Route } from "../http/app.ts";
-import { BODY_BYTES_MAX, parseBody } from "../http/body.ts";
+import { BODY_BYTES_MAX, decodeBody, parseBody } from "../http/body.ts";
 import type { Call } from "../http/call.ts";
 import { badBody, badRequest, HttpError, payloadError, unprocessable } from "../http/errors.ts";
 import { Fields } from "../http/fields.ts";
@@ -82,7 +82,7 @@ export async function* valuesOf(
 }
 
 function parse(bytes: Uint8Array): Fields {
-  return Fields.of(parseBody(decoder.decode(bytes)), RECORD_FIELDS);
+  return Fields.of(parseBody(decodeBody(bytes)), RECORD_FIELDS);
 }
 
 /** Reads records and has them written until there are no more; `lines` gets an answer for each. */

@@ -8,12 +8,14 @@ import { RecordSchemas } from "../records/schemas.ts";
 import { TextBytes } from "../records/text_bytes.ts";
 import { TopicWriter } from "../records/topic_writer.ts";
 import type { Services } from "../services.ts";
-import type { RecordData, RecordFields } from "./record_fields.ts";
+import type { RecordFields } from "./record_fields.ts";
 import { schemaBytes } from "./schema_data.ts";
 
 /** A key or value in bytes, and what is told of how it was written. */
 export interface Serialized {
   readonly bytes: Uint8Array | null;
+  /** The new value for the record's schema ID header at `index`. */
+  readonly header?: { readonly index: number; readonly value: Uint8Array };
   readonly told?: {
     readonly type: string;
     readonly subject?: string;
@@ -32,6 +34,14 @@ function timeText(milliseconds: number): string {
 
 function dataTold({ bytes, told }: Serialized) {
   return told && { ...told, size: bytes?.length ?? -1 };
+}
+
+function withSchemaHeader(
+  headers: RecordFields["headers"],
+  { header }: Serialized,
+): RecordFields["headers"] {
+  if (header === undefined) return headers;
+  return headers.with(header.index, [headers[header.index][0], header.value]);
 }
 
 export interface ProducerOptions {
@@ -59,15 +69,16 @@ export class RecordProducer implements AsyncDisposable {
   }
 
   private serialize(
-    data: RecordData | undefined,
+    record: RecordFields,
     isKey: boolean,
   ): Serialized | Promise<Serialized> {
+    const data = isKey ? record.key : record.value;
     if (data === undefined) return NOTHING;
     const { format } = data;
     if (format === "BINARY" || format === "JSON" || format === "STRING") {
       return { bytes: plainBytes(format, data.data, this.texts), told: { type: format } };
     }
-    return schemaBytes(this.schemas, data, isKey);
+    return schemaBytes(this.schemas, data, isKey, record.headers);
   }
 
   private success(written: Written, key: Serialized, value: Serialized): Success {
@@ -96,9 +107,9 @@ export class RecordProducer implements AsyncDisposable {
     tell: (outcome: Success | Error) => void,
   ): void | Promise<void> {
     if (record.partition !== undefined && record.partition < 0) throw partitionNotFound();
-    const key = this.serialize(record.key, true);
+    const key = this.serialize(record, true);
     if (key instanceof Promise) return this.produceLater(record, key, null, tell);
-    const value = this.serialize(record.value, false);
+    const value = this.serialize(record, false);
     if (value instanceof Promise || !this.writer.isOpen) {
       return this.produceLater(record, key, value, tell);
     }
@@ -113,7 +124,7 @@ export class RecordProducer implements AsyncDisposable {
     tell: (outcome: Success | Error) => void,
   ): Promise<void> {
     const keyBytes = key instanceof Promise ? await key : key;
-    const valueBytes = await (value ?? this.serialize(record.value, false));
+    const valueBytes = await (value ?? this.serialize(record, false));
     await this.writer.open();
     this.write(record, keyBytes, valueBytes, tell);
   }
@@ -124,7 +135,12 @@ export class RecordProducer implements AsyncDisposable {
     value: Serialized,
     tell: (outcome: Success | Error) => void,
   ): void {
-    const input = { key: key.bytes, value: value.bytes, headers, timestamp };
+    const input = {
+      key: key.bytes,
+      value: value.bytes,
+      headers: withSchemaHeader(withSchemaHeader(headers, key), value),
+      timestamp,
+    };
     this.writer.write(input, partition, (outcome) => {
       tell(outcome instanceof Error ? outcome : this.success(outcome, key, value));
     });

@@ -6,7 +6,8 @@ import {
   TYPE_NAMES,
 } from "../records/schemas.ts";
 import type { RegisteredSchema } from "../../registry/serdes.ts";
-import type { RecordData } from "./record_fields.ts";
+import { headerOfGuid } from "../../registry/schemas/payload.ts";
+import type { RecordData, RecordFields } from "./record_fields.ts";
 import type { Serialized } from "./record_producer.ts";
 
 function serialized(bytes: Uint8Array, schema: RegisteredSchema): Serialized {
@@ -30,11 +31,26 @@ async function findAndWrite(
   return serialized(await schemas.encode(schema, data), schema);
 }
 
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** Deserializers prefer this header to a prefix, so a record that has it must not have a prefix too. */
+async function writeWithHeader(
+  schemas: RecordSchemas,
+  request: SchemaRequest,
+  data: unknown,
+  index: number,
+): Promise<Serialized> {
+  const schema = schemas.known(request) ?? await schemas.resolve(request);
+  const { payload, header } = await schemas.encodeWithHeader(schema, data, request.isKey);
+  return { ...serialized(payload, schema), header: { index, value: header[1] } };
+}
+
 /** At once where the schema is that of the last record. Throws an `HttpError` where there is none, or it does not fit. */
 export function schemaBytes(
   schemas: RecordSchemas,
   { data, ...choice }: RecordData,
   isKey: boolean,
+  headers: RecordFields["headers"],
 ): Serialized | Promise<Serialized> {
   const request: SchemaRequest = {
     isKey,
@@ -45,6 +61,8 @@ export function schemaBytes(
     text: choice.schema,
     type: choice.format && SCHEMA_TYPES[choice.format],
   };
+  const index = headers.findLastIndex(([name]) => decoder.decode(name) === headerOfGuid(isKey));
+  if (index >= 0) return writeWithHeader(schemas, request, data, index);
   const schema = schemas.known(request);
   if (schema === null) return findAndWrite(schemas, request, data);
   const bytes = schemas.encode(schema, data);

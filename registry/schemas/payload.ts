@@ -88,6 +88,8 @@ function messageIndexesLength(data: Uint8Array): number {
 export interface RenderedData {
   readonly json: string;
   readonly shape: JsonShape | null;
+  /** The full name of the Protobuf message. */
+  readonly message?: string;
 }
 
 /** Data as JSON; null where it does not fit the schema. */
@@ -105,14 +107,30 @@ export function renderData(
   data: Uint8Array,
   options?: DecodeOptions,
 ): RenderedData | null {
-  // One client leaves out the place of the message where it is the first.
-  const forms = parsed.type === "PROTOBUF" ? [data, concatenate([FIRST_MESSAGE, data])] : [data];
-  for (const form of forms) {
+  const rendered = renderDataOrError(parsed, data, options);
+  return rendered instanceof SchemaDataError ? null : rendered;
+}
+
+/** Like `renderData`, but returns the reason if the data does not match the schema. */
+export function renderDataOrError(
+  parsed: ParsedSchema,
+  data: Uint8Array,
+  options?: DecodeOptions,
+): RenderedData | SchemaDataError {
+  const render = (form: Uint8Array): RenderedData | SchemaDataError => {
     try {
-      return { json: parsed.toJson(form, options), shape: parsed.jsonShape?.(form) ?? null };
+      const json = parsed.toJson(form, options);
+      const shape = parsed.jsonShape?.(form) ?? null;
+      const message = parsed.type === "PROTOBUF" ? parsed.recordName(form) : null;
+      return message === null ? { json, shape } : { json, shape, message };
     } catch (error) {
-      if (!(error instanceof SchemaDataError)) throw error;
+      if (error instanceof SchemaDataError) return error;
+      throw error;
     }
-  }
-  return null;
+  };
+  const rendered = render(data);
+  if (!(rendered instanceof SchemaDataError) || parsed.type !== "PROTOBUF") return rendered;
+  // One client omits the message indexes of the first message.
+  const retried = render(concatenate([FIRST_MESSAGE, data]));
+  return retried instanceof SchemaDataError ? rendered : retried;
 }

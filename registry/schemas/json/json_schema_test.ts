@@ -87,11 +87,15 @@ Deno.test("JSON Schema: data is written as it came, with defaults, if it fits", 
     required: ["id", "state"],
   };
   const text = '{"id":12345678901234567890,"more":1.50}';
-  const written = parse(schema).fromJson(text);
+  const written = parse(schema).fromJson(text, { addDefaults: true });
   const expected = '{"id":12345678901234567890,"more":1.50,"state":"new"}';
   assertEquals(new TextDecoder().decode(written), expected);
   assertEquals(parse(schema).toJson(written), expected);
-  assertThrows(() => write(schema, { id: "x" }), SchemaDataError, "/id must be integer");
+  assertThrows(
+    () => write(schema, { id: "x", state: "new" }),
+    SchemaDataError,
+    "/id must be integer",
+  );
   assertThrows(() => write({ multipleOf: 0.1 }, 0.25), SchemaDataError, "must be multiple of 0.1");
   assertEquals(write({ multipleOf: 0.1 }, 0.3), "0.3");
   assertThrows(() => parse({}).toJson(new Uint8Array([0xff])), SchemaDataError, "UTF-8");

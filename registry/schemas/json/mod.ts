@@ -1,6 +1,7 @@
 /** JSON Schema, drafts 4 to 2020-12, as Confluent's registry treats it. */
 import {
   type CompatibilityPolicy,
+  type EncodeOptions,
   type Incompatibility,
   InvalidSchemaError,
   type ParsedSchema,
@@ -10,6 +11,7 @@ import {
   type TaggedEntity,
 } from "../parsed_schema.ts";
 import { compareNodes, type Finding, TooComplexError } from "./compare/comparison.ts";
+import { draftOf, isModern } from "./dialect.ts";
 import { SchemaDocuments } from "./documents.ts";
 import { isArray, isObject, type JsonValue, parseJson, writeJson } from "./json_text.ts";
 import { type LoadedSchema, loadSchema } from "./load.ts";
@@ -38,7 +40,9 @@ class JsonSchema implements ParsedSchema {
   readonly #documents: SchemaDocuments;
   readonly #patterns: Patterns;
   readonly #schema: LoadedSchema;
+  /** Compiling is slow, so each validator is created on first use. */
   #validate: Validate | undefined;
+  #validateWithDefaults: Validate | undefined;
 
   constructor(readonly source: SchemaSource) {
     this.#documents = new SchemaDocuments(source);
@@ -111,12 +115,35 @@ class JsonSchema implements ParsedSchema {
     return writeJson(parseData(decode(payload)));
   }
 
-  fromJson(json: string): Uint8Array {
+  fromJson(json: string, { addDefaults = false }: EncodeOptions = {}): Uint8Array {
     const value = parseData(json);
+    // Confluent adds defaults only for drafts 4 to 7.
+    const adds = addDefaults && !isModern(draftOf(this.#documents.main.root));
+    const text = (adds ? this.#validTextWithDefaults(value) : null) ?? this.#validText(value);
+    return new TextEncoder().encode(text);
+  }
+
+  /** Throws `SchemaDataError`. */
+  #validText(value: JsonValue): string {
+    this.#validate ??= createValidator(this.#documents, this.#patterns, false);
+    this.#validate(toPlain(value));
+    return writeJson(value);
+  }
+
+  /** Returns null if the value is not valid with defaults. It may still be valid without them. */
+  #validTextWithDefaults(value: JsonValue): string | null {
     const plain = toPlain(value);
-    this.#validate ??= createValidator(this.#documents, this.#patterns);
-    this.#validate(plain);
-    return new TextEncoder().encode(writeJson(withDefaults(value, plain)));
+    this.#validateWithDefaults ??= createValidator(this.#documents, this.#patterns, true);
+    try {
+      this.#validateWithDefaults(plain);
+      const filled = withDefaults(value, plain);
+      const text = writeJson(filled);
+      // A default can violate a keyword that was checked before the default was added.
+      return text === writeJson(value) ? text : this.#validText(filled);
+    } catch (error) {
+      if (error instanceof SchemaDataError) return null;
+      throw error;
+    }
   }
 }
 

@@ -6,7 +6,7 @@ import type { SchemaDocuments } from "./documents.ts";
 import { type Patterns, PatternStepsError } from "./patterns.ts";
 import { writePortable } from "./portable.ts";
 
-/** Throws `SchemaDataError` where the data does not fit; adds what has a default and is missing. */
+/** Throws `SchemaDataError` where the data does not fit. */
 export type Validate = (data: unknown) => void;
 
 function describe({ instancePath, message, params, keyword }: ErrorObject): string {
@@ -30,13 +30,18 @@ function compile(ajv: Ajv2020, documents: SchemaDocuments) {
   }
 }
 
-export function createValidator(documents: SchemaDocuments, patterns: Patterns): Validate {
+/** With `useDefaults`, the validator adds missing properties to the data while it checks it. */
+export function createValidator(
+  documents: SchemaDocuments,
+  patterns: Patterns,
+  useDefaults: boolean,
+): Validate {
   const ajv = new Ajv2020({
     strict: false,
     inlineRefs: false,
     validateSchema: false,
     logger: false,
-    useDefaults: true,
+    useDefaults,
     ownProperties: true,
     // In floating point 0.3 is no multiple of 0.1.
     multipleOfPrecision: 9,
