@@ -1,11 +1,50 @@
-/** Reads a record file: CSV, JSON Lines, a JSON array or a sequence of JSON objects. */
+/** Reads a record file: CSV, JSON Lines, a JSON array or a sequence of JSON objects. See docs/record-files.md. */
+import { TextEncodingError } from "../../lib/text_encoding.ts";
+import { excerpt, ReadContext } from "./read_context.ts";
+import { DetectingReader } from "./read_format.ts";
+import { TextInput } from "./read_text.ts";
 import { type ReadItem, type ReadOptions, RecordFileError } from "./types.ts";
 
-/** Throws `RecordFileError` if the rest of the file cannot be read. */
-// deno-lint-ignore require-yield
+function checkSeparator(context: ReadContext): void {
+  const { separator } = context.options;
+  if (separator === undefined || /^[^"\r\n]$/.test(separator)) return;
+  throw new RecordFileError(
+    1,
+    `The separator ${excerpt(separator)} is invalid. Set ${
+      context.option("separator")
+    } to one character other than a quote or a line break.`,
+    ["separator"],
+  );
+}
+
+function encodingProblem(cause: TextEncodingError, context: ReadContext): RecordFileError {
+  const problem = cause.message.replace(/^line \d+/, "The text");
+  const reason = cause.line === null
+    ? `Cannot read the file: ${problem}.`
+    : `${problem}, or name its encoding with ${context.option("encoding")}.`;
+  return new RecordFileError(cause.line ?? 1, reason, ["encoding"], { cause });
+}
+
+/**
+ * Yields a description of the file, then its records, problems and warnings in their order.
+ * Throws `RecordFileError` if the rest of the file cannot be read. An error from `chunks` passes through
+ * unchanged, and the incomplete record before it is not yielded.
+ */
 export async function* readRecordFile(
-  _chunks: AsyncIterable<Uint8Array>,
-  _options: ReadOptions = {},
+  chunks: AsyncIterable<Uint8Array>,
+  options: ReadOptions = {},
 ): AsyncGenerator<ReadItem> {
-  throw new RecordFileError(1, "This file format is not supported.");
+  const input = new TextInput(options);
+  const context = new ReadContext(options, input);
+  checkSeparator(context);
+  const reader = new DetectingReader(context);
+  try {
+    for await (const text of input.decode(chunks)) {
+      for (const item of reader.push(text)) yield item;
+    }
+  } catch (error) {
+    if (!(error instanceof RecordFileError)) yield* reader.flush();
+    throw error instanceof TextEncodingError ? encodingProblem(error, context) : error;
+  }
+  yield* reader.end();
 }

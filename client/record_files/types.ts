@@ -6,8 +6,9 @@ export interface SchemaContent {
   readonly schemaId: number;
   /** The full name of the Protobuf message, if the file specifies it. */
   readonly message?: string;
-  /** Set if the JSON has Avro logical types in their readable form. Older exports have raw values. */
-  readonly logicalTypes?: true;
+  /** The subject and type that the ID had in the exporting registry, if the file specifies them. */
+  readonly subject?: string;
+  readonly schemaType?: string;
 }
 
 /** A key, a value or a header value. */
@@ -17,6 +18,9 @@ export interface FileRecord {
   readonly key: FileContent;
   /** Null only if the file explicitly requests a tombstone. */
   readonly value: FileContent;
+  /** The readable form, if the key or value is the original bytes of JSON that a schema decoded. */
+  readonly keySource?: SchemaContent;
+  readonly valueSource?: SchemaContent;
   readonly headers: readonly (readonly [name: Uint8Array, value: FileContent])[];
   /** Unix time in milliseconds. Undefined if the file has none or the caller discards timestamps. */
   readonly timestamp: number | undefined;
@@ -59,6 +63,8 @@ export interface ReadOptions {
   readonly encoding?: string;
   /** Default: detected from the content. `json` covers JSON Lines, arrays and indented objects. */
   readonly format?: "csv" | "json";
+  /** The format to assume if the content does not reveal it, such as that of the Content-Type. */
+  readonly formatHint?: "csv" | "json";
   /** The CSV separator, one character (default: detected). */
   readonly separator?: string;
   /** The column names of a CSV file that has no header row. */
