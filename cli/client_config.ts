@@ -19,7 +19,7 @@ export interface ClientConfig {
   readonly requestTimeoutMs?: number;
   /** Of `produce`. */
   readonly compression?: CompressionId;
-  /** Of `consume`, which cannot do so yet. */
+  /** `isolation.level`, for `consume` and `export`. */
   readonly readsCommitted?: boolean;
   /** How connections are protected, and who logs in; absent where nothing of it is set. */
   readonly security?: SecurityEntries;
