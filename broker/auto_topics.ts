@@ -1,5 +1,6 @@
 /** Topics that come into being when somebody asks for them: by Metadata (3), by a coordinator. */
 import type { BrokerConfig } from "../config/broker_config.ts";
+import { CLEANUP_POLICY, findInternalTopic } from "../config/internal_topics.ts";
 import type { LogOutput } from "../lib/log_output.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { CreateTopics, type CreateTopicsRequest } from "../protocol/messages/19_create_topics.ts";
@@ -15,64 +16,18 @@ const { max: CREATE_TOPICS_VERSION } = parseVersions(CreateTopics.request.versio
 /** Takes partition count and replication factor from the controller's own settings. */
 const CONTROLLER_DEFAULT = -1;
 
-function internalTopic(
-  name: string,
-  partitions: number,
-  replicationFactor: number,
-  configs: Readonly<Record<string, string>>,
-): CreatableTopic {
+/** An internal topic takes its settings from this broker, as in Kafka, and not from the controller. */
+function autoTopic(name: string, config: BrokerConfig): CreatableTopic {
+  const internal = findInternalTopic(name, config);
+  const defaults = internal?.defaults(config);
+  const configs = internal && { [CLEANUP_POLICY]: internal.cleanupPolicy, ...defaults?.configs };
   return {
     name,
-    numPartitions: partitions,
-    replicationFactor,
+    numPartitions: defaults?.partitions ?? CONTROLLER_DEFAULT,
+    replicationFactor: defaults?.replicationFactor ?? CONTROLLER_DEFAULT,
     assignments: [],
-    configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
+    configs: Object.entries(configs ?? {}).map(([name, value]) => ({ name, value })),
   };
-}
-
-/** The topic as it is made when it is made by itself. */
-function autoTopic(name: string, config: BrokerConfig): CreatableTopic {
-  switch (name) {
-    case "__consumer_offsets":
-      return internalTopic(
-        name,
-        config.number("offsets.topic.num.partitions"),
-        config.number("offsets.topic.replication.factor"),
-        {
-          "cleanup.policy": "compact",
-          "compression.type": "producer",
-          "segment.bytes": config.canonicalText("offsets.topic.segment.bytes")!,
-        },
-      );
-    case "__transaction_state":
-      return internalTopic(
-        name,
-        config.number("transaction.state.log.num.partitions"),
-        config.number("transaction.state.log.replication.factor"),
-        {
-          "unclean.leader.election.enable": "false",
-          "compression.type": "uncompressed",
-          "cleanup.policy": "compact",
-          "min.insync.replicas": config.canonicalText("transaction.state.log.min.isr")!,
-          "segment.bytes": config.canonicalText("transaction.state.log.segment.bytes")!,
-        },
-      );
-    case "__share_group_state":
-      return internalTopic(
-        name,
-        config.number("share.coordinator.state.topic.num.partitions"),
-        config.number("share.coordinator.state.topic.replication.factor"),
-        {
-          "cleanup.policy": "delete",
-          "compression.type": "uncompressed",
-          "segment.bytes": config.canonicalText("share.coordinator.state.topic.segment.bytes")!,
-          "min.insync.replicas": config.canonicalText("share.coordinator.state.topic.min.isr")!,
-          "retention.ms": "-1",
-        },
-      );
-    default:
-      return internalTopic(name, CONTROLLER_DEFAULT, CONTROLLER_DEFAULT, {});
-  }
 }
 
 export interface AutoTopicsOptions {

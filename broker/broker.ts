@@ -97,6 +97,7 @@ export class Broker {
       metadata: this.metadata,
       peers: this.peers,
       answerHere: (api, body) => answerOwn(api, body, services),
+      logStartOffset: (topic) => this.replicas.find(topic, 0)?.log.logStartOffset,
       onUnreported: (timeoutMs) => this.fail(failureUnreported(timeoutMs)),
       onFatal: (error) => this.fail(error),
     });
@@ -182,7 +183,9 @@ export class Broker {
     loader.onImage((image, changes) => {
       this.quotas.applyImage(image);
       if (concernNode(changes.configs, this.nodeId)) this.applyConfigs(image);
+      this.control.internalTopics.check();
     });
+    this.control.internalTopics.check();
     const { isBroker, isController } = membershipOf(this.config, this.nodeId);
     if (isController) await this.control.lifecycle.registerController(this.endpoints("controller"));
     if (isBroker) await this.serveClients(signal);

@@ -6,6 +6,7 @@ import type { BrokerConfig } from "../config/broker_config.ts";
 import { randomUuid } from "../protocol/codec/uuid.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { type AnswerHere, ControllerChannel } from "./controller_channel.ts";
+import { InternalTopicMonitor } from "./internal_topic_monitor.ts";
 import { BrokerLifecycle } from "./lifecycle.ts";
 import type { NodeMetadata } from "./node_metadata.ts";
 import type { NodePeers } from "./node_peers.ts";
@@ -20,6 +21,7 @@ export interface NodeControlOptions {
   readonly metadata: NodeMetadata;
   readonly peers: NodePeers;
   readonly answerHere: AnswerHere;
+  readonly logStartOffset: (topic: string) => number | undefined;
   /** Called where the controller has not heard in time of directories that failed. */
   readonly onUnreported: (timeoutMs: number) => void;
   /** Called if the broker has lost its registration. */
@@ -32,6 +34,7 @@ export class NodeControl {
   readonly producerIds: ProducerIds;
   /** Looks after all brokers while this node is the active controller. */
   readonly watch: BrokerWatch;
+  readonly internalTopics: InternalTopicMonitor;
 
   private readonly regularWork: RegularWork;
 
@@ -73,6 +76,12 @@ export class NodeControl {
       askBroker: (id) => peers.brokers.ask(id, ApiVersions, {}),
       lastLeader: () => raft.heardLeader,
     });
+    this.internalTopics = new InternalTopicMonitor({
+      ...{ config, clock, logger },
+      controller: this.channel,
+      image: () => metadata.loader.image,
+      logStartOffset: options.logStartOffset,
+    });
     this.regularWork = new RegularWork({ controller, config, clock, logger });
     const { channel, lifecycle, watch, regularWork } = this;
     for (const each of [channel, lifecycle, watch, regularWork]) raft.addListener(each);
@@ -81,6 +90,7 @@ export class NodeControl {
   /** Lets go of the controller, and of the brokers. */
   stop(): void {
     this.lifecycle.stop();
+    this.internalTopics.stop();
     this.channel.close();
     this.watch.stop();
     this.regularWork.stop();

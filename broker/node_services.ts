@@ -79,6 +79,7 @@ export function nodeServices(parts: NodeParts): Services {
     waitingFetches,
     producerIds,
     autoTopics: new AutoTopics({ controllerChannel, config, logger }),
+    internalTopics: parts.control.internalTopics,
     validatedTopics,
     quotas,
     ...parts.rights,

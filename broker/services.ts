@@ -18,6 +18,7 @@ import type { Authorizer } from "../security/authorizer.ts";
 import type { LogManager } from "../storage/log_manager.ts";
 import type { AutoTopics } from "./auto_topics.ts";
 import type { ControllerChannel } from "./controller_channel.ts";
+import type { InternalTopicMonitor } from "./internal_topic_monitor.ts";
 import type { LogArea } from "./configs/loggers.ts";
 import type { FetchSessions } from "./fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "./fetch/waiting_fetch.ts";
@@ -65,6 +66,7 @@ export interface Services {
   readonly waitingFetches: WaitingFetches;
   readonly producerIds: ProducerIds;
   readonly autoTopics: AutoTopics;
+  readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   readonly validatedTopics: ValidatedTopics;
   readonly quotas: QuotaManagers;
   /** Decides who may do what; null where everybody may do everything. */

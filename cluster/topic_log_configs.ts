@@ -1,5 +1,6 @@
 /** What the topics' configs come to for their logs, as far as it was asked for since they last changed. */
 import type { BrokerConfig } from "../config/broker_config.ts";
+import { configRepairOf, findInternalTopic } from "../config/internal_topics.ts";
 import { TopicConfig } from "../config/topic/topic_config.ts";
 import { type LogConfig, logConfigOf } from "../storage/log_config.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "./image/metadata_image.ts";
@@ -16,11 +17,18 @@ export class TopicLogConfigs {
   of(topic: string): LogConfig {
     let known = this.configs.get(topic);
     if (known === undefined) {
-      const overrides = configsOf(this.image(), ConfigResourceType.TOPIC, topic);
-      known = logConfigOf(new TopicConfig(overrides, this.config), this.config);
+      known = logConfigOf(new TopicConfig(this.overridesOf(topic), this.config), this.config);
       this.configs.set(topic, known);
     }
     return known;
+  }
+
+  /** The log of an internal topic never applies an unsafe config, even before its repair is committed. */
+  private overridesOf(topic: string): ReadonlyMap<string, string> {
+    const stored = configsOf(this.image(), ConfigResourceType.TOPIC, topic);
+    const internal = findInternalTopic(topic, this.config);
+    const repair = internal && configRepairOf(internal, stored, this.config);
+    return repair ? new Map([...stored, ...Object.entries(repair.configs)]) : stored;
   }
 
   /** Something has changed. */

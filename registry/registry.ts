@@ -8,7 +8,7 @@ import { RegistryError, schemaTooLarge, storeFailed, timedOut } from "./core/err
 import { SchemaParser } from "./core/parsing.ts";
 import { type Change, decodeChange, encodeChange } from "./core/records.ts";
 import type { Decision } from "./core/registering.ts";
-import { RegistryState } from "./core/state.ts";
+import type { RegistryState } from "./core/state.ts";
 import { parserOf, withParsers } from "./schemas/parsers.ts";
 import {
   type SchemasReader,
@@ -16,6 +16,7 @@ import {
   SchemasTopic,
   type SchemasTopicOptions,
 } from "./store/schemas_topic.ts";
+import { requireSafeWrite, StateWithFirstId } from "./store/write_safety.ts";
 
 /** How often a decision is made anew since another node was faster. */
 const ATTEMPTS_MAX = 50;
@@ -30,7 +31,7 @@ export interface RegistryView {
 export type RegistryOptions = Omit<SchemasTopicOptions, "reader">;
 
 export class Registry implements SchemasReader {
-  private view: RegistryView = emptyView();
+  private view = emptyView();
   private readonly topic: SchemasTopic;
   private readonly changes = new OneAtATime();
   private isRead = false;
@@ -92,9 +93,14 @@ export class Registry implements SchemasReader {
     return this.changes.run(async () => {
       await this.catchUp();
       for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-        const [{ changes, answer }, newest] = await withParsers(() =>
-          [decide(this.view), this.topic.newest] as const
-        );
+        const status = await storing(this.topic.status());
+        const [{ changes, answer }, newest] = await withParsers(() => {
+          const { state } = this.view;
+          state.firstId = status?.configs?.firstId ?? 0;
+          const decision = decide(this.view);
+          if (status !== null) requireSafeWrite(decision.changes, state, status);
+          return [decision, this.topic.newest] as const;
+        });
         if (changes.length === 0) return answer;
         if (await this.append(changes, newest, audit)) return answer;
       }
@@ -129,8 +135,8 @@ export class Registry implements SchemasReader {
   }
 }
 
-function emptyView(): RegistryView {
-  const state = new RegistryState();
+function emptyView(): RegistryView & { readonly state: StateWithFirstId } {
+  const state = new StateWithFirstId();
   return { state, parser: new SchemaParser(state, parserOf) };
 }
 

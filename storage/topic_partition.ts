@@ -80,15 +80,7 @@ export function boundedTopicName(name: string): string {
 }
 
 /** Topics that coordinators keep; clients may not write to them (`Topic.isInternal`). */
-const INTERNAL_TOPICS = new Set([
-  "__consumer_offsets",
-  "__transaction_state",
-  "__share_group_state",
-]);
-
-export function isInternalTopic(name: string): boolean {
-  return INTERNAL_TOPICS.has(name);
-}
+export { isCoordinatorTopic as isInternalTopic } from "../config/internal_topics.ts";
 
 /** The topic of the metadata log; it is in no image and no client may touch it. */
 export const CLUSTER_METADATA_TOPIC = "__cluster_metadata";

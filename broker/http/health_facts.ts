@@ -63,6 +63,7 @@ export function* healthFacts(view: NodeView) {
     partitions,
     directories,
     missingKeys: [...logs.logEnvironment.cipher?.missing ?? []],
+    internalTopics: services.internalTopics.problems(),
     toRecover: state.name === "recovering"
       ? Array.from(state.toRecover, ([path, left]) => ({ path, ...left }))
       : [],

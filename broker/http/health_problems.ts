@@ -57,6 +57,7 @@ export function problemsOf(facts: HealthFacts): Problem[] {
       "Add it to takhin.encryption.keys.file; until then, the records cannot be read.",
     );
   }
+  problems.push(...facts.internalTopics);
   if (controller.id === NO_LEADER && facts.state === "running") {
     add(
       "noController",

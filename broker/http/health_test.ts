@@ -71,6 +71,7 @@ Deno.test("health: what is wrong comes with its remedy", () => {
     },
     directories: [{ path: "/d", isOffline: false, cause: null, freeBytes: 50, sizeBytes: 100 }],
     missingKeys: [],
+    internalTopics: [],
     toRecover: [],
     eventLoopDelayMs: 1,
   };

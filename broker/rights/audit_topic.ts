@@ -2,6 +2,7 @@
 import { BatchWriter } from "../../client/batch_writer.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { ProducerIdentity } from "../../client/producer_identity.ts";
+import { AUDIT, CLEANUP_POLICY } from "../../config/internal_topics.ts";
 import { atMost, type Clock, type Timer } from "../../lib/clock.ts";
 import type { LogOutput } from "../../lib/log_output.ts";
 import { RareWarning } from "../../lib/rare_warning.ts";
@@ -20,7 +21,7 @@ const FINISH_MS_MAX = 2_000;
 
 const TOPIC_TIMEOUT_MS = 30_000;
 
-/** As a broker's defaults have it. */
+/** The controller chooses the replication factor, because it knows the number of brokers. */
 const BY_DEFAULT = -1;
 
 const BATCH_BYTES = 128 * 1024;
@@ -163,8 +164,15 @@ export class AuditTopic {
   }
 
   private async createTopic(client: ClusterClient): Promise<void> {
+    // A dedicated controller may not know that this is the audit topic.
+    const configs = [{ name: CLEANUP_POLICY, value: AUDIT.cleanupPolicy }];
     const { topics: [{ errorCode, errorMessage }] } = await client.ask(CreateTopics, {
-      topics: [{ name: this.options.topic, numPartitions: 1, replicationFactor: BY_DEFAULT }],
+      topics: [{
+        name: this.options.topic,
+        numPartitions: 1,
+        replicationFactor: BY_DEFAULT,
+        configs,
+      }],
       timeoutMs: TOPIC_TIMEOUT_MS,
     });
     if (errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) requireNoError(errorCode, errorMessage);

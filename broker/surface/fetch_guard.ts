@@ -3,6 +3,7 @@
  * here, whichever broker leads the partition, so a route that does not apply `takhin.mask.fields` cannot read a
  * masked topic (ADR 19).
  */
+import { SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import { appliesToTopic, masksForRole } from "../../config/mask_fields.ts";
 import type { PeerConnection } from "../../peers/peer_connections.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
@@ -18,7 +19,6 @@ import { explainDecryptionFailures } from "./decryption_failures.ts";
 import { ReadDeniedError } from "./read_denied.ts";
 
 /** The schema registry's topic. */
-const SCHEMAS_TOPIC = "_schemas";
 
 export interface FetchGuardOptions {
   readonly services: Services;

@@ -22,6 +22,7 @@ import {
   NO_ERROR,
   requireBounded,
 } from "./decision.ts";
+import { internalConfigValue } from "./internal_topics.ts";
 import { minIsrChangeRecords } from "./min_isr_change.ts";
 
 /** What a client wants of one key. */
@@ -108,7 +109,10 @@ export function decideConfigChange(
   const present = configsOf(context.image, resource.type, resource.name);
   const all = new Map<string, string>(present);
   const records: MetadataRecord[] = [];
-  const put = (name: string, value: string | null) => {
+  const put = (name: string, requested: string | null) => {
+    const value = resource.type === ConfigResourceType.TOPIC
+      ? internalConfigValue(resource.name, name, requested, context)
+      : requested;
     refuseForbidden(resource, name, value, context);
     if (value === null) all.delete(name);
     else all.set(name, value);

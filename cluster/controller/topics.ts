@@ -29,6 +29,7 @@ import {
   UNLIMITED,
 } from "./decision.ts";
 import { defaultDirectory } from "../directories.ts";
+import { checkInternalPartitions, withInternalDefaults } from "./internal_topics.ts";
 import { placeReplicas } from "./placement.ts";
 import { resolveTopicConfigs } from "./topic_config_values.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";
@@ -55,7 +56,9 @@ export function* createTopics(
     yield;
     if (seen.get(topic.name)! > 1 || topic.name === CLUSTER_METADATA_TOPIC) continue;
     try {
-      results.push(yield* createTopic(topic, records, context, quota));
+      results.push(
+        yield* createTopic(withInternalDefaults(topic, context), records, context, quota),
+      );
     } catch (error) {
       results.push({ name: topic.name, ...apiErrorOf(error) });
     }
@@ -102,6 +105,7 @@ function* createTopic(
 ): Steps<TopicResult> {
   const { image } = context;
   checkNewName(topic.name, image);
+  checkInternalPartitions(topic.name, topic.assignments.length || topic.numPartitions, context);
   requireBounded(topic.configs);
   const configs = new Map<string, string>();
   const nulls = topic.configs.filter(({ value }) => value === null).map(({ name }) => name);
@@ -332,6 +336,7 @@ function* addPartitions(
           `${topic.count} would not be an increase.`,
     );
   }
+  checkInternalPartitions(topic.name, topic.count, context);
   const additional = topic.count - present;
   const factor = existing.partitions[0].replicas.length;
   if (topic.assignments !== null && topic.assignments.length !== additional) {

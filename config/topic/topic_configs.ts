@@ -14,6 +14,7 @@ import {
 } from "../define.ts";
 import { CONFLUENT_TOPIC_CONFIGS } from "./confluent_configs.ts";
 import { ENCRYPTION_TOPIC_CONFIGS } from "./encryption_configs.ts";
+import { SCHEMAS_TOPIC_CONFIGS } from "./schemas_configs.ts";
 
 function checkThrottledReplicas(value: string): string | null {
   const replicas = value.split(",").map((part) => part.trim());
@@ -187,6 +188,7 @@ export const TOPIC_CONFIGS = {
   ...KAFKA_TOPIC_CONFIGS,
   ...CONFLUENT_TOPIC_CONFIGS,
   ...ENCRYPTION_TOPIC_CONFIGS,
+  ...SCHEMAS_TOPIC_CONFIGS,
 } as const satisfies ConfigKeys;
 
 export type TopicConfigName = keyof typeof TOPIC_CONFIGS;

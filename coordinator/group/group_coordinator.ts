@@ -2,6 +2,7 @@
  * The group coordinator: groups and their committed offsets, on the partitions of
  * `__consumer_offsets` that this node leads.
  */
+import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { ReplicaManager } from "../../cluster/replica_manager.ts";
@@ -22,7 +23,7 @@ import { GroupSettings } from "./group_settings.ts";
 import { GroupShard } from "./group_shard.ts";
 import { toldAs } from "../runtime/told_error.ts";
 
-export const GROUP_METADATA_TOPIC = "__consumer_offsets";
+export { GROUP_METADATA_TOPIC };
 
 /** The version of the feature `group.version` from which on the new protocol is spoken (KIP-848). */
 const CONSUMER_PROTOCOL_LEVEL = 1;

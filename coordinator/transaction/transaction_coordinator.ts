@@ -2,6 +2,7 @@
  * The transaction coordinator: the transactional ids on the partitions of `__transaction_state` that
  * this node leads.
  */
+import { TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
 import type { ReplicaManager } from "../../cluster/replica_manager.ts";
@@ -31,7 +32,7 @@ import {
 } from "./transaction_shard.ts";
 import { NEEDS_PRODUCER_ID } from "./transitions.ts";
 
-export const TRANSACTION_STATE_TOPIC = "__transaction_state";
+export { TRANSACTION_STATE_TOPIC };
 
 /** With too few replicas in sync, a transaction's end is noted later: tried again after so many milliseconds. */
 const COMPLETE_RETRY_MS = 500;

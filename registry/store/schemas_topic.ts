@@ -6,6 +6,7 @@
 import { type ClusterClient, mayPass, requireNoError } from "../../client/cluster.ts";
 import { fetchBatches } from "../../client/fetch.ts";
 import { EARLIEST, LATEST, listOffset } from "../../client/reader.ts";
+import { CLEANUP_POLICY, SCHEMAS, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import { type Clock, pause } from "../../lib/clock.ts";
 import type { LogOutput } from "../../lib/log_output.ts";
 import type { Pacer, Steps } from "../../lib/pacer.ts";
@@ -15,8 +16,9 @@ import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { type BatchView, incrementSequence, NO_SEQUENCE } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
+import { readTopicConfigs, type TopicStatus } from "./write_safety.ts";
 
-export const SCHEMAS_TOPIC = "_schemas";
+export { SCHEMAS_TOPIC };
 const PARTITION = 0;
 
 /** "schema" in ASCII: ids that Kafka gives out begin at 0 and never come that far. */
@@ -90,6 +92,8 @@ const decoder = new TextDecoder();
 export class SchemasTopic {
   /** Null where there is none yet, or none any more. */
   private topicId: string | null = null;
+  private partitionCount = 0;
+  private logStartOffset = 0;
   private isBegun = false;
   /** Up to where the records are applied. */
   private position = 0;
@@ -108,11 +112,14 @@ export class SchemasTopic {
 
   /** Begins to read once the topic is there, and anew where it was deleted and made again. Returns whether it is. */
   private async open(): Promise<boolean> {
-    const [{ errorCode, topicId }] = (await this.cluster.metadata([SCHEMAS_TOPIC])).topics;
+    const { topics: [{ errorCode, topicId, partitions }] } = await this.cluster.metadata([
+      SCHEMAS_TOPIC,
+    ]);
     const isThere = errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
     const id = isThere ? topicId : null;
     if (this.topicId !== null && this.topicId !== id) this.startOver("the topic was deleted");
     this.topicId = id;
+    this.partitionCount = partitions.length;
     if (isThere) this.reading ??= this.read();
     return isThere;
   }
@@ -121,6 +128,7 @@ export class SchemasTopic {
     this.options.logger.warn("schemas are read again from the beginning", { reason });
     this.isBegun = false;
     this.position = 0;
+    this.logStartOffset = 0;
     this.sequence = NO_SEQUENCE;
     this.cluster.forget(SCHEMAS_TOPIC);
     this.readerCluster.forget(SCHEMAS_TOPIC);
@@ -154,6 +162,13 @@ export class SchemasTopic {
     }
   }
 
+  /** What determines whether a write is safe; null if the topic does not exist. Call `caughtUp` first. */
+  async status(): Promise<TopicStatus | null> {
+    if (this.topicId === null) return null;
+    const configs = await readTopicConfigs(this.cluster);
+    return { configs, partitions: this.partitionCount, logStartOffset: this.logStartOffset };
+  }
+
   /** What was read last: a decision holds only together with what this was when it was made. */
   get newest(): number {
     return this.sequence;
@@ -181,11 +196,8 @@ export class SchemasTopic {
     this.pending = pending;
     try {
       const baseOffset = await this.cluster.retrying(() => this.produce(batch));
-      if (baseOffset === null) {
-        await this.caughtUp();
-        return false;
-      }
-      await this.passed(baseOffset + records.length);
+      // Even a rejected batch may be in the log, if a former leader replicated an earlier attempt.
+      await (baseOffset === null ? this.caughtUp() : this.passed(baseOffset + records.length));
       return pending.isFirst;
     } finally {
       this.pending = null;
@@ -220,7 +232,7 @@ export class SchemasTopic {
           name: SCHEMAS_TOPIC,
           numPartitions: 1,
           replicationFactor,
-          configs: [{ name: "cleanup.policy", value: "compact" }],
+          configs: [{ name: CLEANUP_POLICY, value: SCHEMAS.cleanupPolicy }],
         }],
         timeoutMs: CREATE_MS_MAX,
       });
@@ -257,6 +269,7 @@ export class SchemasTopic {
   private async begin(): Promise<boolean> {
     if (!await this.open()) return false;
     this.position = await listOffset(this.readerCluster, SCHEMAS_TOPIC, PARTITION, EARLIEST);
+    this.logStartOffset = this.position;
     this.isBegun = true;
     this.wake();
     return true;
@@ -270,7 +283,10 @@ export class SchemasTopic {
       maxWaitMs: FETCH_WAIT_MS,
     });
     // Meanwhile it may have become clear that this is another topic.
-    if (topicId === this.topicId) await pacer.run(this.apply(fetched.get(PARTITION)!.bytes));
+    if (topicId !== this.topicId) return;
+    const { bytes, logStartOffset } = fetched.get(PARTITION)!;
+    this.logStartOffset = logStartOffset;
+    await pacer.run(this.apply(bytes));
   }
 
   private *apply(bytes: Uint8Array): Steps<void> {

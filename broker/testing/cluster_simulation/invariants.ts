@@ -1,4 +1,5 @@
 /** Conditions that must hold under any fault, checked by inspecting the nodes. */
+import type { Controller } from "../../../cluster/controller/controller.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import type { MetadataLoader } from "../../../cluster/metadata_loader.ts";
 import type { Partition } from "../../../cluster/partition.ts";
@@ -20,7 +21,11 @@ const BYTES_MAX = 1 << 20;
 /** The private parts of a node that the simulation inspects. */
 interface Inside {
   readonly replicas: ReplicaManager;
-  readonly metadata: { readonly raft: RaftNode; readonly loader: MetadataLoader };
+  readonly metadata: {
+    readonly raft: RaftNode;
+    readonly loader: MetadataLoader;
+    readonly controller: Controller;
+  };
   readonly directories: { readonly metadataDirectoryId: string };
 }
 

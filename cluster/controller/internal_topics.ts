@@ -1,0 +1,75 @@
+/** The controller's rules for requests that create or change an internal topic (ADR 22). */
+import {
+  CLEANUP_POLICY,
+  findInternalTopic,
+  type InternalTopic,
+  isSafePolicy,
+} from "../../config/internal_topics.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import type { CreateTopicsRequest } from "../../protocol/messages/19_create_topics.ts";
+import type { ControllerContext } from "./decision.ts";
+
+type CreatableTopic = CreateTopicsRequest["topics"][number];
+
+const UNSPECIFIED = -1;
+
+/** Completes a request for an internal topic from the table instead of the broker's topic defaults. */
+export function withInternalDefaults(
+  topic: CreatableTopic,
+  { config, image }: ControllerContext,
+): CreatableTopic {
+  const internal = findInternalTopic(topic.name, config);
+  if (internal === undefined) return topic;
+  const configs = topic.configs.some(({ name }) => name === CLEANUP_POLICY)
+    ? topic.configs
+    : [...topic.configs, { name: CLEANUP_POLICY, value: internal.cleanupPolicy }];
+  if (topic.assignments.length > 0) return { ...topic, configs };
+  const defaults = internal.defaults(config);
+  // A dedicated controller's default may exceed the number of brokers.
+  const replicas = Math.max(
+    Math.min(defaults.replicationFactor, image.brokers.size),
+    config.number("default.replication.factor"),
+  );
+  return {
+    ...topic,
+    configs,
+    numPartitions: topic.numPartitions === UNSPECIFIED ? defaults.partitions : topic.numPartitions,
+    replicationFactor: topic.replicationFactor === UNSPECIFIED ? replicas : topic.replicationFactor,
+  };
+}
+
+/** Throws INVALID_PARTITIONS if the topic must not have this many partitions. */
+export function checkInternalPartitions(
+  name: string,
+  count: number,
+  { config }: ControllerContext,
+): void {
+  if (count <= 1 || findInternalTopic(name, config)?.completeLog === undefined) return;
+  throw new KafkaError(
+    "INVALID_PARTITIONS",
+    `The internal topic ${name} must have exactly 1 partition, not ${count}.`,
+  );
+}
+
+/**
+ * The value to store if a request sets a topic config, or removes it (null). Removing an internal
+ * topic's policy restores the required one. Throws INVALID_CONFIG for an unsafe policy, except for
+ * the coordinators' topics: Kafka accepts that request, so the nodes repair the topic afterwards.
+ */
+export function internalConfigValue(
+  topic: string,
+  key: string,
+  value: string | null,
+  { config }: ControllerContext,
+): string | null {
+  const internal = key === CLEANUP_POLICY ? findInternalTopic(topic, config) : undefined;
+  if (internal === undefined) return value;
+  if (value === null) return internal.cleanupPolicy;
+  if (internal.isCoordinatorTopic || isSafePolicy(internal, value)) return value;
+  throw new KafkaError("INVALID_CONFIG", unsafePolicyMessage(topic, internal, value));
+}
+
+function unsafePolicyMessage(topic: string, { cleanupPolicy }: InternalTopic, value: string) {
+  return `The internal topic ${topic} requires ${CLEANUP_POLICY}=${cleanupPolicy}, ` +
+    `not "${value}". Omit the config or use that value.`;
+}

@@ -1,0 +1,178 @@
+/**
+ * The topics in which the cluster stores its own state. Creation, config changes, the logs, repair
+ * and `/health` all follow this table, so a new internal topic needs only an entry (ADR 22).
+ */
+import type { BrokerConfig, ConfigValues } from "./broker_config.ts";
+import { listOf } from "./parse.ts";
+import { TopicConfig } from "./topic/topic_config.ts";
+
+export const GROUP_METADATA_TOPIC = "__consumer_offsets";
+export const TRANSACTION_STATE_TOPIC = "__transaction_state";
+export const SCHEMAS_TOPIC = "_schemas";
+
+export const CLEANUP_POLICY = "cleanup.policy";
+export const FIRST_SCHEMA_ID = "takhin.schemas.first.id";
+
+type Configs = Readonly<Record<string, string>>;
+
+export interface InternalTopic {
+  /** For a topic that the operator names, the broker config that holds the name. */
+  readonly name: string | { readonly key: "takhin.audit.topic" };
+  /** Kafka's `Topic.isInternal`: clients cannot write to it, and its admin requests behave as in Kafka. */
+  readonly isCoordinatorTopic: boolean;
+  /** The required `cleanup.policy`. The other policy would delete records that are still needed. */
+  readonly cleanupPolicy: "compact" | "delete";
+  /** Set if the topic's reader needs every record, in one partition. */
+  readonly completeLog?: {
+    /** The topic config with which the operator accepts that records may be missing. */
+    readonly acceptedBy: typeof FIRST_SCHEMA_ID;
+    readonly consequence: string;
+    readonly remedy: string;
+  };
+  /** What the topic is created with if the request does not specify it. */
+  defaults(config: BrokerConfig): {
+    readonly partitions: number;
+    readonly replicationFactor: number;
+    /** Only for automatic creation, because they may not suit a client's own replication factor. */
+    readonly configs?: Configs;
+  };
+}
+
+export const SCHEMAS = {
+  name: SCHEMAS_TOPIC,
+  isCoordinatorTopic: false,
+  cleanupPolicy: "compact",
+  completeLog: {
+    acceptedBy: FIRST_SCHEMA_ID,
+    consequence: "The schema registry assigns no new IDs, because they may already be in use.",
+    remedy: "Choose a number N above every schema ID ever used, and run " +
+      `"takhin topic alter ${SCHEMAS_TOPIC} --config ${FIRST_SCHEMA_ID}=N".`,
+  },
+  defaults: (config) => ({
+    partitions: 1,
+    replicationFactor: config.number("offsets.topic.replication.factor"),
+  }),
+} as const satisfies InternalTopic;
+
+export const AUDIT = {
+  name: { key: "takhin.audit.topic" },
+  isCoordinatorTopic: false,
+  // Audit events have no keys, so a compacted topic rejects new ones and discards stored ones.
+  cleanupPolicy: "delete",
+  defaults: (config) => ({
+    partitions: 1,
+    replicationFactor: Math.max(
+      config.number("default.replication.factor"),
+      config.number("offsets.topic.replication.factor"),
+    ),
+  }),
+} as const satisfies InternalTopic;
+
+/** If the operator chooses a name that is reserved, the earlier entry applies. */
+const INTERNAL_TOPICS: readonly InternalTopic[] = [
+  {
+    name: GROUP_METADATA_TOPIC,
+    isCoordinatorTopic: true,
+    cleanupPolicy: "compact",
+    defaults: (config) => ({
+      partitions: config.number("offsets.topic.num.partitions"),
+      replicationFactor: config.number("offsets.topic.replication.factor"),
+      configs: {
+        "compression.type": "producer",
+        "segment.bytes": config.canonicalText("offsets.topic.segment.bytes")!,
+      },
+    }),
+  },
+  {
+    name: TRANSACTION_STATE_TOPIC,
+    isCoordinatorTopic: true,
+    cleanupPolicy: "compact",
+    defaults: (config) => ({
+      partitions: config.number("transaction.state.log.num.partitions"),
+      replicationFactor: config.number("transaction.state.log.replication.factor"),
+      configs: {
+        "unclean.leader.election.enable": "false",
+        "compression.type": "uncompressed",
+        "min.insync.replicas": config.canonicalText("transaction.state.log.min.isr")!,
+        "segment.bytes": config.canonicalText("transaction.state.log.segment.bytes")!,
+      },
+    }),
+  },
+  {
+    name: "__share_group_state",
+    isCoordinatorTopic: true,
+    cleanupPolicy: "delete",
+    defaults: (config) => ({
+      partitions: config.number("share.coordinator.state.topic.num.partitions"),
+      replicationFactor: config.number("share.coordinator.state.topic.replication.factor"),
+      configs: {
+        "compression.type": "uncompressed",
+        "segment.bytes": config.canonicalText("share.coordinator.state.topic.segment.bytes")!,
+        "min.insync.replicas": config.canonicalText("share.coordinator.state.topic.min.isr")!,
+        "retention.ms": "-1",
+      },
+    }),
+  },
+  SCHEMAS,
+  AUDIT,
+];
+
+const COORDINATOR_TOPICS: ReadonlySet<unknown> = new Set(
+  INTERNAL_TOPICS.filter((topic) => topic.isCoordinatorTopic).map(({ name }) => name),
+);
+
+export function isCoordinatorTopic(name: string): boolean {
+  return COORDINATOR_TOPICS.has(name);
+}
+
+function nameOf({ name }: InternalTopic, config: BrokerConfig): string {
+  return typeof name === "string" ? name : config.string(name.key);
+}
+
+export function findInternalTopic(name: string, config: BrokerConfig): InternalTopic | undefined {
+  return name === "" ? undefined : INTERNAL_TOPICS.find((topic) => nameOf(topic, config) === name);
+}
+
+/** The names of the internal topics that this node knows of, whether or not they exist. */
+export function internalTopicNames(config: BrokerConfig): string[] {
+  const names = new Set(INTERNAL_TOPICS.map((topic) => nameOf(topic, config)));
+  return [...names].filter((name) => name !== "");
+}
+
+/** An empty policy deletes nothing, so it can replace `delete`. Other registries insist on `compact`. */
+export function isSafePolicy({ cleanupPolicy }: InternalTopic, value: string): boolean {
+  const policies = listOf(value).filter((policy) => policy !== "");
+  return policies.every((policy) => policy === cleanupPolicy) &&
+    (policies.length > 0 || cleanupPolicy === "delete");
+}
+
+export interface ConfigRepair {
+  /** The topic-level configs to set. */
+  readonly configs: Configs;
+  /** The effective policy if it is unsafe; null if it is safe but inherited from the broker. */
+  readonly unsafePolicy: string | null;
+}
+
+/** The change that a topic with these topic-level configs needs, or null if it needs none. */
+export function configRepairOf(
+  topic: InternalTopic,
+  overrides: ConfigValues,
+  config: BrokerConfig,
+): ConfigRepair | null {
+  const policies = new TopicConfig(overrides, config).list(CLEANUP_POLICY);
+  const policy = policies.join(",");
+  if (isSafePolicy(topic, policy)) {
+    if (overrides.has(CLEANUP_POLICY)) return null;
+    return { configs: { [CLEANUP_POLICY]: policy }, unsafePolicy: null };
+  }
+  // A repair must not subject records to retention limits that did not apply to them before.
+  const enablesRetention = topic.cleanupPolicy === "delete" && !policies.includes("delete");
+  const limits: Configs = enablesRetention ? { "retention.ms": "-1", "retention.bytes": "-1" } : {};
+  return { configs: { [CLEANUP_POLICY]: topic.cleanupPolicy, ...limits }, unsafePolicy: policy };
+}
+
+/** Why the reader of a topic with `completeLog` may miss records, or null if it cannot. */
+export function incompleteLogReason(partitions: number, logStartOffset: number): string | null {
+  if (logStartOffset > 0) return `has lost its records before offset ${logStartOffset}`;
+  return partitions > 1 ? `has ${partitions} partitions, but only the first is read` : null;
+}
