@@ -142,3 +142,11 @@ Deno.test("Avro: a stored schema may have any names, and a corrected version can
   const corrected = parse(record({ name: "first_name", type: "string", aliases: ["first-name"] }));
   assertEquals(corrected.incompatibilities(stored), []);
 });
+
+Deno.test("Avro: a string or map key with a lone surrogate is rejected", () => {
+  const schema = parse({ type: "map", values: "string" });
+  for (const json of ['{"a":"\\udc00"}', '{"\\ud800":"a"}']) {
+    assertThrows(() => schema.fromJson(json), SchemaDataError, "lone surrogate");
+  }
+  assertEquals(schema.toJson(schema.fromJson('{"a":"\\ud83d\\ude00"}')), '{"a":"😀"}');
+});

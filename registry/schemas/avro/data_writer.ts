@@ -89,6 +89,11 @@ class DataWriter {
     this.append(bytes);
   }
 
+  private string(text: string, path: string): void {
+    if (!text.isWellFormed()) fail(path, "text without a lone surrogate", text);
+    this.withLength(utf8.encode(text));
+  }
+
   bytesValue(type: AvroType, json: Json | undefined, path: string): Uint8Array {
     const codec = this.logicalTypes ? bytesCodecOf(type) : null;
     return codec?.parse(json, (expected) => fail(path, expected, json)) ?? bytesOf(json, path);
@@ -127,7 +132,7 @@ class DataWriter {
       }
       case "string":
         return typeof json === "string"
-          ? this.withLength(utf8.encode(json))
+          ? this.string(json, path)
           : fail(path, "text", json);
       case "bytes":
         return this.withLength(this.bytesValue(type, json, path));
@@ -150,7 +155,7 @@ class DataWriter {
       case "map": {
         if (!isObject(json)) fail(path, "an object", json);
         return this.block(Object.entries(json), ([key, each]) => {
-          this.withLength(utf8.encode(key));
+          this.string(key, path);
           this.value(type.values, each, within(path, key));
         });
       }
