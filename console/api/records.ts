@@ -4,9 +4,11 @@
 import { z } from "zod";
 import {
   Count,
+  dryRunQuery,
   Int64,
   Offset,
   PartitionIndex,
+  QueryFlag,
   queryInteger,
   queryList,
   Timestamp,
@@ -133,6 +135,15 @@ export const RecordsQuery = z.strictObject({
 
 export const RecordQuery = z.strictObject(formats);
 
+export const RecordPart = z.enum(["key", "value"]);
+export type RecordPart = z.infer<typeof RecordPart>;
+
+export const DownloadQuery = z.strictObject({
+  decoded: QueryFlag.optional().meta({
+    description: "Decode with the schema and apply field masking (default: the stored bytes)",
+  }),
+});
+
 /** Offsets whose records cannot be shown. */
 export const Unreadable = z.object({
   partition: PartitionIndex,
@@ -160,18 +171,53 @@ export const NewContent = z.strictObject({
   schemaId: z.number().int().min(1).optional().meta({
     description: "With the encoding `schema`: what JSON in `data` is written by",
   }),
+  subject: z.string().max(1_000).optional().meta({
+    description: "The subject in whose context `schemaId` is looked up",
+  }),
+  message: z.string().max(1_000).optional().meta({
+    description: "Full name of the Protobuf message (default: that of `source`, or the first)",
+  }),
+  schemaIdIn: z.enum(["prefix", "header"]).optional().meta({
+    description: "`header` puts the schema's GUID in a record header (default: `prefix`)",
+  }),
 }).meta({ id: "NewContent" });
 export type NewContent = z.infer<typeof NewContent>;
 
+/** Reports each of `fields` that is omitted although there is no source to copy it from. */
+function requiredWithout(source: string, ...fields: string[]) {
+  return (given: { readonly [field: string]: unknown }, context: z.RefinementCtx) => {
+    if (given[source] !== undefined) return;
+    for (const field of fields.filter((field) => given[field] === undefined)) {
+      context.addIssue({ code: "custom", path: [field], message: "It is missing" });
+    }
+  };
+}
+
+export const NewHeader = z.strictObject({
+  name: z.string().optional().meta({ description: "Required without `sourceIndex`" }),
+  value: NewContent.nullable().optional().meta({ description: "Required without `sourceIndex`" }),
+  sourceIndex: z.number().int().min(0).optional().meta({
+    description: "The header of `source` from which an omitted name or value is copied",
+  }),
+}).superRefine(requiredWithout("sourceIndex", "name", "value"));
+export type NewHeader = z.infer<typeof NewHeader>;
+
 export const NewRecord = z.strictObject({
+  source: z.strictObject({ partition: PartitionIndex, offset: Offset }).optional().meta({
+    description: "A record of the same topic. If `key`, `value` or `headers` is omitted, it is " +
+      "copied from that record byte for byte",
+  }),
   key: NewContent.nullable().optional(),
-  value: NewContent.nullable().meta({ description: "Null writes a tombstone" }),
-  headers: z.array(z.strictObject({ name: z.string(), value: NewContent.nullable() }))
-    .max(1_000).optional(),
+  value: NewContent.nullable().optional().meta({
+    description: "Null writes a tombstone. Required without `source`",
+  }),
+  headers: z.array(NewHeader).max(1_000).optional(),
   partition: PartitionIndex.optional().meta({ description: "By the key, unless given" }),
   timestamp: Timestamp.min(0).optional().meta({ description: "Now, unless given" }),
-}).meta({ id: "NewRecord" });
+}).superRefine(requiredWithout("source", "value")).meta({ id: "NewRecord" });
 export type NewRecord = z.infer<typeof NewRecord>;
+
+export const ProduceQuery = z.strictObject({ ...dryRunQuery });
 
 export const ProduceRequest = z.strictObject({
   records: z.array(NewRecord).min(1).max(1_000),
@@ -179,9 +225,36 @@ export const ProduceRequest = z.strictObject({
 }).meta({ id: "ProduceRequest" });
 export type ProduceRequest = z.infer<typeof ProduceRequest>;
 
+export const ContentPreview = z.object({
+  size: Count,
+  isOriginal: z.boolean().meta({ description: "Whether it is copied from `source`" }),
+  schema: Content.shape.schema.meta({ description: "The schema that decodes it, if any" }),
+  dropsData: z.boolean().meta({
+    description: "Whether `source` holds data that its schema does not decode, such as unknown " +
+      "Protobuf fields, and that the edited content therefore lacks",
+  }),
+}).meta({ id: "ContentPreview" });
+export type ContentPreview = z.infer<typeof ContentPreview>;
+
+export const RecordPreview = z.object({
+  partition: PartitionIndex.nullable().meta({ description: "Null if it will be chosen at random" }),
+  key: ContentPreview.nullable(),
+  value: ContentPreview.nullable().meta({ description: "Null for a tombstone" }),
+  headerNames: z.array(z.string()),
+}).meta({ id: "RecordPreview" });
+export type RecordPreview = z.infer<typeof RecordPreview>;
+
 export const Produced = z.object({
   records: z.array(z.object({ partition: PartitionIndex, offset: Offset })).meta({
     description: "Where each record is now, in the order of the request",
   }),
+  previews: z.array(RecordPreview).optional().meta({
+    description: "Dry run only: what would be written. `records` is then empty",
+  }),
 }).meta({ id: "Produced" });
 export type Produced = z.infer<typeof Produced>;
+
+export const SchemaMessages = z.object({
+  messages: z.array(z.string()).meta({ description: "Full names; empty unless it is Protobuf" }),
+}).meta({ id: "SchemaMessages" });
+export type SchemaMessages = z.infer<typeof SchemaMessages>;

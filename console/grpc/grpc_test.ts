@@ -75,6 +75,17 @@ Deno.test("grpc: topics, records and groups by each of the three protocols", asy
     const filter = { fields: ["$.id == 9007199254740993"] };
     for await (const { items } of records.search({ topic: name, filter })) found.push(...items);
     assertEquals(found.map(({ offset }) => offset), [0n]);
+    const source = { partition: 0, offset: 0n };
+    const { previews } = await records.produce({
+      topic: name,
+      dryRun: true,
+      records: [{ source }, { source, unset: ["value"] }, { source, value: { data: "" } }],
+    });
+    assertEquals(previews.map(({ key, value }) => [key?.size, value?.size]), [
+      [1n, 23n],
+      [1n, undefined],
+      [1n, 0n],
+    ]);
     const listed = await topics.listTopics({ q: name });
     assert(listed.items.some((topic) => topic.name === name && topic.records === 2n));
     assertEquals((await createClient(GroupService, transport).listGroups({})).items, []);

@@ -27,14 +27,38 @@ function bodyOf(request: JsonObject): JsonObject {
     const nulls = Object.fromEntries(unset.map((name) => [name, null]));
     body.configs = { ...(body.configs as JsonObject | undefined), ...nulls };
   }
-  if (Array.isArray(body.records)) body.records = body.records.map(withValue);
+  if (Array.isArray(body.records)) body.records = body.records.map(recordOf);
   return withNumbers(body) as JsonObject;
 }
 
-/** A record or header without a value has null there in REST. */
-function withValue(given: JsonValue): JsonValue {
-  const { value = null, headers, ...rest } = given as JsonObject & { headers?: JsonValue[] };
-  return { ...rest, value, ...(headers === undefined ? {} : { headers: headers.map(withValue) }) };
+/** Protobuf's JSON omits empty strings, which REST requires. */
+function contentOf(given: JsonValue | undefined): JsonValue | undefined {
+  return given === undefined ? undefined : { data: "", ...given as JsonObject };
+}
+
+function withoutUndefined(fields: Record<string, JsonValue | undefined>): JsonObject {
+  const entries = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(entries) as JsonObject;
+}
+
+function headerOf(given: JsonObject): JsonObject {
+  const defaults: JsonObject = given.sourceIndex === undefined ? { name: "", value: null } : {};
+  return { ...defaults, ...withoutUndefined({ ...given, value: contentOf(given.value) }) };
+}
+
+/** In REST, an absent value is null, unless it is copied from a source record. */
+function recordOf(given: JsonValue): JsonObject {
+  const { unset = [], key, value, headers, ...rest } = given as JsonObject;
+  const nulls = [...unset as string[], ...(rest.source === undefined ? ["value"] : [])];
+  return {
+    ...Object.fromEntries(nulls.map((name) => [name, name === "headers" ? [] : null])),
+    ...rest,
+    ...withoutUndefined({
+      key: contentOf(key),
+      value: contentOf(value),
+      headers: (headers as JsonObject[] | undefined)?.map(headerOf),
+    }),
+  };
 }
 
 function withNumbers(value: JsonValue): JsonValue {

@@ -11,15 +11,25 @@ function tooLarge(): Problem {
 
 async function textOf(request: Request): Promise<string> {
   if (Number(request.headers.get("content-length")) > BODY_BYTES_MAX) throw tooLarge();
-  const decoder = new TextDecoder();
+  const decoder = new TextDecoder("utf-8", { fatal: true });
+  const decode = (chunk?: Uint8Array) => {
+    try {
+      return decoder.decode(chunk, { stream: chunk !== undefined });
+    } catch (error) {
+      if (!(error instanceof TypeError)) throw error;
+      const message = "The request body is not valid UTF-8. Convert it to UTF-8, and send " +
+        "binary record data as hex or base64.";
+      throw new Problem(400, "INVALID_REQUEST", message);
+    }
+  };
   let text = "";
   let bytes = 0;
   for await (const piece of request.body ?? []) {
     bytes += piece.length;
     if (bytes > BODY_BYTES_MAX) throw tooLarge();
-    text += decoder.decode(piece, { stream: true });
+    text += decode(piece);
   }
-  return text + decoder.decode();
+  return text + decode();
 }
 
 /** Throws `Problem`. */

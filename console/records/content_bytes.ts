@@ -11,6 +11,16 @@ export type EncodeBySchema = (json: string, schemaId: number) => Uint8Array | Pr
 
 const encoder = new TextEncoder();
 
+/** Throws `ContentError` for a string that UTF-8 cannot represent; `TextEncoder` would write U+FFFD. */
+export function requireWellFormed(text: string): void {
+  if (text.isWellFormed()) return;
+  const at = text.search(/\p{Surrogate}/u);
+  const code = text.charCodeAt(at).toString(16).toUpperCase();
+  throw new ContentError(
+    `Invalid text: lone surrogate U+${code} at position ${at}. Remove it, or use hex or base64`,
+  );
+}
+
 /** Throws `ContentError`. */
 export function contentBytes(
   content: NewContent | null | undefined,
@@ -18,6 +28,7 @@ export function contentBytes(
 ): Uint8Array | null | Promise<Uint8Array> {
   if (content == null) return null;
   const { encoding = "text", data, schemaId } = content;
+  requireWellFormed(data);
   switch (encoding) {
     case "text":
       return encoder.encode(data);
@@ -25,8 +36,8 @@ export function contentBytes(
       requireJson(data);
       return encoder.encode(data);
     case "hex":
-      if (!/^(?:[\da-f]{2})*$/i.test(data)) {
-        throw new ContentError("Hex has two digits from 0 to f for each byte, and nothing else");
+      if (data.length % 2 !== 0 || /[^\da-f]/i.test(data)) {
+        throw new ContentError("Invalid hex: expected two digits (0-9, a-f) for each byte");
       }
       return Uint8Array.fromHex(data);
     case "base64":

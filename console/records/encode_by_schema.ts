@@ -10,7 +10,7 @@ export function encodeBySchema(surface: Surface): EncodeBySchema {
     const schema = await registry.schemaById(schemaId);
     if (schema === null) throw new ContentError(`There is no schema ${schemaId} in the registry`);
     try {
-      return registry.encode(schema, json);
+      return registry.encode(schema, json, { logicalTypes: true });
     } catch (error) {
       if (!(error instanceof SchemaDataError)) throw error;
       throw new ContentError(`It does not fit schema ${schemaId}: ${error.message}`);

@@ -1,30 +1,62 @@
 /** Records that are written by HTTP. */
-import type { Surface } from "../../broker/surface.ts";
 import { BatchWriter } from "../../client/batch_writer.ts";
 import { partitionForKey } from "../../client/partitioner.ts";
+import { Turns } from "../../lib/turns.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import { compressionId } from "../../protocol/records/compression/compression.ts";
-import type { NewContent, Produced, ProduceRequest } from "../api/records.ts";
+import type { NewRecord, Produced, ProduceRequest } from "../api/records.ts";
 import { Problem } from "../http/problem.ts";
-import { contentBytes, ContentError, type EncodeBySchema } from "../records/content_bytes.ts";
 import type { By } from "./by.ts";
 import { stateOf } from "./cluster_state.ts";
+import { type EncodedRecord, encodeRecord } from "./record_encoding.ts";
 import { requireTopic } from "./topic_changes.ts";
 
-function encoder(surface: Surface): EncodeBySchema {
-  return async (json, schemaId) => {
-    const { registryOf } = await import("../../registry/serdes.ts");
-    const { SchemaDataError } = await import("../../registry/schemas/parsed_schema.ts");
-    const serdes = registryOf(surface);
-    const schema = await serdes.schemaById(schemaId);
-    if (schema === null) throw new ContentError(`The registry has no schema ${schemaId}`);
-    try {
-      return serdes.encode(schema, json);
-    } catch (error) {
-      throw error instanceof SchemaDataError ? new ContentError(error.message) : error;
+/** Bounds the memory of one request: a small request body can name many large source records. */
+const REQUEST_BYTES_MAX = 64 * 1024 * 1024;
+
+interface PendingRecord extends EncodedRecord {
+  readonly timestamp: number;
+  /** Null if any partition will do. */
+  readonly partition: number | null;
+}
+
+/** Includes the buffer of the batch that a source record was read from. */
+function retainedBytes({ key, value, headers, source }: EncodedRecord): number {
+  const { key: sourceKey, value: sourceValue, batch } = source?.record ?? {};
+  const sourceBytes = (sourceValue ?? sourceKey ?? batch?.bytes)?.buffer.byteLength ?? 0;
+  return [key, value, ...headers.flat()]
+    .reduce((sum, bytes) => sum + (bytes?.length ?? 0), sourceBytes);
+}
+
+/** Throws `KafkaError` and `Problem`. */
+export async function encodeRecords(
+  by: By,
+  topic: string,
+  records: readonly NewRecord[],
+): Promise<PendingRecord[]> {
+  const { length: partitionCount } = requireTopic(by, topic).partitions;
+  const turns = new Turns(by.surface);
+  const pending: PendingRecord[] = [];
+  let bytes = 0;
+  for (const [i, given] of records.entries()) {
+    const record = await encodeRecord(by, topic, given, `records.${i}`);
+    bytes += retainedBytes(record);
+    if (bytes > REQUEST_BYTES_MAX) {
+      const message = `The records exceed ${REQUEST_BYTES_MAX} bytes. Send fewer per request.`;
+      throw new Problem(413, "INVALID_REQUEST", message);
     }
-  };
+    const partition = given.partition ??
+      (record.key === null ? null : partitionForKey(record.key, partitionCount));
+    if (partition !== null && partition >= partitionCount) {
+      const message = `${topic} has ${partitionCount} partitions, and so no partition ${partition}`;
+      throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", message);
+    }
+    const timestamp = given.timestamp ?? Math.round(by.surface.clock.now());
+    pending.push({ ...record, partition, timestamp });
+    await turns.next();
+  }
+  return pending;
 }
 
 /** Writes records. Returns where each is, in their order. Throws `KafkaError` and `Problem`. */
@@ -34,44 +66,11 @@ export async function produceRecords(
   { records, compression = "none" }: ProduceRequest,
 ): Promise<Produced> {
   const { surface, cluster } = by;
-  const { length: partitionCount } = requireTopic(by, topic).partitions;
-  const encode = encoder(surface);
-  const bytesOf = async (content: NewContent | null | undefined, field: string) => {
-    try {
-      return await contentBytes(content, encode);
-    } catch (error) {
-      if (!(error instanceof ContentError)) throw error;
-      throw new Problem(409, "INVALID_RECORD", `${field}: ${error.message}.`, field);
-    }
-  };
+  const inputs = await encodeRecords(by, topic, records);
   // Records without a key stay together, as producers have it.
-  const keyless = Math.floor(Math.random() * partitionCount);
-  const byPartition = new Map<number, RecordInput[]>();
+  const keyless = Math.floor(Math.random() * requireTopic(by, topic).partitions.length);
+  const byPartition = Map.groupBy(inputs, ({ partition }) => partition ?? keyless);
   const places = new Map<RecordInput, { readonly partition: number; readonly offset: string }>();
-  const inputs: RecordInput[] = [];
-  for (const [i, { key, value, headers = [], partition, timestamp }] of records.entries()) {
-    const field = `records.${i}`;
-    const keyBytes = await bytesOf(key, `${field}.key`);
-    const input: RecordInput = {
-      key: keyBytes,
-      value: await bytesOf(value, `${field}.value`),
-      headers: await Promise.all(headers.map(async ({ name, value }, n) =>
-        [
-          new TextEncoder().encode(name),
-          await bytesOf(value, `${field}.headers.${n}.value`),
-        ] as const
-      )),
-      timestamp: timestamp ?? Math.round(surface.clock.now()),
-    };
-    const target = partition ??
-      (keyBytes === null ? keyless : partitionForKey(keyBytes, partitionCount));
-    if (target >= partitionCount) {
-      const message = `${topic} has ${partitionCount} partitions, and so no partition ${target}`;
-      throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", message);
-    }
-    inputs.push(input);
-    byPartition.set(target, [...byPartition.get(target) ?? [], input]);
-  }
   const { identities } = stateOf(surface);
   const identity = await identities.take();
   const writer = new BatchWriter({

@@ -96,6 +96,25 @@ const PROBES: Readonly<Record<string, Probe>> = {
         each([0, 1, 2], (offset) =>
           site.call("GET", `${TOPIC}/records/0/${offset}?${query(format)}`)),
     ),
+  "GET /api/v1/topics/:topic/records/:partition/:offset/:part": (site) =>
+    each(
+      ["key", "value", "key?decoded=true", "value?decoded=true"],
+      (part) =>
+        each([0, 1, 2], (offset) => site.call("GET", `${TOPIC}/records/0/${offset}/${part}`)),
+    ),
+  "POST /api/v1/topics/:topic/records": async (site) => {
+    const source = { partition: 0, offset: "0" };
+    const edits = [{}, { headers: [{ sourceIndex: 0, name: "renamed" }] }];
+    return await each(
+      ["?dryRun=true", ""],
+      (query) =>
+        each(
+          edits,
+          (edit) =>
+            site.call("POST", `${TOPIC}/records${query}`, { records: [{ source, ...edit }] }),
+        ),
+    ) + (await site.call("GET", `${TOPIC}/records`)).text;
+  },
   "POST /api/v1/topics/:topic/searches": afterSearch("GET"),
   "GET /api/v1/searches/:id": afterSearch("GET", ""),
   "DELETE /api/v1/searches/:id": afterSearch("DELETE", ""),
