@@ -3,6 +3,7 @@ import { assertEquals } from "../../lib/assert.ts";
 import {
   api,
   button,
+  choose,
   createTopic,
   inDialog,
   row,
@@ -26,11 +27,11 @@ export const MESSAGES: Scenarios = {
     await write(stage, "customers", [{ key: { data: "c-17" }, value: { data: "here" } }]);
     const page = await stage.page("topics/customers");
     await sees(page, "here");
-    await button(page, "Write").click();
+    await button(page, "Produce").click();
     await inDialog(page, async (dialog) => {
-      await dialog.getByLabel("Key").fill("c-17");
-      await dialog.getByLabel("No value: a tombstone").check();
-      await button(dialog, "Write").click();
+      await dialog.getByRole("textbox", { name: "Key" }).fill("c-17");
+      await choose(page, "Value format", "Null (tombstone)");
+      await button(dialog, "Produce tombstone").click();
     });
     await row(page, "tombstone").waitFor();
     await page.keyboard.press("/");
@@ -49,8 +50,8 @@ export const MESSAGES: Scenarios = {
     const page = await stage.page("topics/numbers");
     await row(page, "9007199254740993").click();
     await sees(page.getByRole("complementary"), "9007199254740993");
-    await button(page, "Write again…").click();
-    await inDialog(page, (dialog) => button(dialog, "Write").click());
+    await button(page, "Produce again…").click();
+    await inDialog(page, (dialog) => button(dialog, "Produce").click());
     await sees(page, "3 messages loaded");
     const { answer } = await api<Records>(stage, "topics/numbers/records?from=oldest");
     assertEquals(answer.items.map(({ value }) => value?.data), [

@@ -31,9 +31,9 @@ export const PROXIED: Scenarios = {
     const url = `http://127.0.0.1:${proxy.addr.port}${BELOW}`;
     const page = await stage.page("topics/proxied", { url });
     await sees(page, "There are no messages here yet");
-    await button(page, "Write").first().click();
+    await button(page, "Produce").first().click();
     await page.getByRole("dialog").getByRole("textbox", { name: "Value" }).fill("through it");
-    await button(page.getByRole("dialog"), "Write").click();
+    await button(page.getByRole("dialog"), "Produce").click();
     await sees(page, "through it");
     await sees(page, "1 record");
   },

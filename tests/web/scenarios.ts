@@ -3,6 +3,7 @@ import { GROUPS } from "./groups.ts";
 import { LOOKS } from "./looks.ts";
 import { MESSAGES } from "./messages.ts";
 import { KEYS, PLACES, PROXIED } from "./places.ts";
+import { PRODUCE } from "./produce.ts";
 import { SCHEMAS } from "./schemas.ts";
 import type { Scenarios } from "./steps.ts";
 import { TOPICS } from "./topics.ts";
@@ -16,6 +17,7 @@ export interface Act {
 export const ACTS = {
   topics: { scenarios: TOPICS },
   messages: { scenarios: { ...MESSAGES, ...TRANSFERS } },
+  produce: { settings: { "takhin.mask.fields": "masked:email" }, scenarios: PRODUCE },
   groups: { scenarios: GROUPS },
   schemas: { scenarios: SCHEMAS },
   looks: { scenarios: LOOKS },

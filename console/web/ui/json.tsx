@@ -3,8 +3,16 @@
  * but taken apart into its signs.
  */
 import type { ReactNode } from "react";
+import { LongText } from "./long_text.tsx";
 
-const SIGNS = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*|true|false|null|[{}[\],:]/g;
+/** Matches all but whitespace, so that truncated or invalid JSON loses no characters. */
+const SIGNS = /"(?:[^"\\]+|\\[^]?)*"?|[{}[\],:]|[^ \t\r\n"{}[\],:]+/g;
+
+/** Deeper levels are not indented further, which keeps the output linear in the input. */
+const INDENT_MAX = 32;
+
+/** Longer JSON is shown as it is stored, because formatting it would block the page. */
+const FORMATTED_LENGTH_MAX = 1024 * 1024;
 
 type Kind = "key" | "text" | "number" | "word" | null;
 
@@ -30,6 +38,7 @@ function coloured({ text, kind }: Sign, key: number): ReactNode {
 
 /** So much is coloured; a browser takes long over a page of a million pieces. */
 const COLOURED_MAX = 20_000;
+const COLOURED_LENGTH_MAX = 64 * 1024;
 
 /** In one line, for lists. */
 export function JsonLine({ json }: { readonly json: string }) {
@@ -41,7 +50,7 @@ export function JsonLine({ json }: { readonly json: string }) {
 function indented(json: string): Sign[] {
   const signs = signsOf(json);
   let depth = 0;
-  const line = () => `\n${"  ".repeat(depth)}`;
+  const line = () => `\n${"  ".repeat(Math.max(0, Math.min(depth, INDENT_MAX)))}`;
   return signs.map(({ text, kind }, i) => {
     const next = signs[i + 1]?.text;
     if (text === "{" || text === "[") {
@@ -61,7 +70,10 @@ function indented(json: string): Sign[] {
 }
 
 export function JsonText({ json }: { readonly json: string }) {
+  if (json.length > FORMATTED_LENGTH_MAX) return <LongText text={json} />;
   const signs = indented(json);
-  if (signs.length > COLOURED_MAX) return signs.map(({ text }) => text).join("");
+  if (signs.length > COLOURED_MAX || json.length > COLOURED_LENGTH_MAX) {
+    return <LongText text={signs.map(({ text }) => text).join("")} />;
+  }
   return signs.map((sign, i) => coloured(sign, i));
 }

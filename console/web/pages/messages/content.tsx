@@ -1,7 +1,9 @@
 /** Keys and values, as they are best read. */
+import { memo } from "react";
 import type { Content } from "../../../api/records.ts";
 import { useMessagesText } from "../../text/messages.ts";
 import { JsonLine, JsonText } from "../../ui/json.tsx";
+import { LongText } from "../../ui/long_text.tsx";
 
 function isJson({ encoding }: Content): boolean {
   return encoding === "json" || encoding === "schema";
@@ -25,12 +27,15 @@ export function ContentLine({ content }: { readonly content: Content }) {
   return <code>{content.data.slice(0, LINE_MAX)}</code>;
 }
 
-export function ContentText({ content }: { readonly content: Content | null }) {
+/** Memoized, because a live list renders the open record again with every new message. */
+export const ContentText = memo(function ContentText(
+  { content }: { readonly content: Content | null },
+) {
   const text = useMessagesText();
   if (content === null) return <p className="muted">{text.none}</p>;
   return (
     <pre className="code" tabIndex={0}>
-      {isJson(content) ? <JsonText json={content.data} /> : content.data}
+      {isJson(content) ? <JsonText json={content.data} /> : <LongText text={content.data} />}
     </pre>
   );
-}
+});

@@ -1,46 +1,43 @@
 /** One record with all that is known of it. */
 import { type ReactNode, useState } from "react";
-import type { Content, Record, Records } from "../../../api/records.ts";
+import type { Header, Record, Records } from "../../../api/records.ts";
 import { path, withQuery } from "../../data/request.ts";
+import { useFresh } from "../../data/fresh.ts";
 import { useResource } from "../../data/resource.ts";
 import { bytes, count } from "../../format.ts";
 import { linkTo } from "../../router.ts";
 import { counted, texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
 import { Button } from "../../ui/button.tsx";
+import { copyText } from "../../ui/copy.ts";
+import { LongText } from "../../ui/long_text.tsx";
 import { Notice, Problem } from "../../ui/notice.tsx";
 import { say } from "../../ui/said.tsx";
 import { Select } from "../../ui/select.tsx";
-import { ContentText } from "./content.tsx";
-import { type Draft, draftOf } from "./write.tsx";
+import { Part } from "./record_part.tsx";
+import type { Draft } from "./write.tsx";
 
 const useText = texts({
   title: (partition: string, offset: string) => `Partition ${partition}, offset ${offset}`,
-  value: "Value",
-  key: "Key",
   headers: "Headers",
-  about: "About it",
-  again: "Write again…",
+  about: "Metadata",
+  again: "Produce again…",
   copyLink: "Copy link",
-  copyValue: "Copy value",
-  linkCopied: "The link is copied.",
-  valueCopied: "The value is copied.",
+  linkCopied: "Link copied.",
+  linkNotCopied: "Not copied: the browser denied access to the clipboard.",
+  showAll: "Show all",
+  truncated: (size: string) => `Only the start of ${size} is shown.`,
   close: "Close",
-  as: "as",
-  auto: "it fits best",
-  text: "text",
+  as: "Format",
+  auto: "Auto",
+  text: "Text",
   json: "JSON",
-  hex: "hex",
+  hex: "Hex",
   base64: "Base64",
-  gone:
-    "This record is not there any more. It was deleted, or replaced by a newer one with its key.",
-  tombstone: "None: a tombstone. In compacted topics it deletes the key.",
-  cut: (shown: string, all: string) => `The first ${shown} of ${all}.`,
-  masked: "Some of it is hidden (takhin.mask.fields).",
-  schema: (type: string, id: number, subject: string) => `${type} schema ${id}${subject}`,
-  time: "Time",
+  gone: "This record no longer exists. It was deleted or compacted away.",
+  time: "Timestamp",
   create: "set by the producer",
-  append: "set by the node when it was written",
+  append: "set by the broker",
   size: "Size",
   sizes: (key: string, value: string) => `key ${key}, value ${value}`,
   batch: "Batch",
@@ -50,34 +47,29 @@ const useText = texts({
   produced: (id: string, epoch: number | null) => `id ${id}, epoch ${epoch}`,
   transaction: "Transaction",
   committed: "committed",
-  aborted: "aborted: consumers of committed data never see it",
-  pending: "still open: consumers of committed data do not see it yet",
+  aborted: "aborted: read_committed consumers never see it",
+  pending: "open: read_committed consumers do not see it yet",
 }, {
   title: (partition: string, offset: string) => `分区 ${partition}，位移 ${offset}`,
-  value: "值",
-  key: "键",
   headers: "消息头",
-  about: "详细信息",
-  again: "再次写入…",
+  about: "元数据",
+  again: "再次生产…",
   copyLink: "复制链接",
-  copyValue: "复制值",
   linkCopied: "链接已复制。",
-  valueCopied: "值已复制。",
+  linkNotCopied: "未复制：浏览器拒绝访问剪贴板。",
+  showAll: "显示全部",
+  truncated: (size: string) => `仅显示开头部分，共 ${size}。`,
   close: "关闭",
-  as: "显示为",
+  as: "格式",
   auto: "自动",
   text: "文本",
   json: "JSON",
   hex: "十六进制",
   base64: "Base64",
   gone: "这条记录已不存在：它被删除了，或被同键的新记录取代。",
-  tombstone: "空值（墓碑）。在压缩主题中表示删除该键。",
-  cut: (shown: string, all: string) => `仅显示前 ${shown}，共 ${all}。`,
-  masked: "部分内容已隐藏（takhin.mask.fields）。",
-  schema: (type: string, id: number, subject: string) => `${type} 模式 ${id}${subject}`,
-  time: "时间",
+  time: "时间戳",
   create: "由生产者设置",
-  append: "写入时由节点设置",
+  append: "由 Broker 设置",
   size: "大小",
   sizes: (key: string, value: string) => `键 ${key}，值 ${value}`,
   batch: "批次",
@@ -87,9 +79,12 @@ const useText = texts({
   produced: (id: string, epoch: number | null) => `ID ${id}，epoch ${epoch}`,
   transaction: "事务",
   committed: "已提交",
-  aborted: "已中止：只读已提交数据的消费者不会看到它",
-  pending: "未结束：只读已提交数据的消费者暂时看不到它",
+  aborted: "已中止：read_committed 消费者不会看到它",
+  pending: "未结束：read_committed 消费者暂时看不到它",
 });
+
+/** Longer header values may scroll, so the keyboard must be able to reach them. */
+const SHORT_HEADER_BYTES = 100;
 
 const FORMS = ["auto", "text", "json", "hex", "base64"] as const;
 type Form = typeof FORMS[number];
@@ -123,34 +118,50 @@ function useRecord({ topic, id, known }: RecordPaneProps, form: Form) {
   return { record, error, isGone: data !== undefined && record === undefined };
 }
 
-interface PartProps {
-  readonly title: string;
-  readonly content: Content | null;
-  readonly action?: ReactNode;
-}
-
-function Part({ title, content, action }: PartProps) {
+function Headers({ record }: { readonly record: Record }) {
   const text = useText();
+  const [showsAll, setShowsAll] = useState(false);
+  const { topic, partition, offset } = record;
+  const whole = useFresh<Record>(
+    showsAll ? path("topics", topic, "records", partition, offset) : null,
+  );
+  const headers: readonly Header[] = (whole.data ?? record).headers;
   return (
     <section className="stack-small">
-      <div className="card-head">
-        <h3>{title}</h3>
-        {content?.schema && (
-          <span className="muted">
-            {text.schema(
-              content.schema.type,
-              content.schema.id,
-              content.schema.subject === null ? "" : `, ${content.schema.subject}`,
-            )}
-          </span>
-        )}
-        {action}
-      </div>
-      <ContentText content={content} />
-      {content?.truncated && (
-        <p className="muted">{text.cut(bytes(64 * 1024), bytes(content.size))}</p>
-      )}
-      {content?.masked && <p className="muted">{text.masked}</p>}
+      <h3>{text.headers}</h3>
+      {whole.error && <Problem error={whole.error} onRetry={whole.reload} />}
+      <dl className="facts header-list">
+        {headers.map(({ name, value }, i) => (
+          <div key={i} className="pairless">
+            <dt className="mono">{name}</dt>
+            <dd>
+              {value?.truncated && (
+                <Notice
+                  action={
+                    <Button
+                      small
+                      onClick={() => setShowsAll(true)}
+                    >
+                      {text.showAll}
+                    </Button>
+                  }
+                >
+                  {text.truncated(bytes(value.size))}
+                </Notice>
+              )}
+              <div
+                className="mono header-value"
+                tabIndex={value && value.size > SHORT_HEADER_BYTES ? 0 : undefined}
+              >
+                {value?.encoding === "hex" && <span className="tag">hex</span>}
+                {value === null
+                  ? <span className="muted">null</span>
+                  : <LongText text={value.data} />}
+              </div>
+            </dd>
+          </div>
+        ))}
+      </dl>
     </section>
   );
 }
@@ -199,10 +210,8 @@ export function RecordPane(props: RecordPaneProps) {
   const [form, setForm] = useState<Form>("auto");
   const { record, error, isGone } = useRecord(props, form);
   const [partition, offset] = id.split("-");
-  const copy = async (what: string, said: string) => {
-    await navigator.clipboard.writeText(what);
-    say(said);
-  };
+  const encoding = form === "auto" ? undefined : form;
+  const copyLink = async () => say(await copyText(link()) ? text.linkCopied : text.linkNotCopied);
   const link = () => {
     const url = new URL(location.href);
     url.hash = linkTo(["topics", topic, "messages"], {
@@ -220,7 +229,7 @@ export function RecordPane(props: RecordPaneProps) {
       onKeyDown={(event) => event.key === "Escape" && onClose()}
     >
       <header className="pane-head">
-        <h2 className="number">{text.title(partition, count(offset))}</h2>
+        <h2 className="number">{text.title(partition, offset)}</h2>
         <Button icon="close" kind="quiet" aria-label={text.close} onClick={onClose} />
       </header>
       <div className="pane-body">
@@ -235,51 +244,22 @@ export function RecordPane(props: RecordPaneProps) {
                 choices={FORMS.map((value) => ({ value, label: text[value] }))}
                 onChange={setForm}
               />
-              {onWrite && (
-                <Button icon="write" onClick={() => onWrite(draftOf(record))}>{text.again}</Button>
+              {onWrite && record.control === null && (
+                <Button
+                  icon="write"
+                  onClick={() => onWrite({ source: { partition: record.partition, offset } })}
+                >
+                  {text.again}
+                </Button>
               )}
-              <Button icon="copy" onClick={() => void copy(link(), text.linkCopied)}>
+              <Button icon="copy" onClick={() => void copyLink()}>
                 {text.copyLink}
               </Button>
             </div>
-            {record.value === null && record.control === null
-              ? (
-                <section className="stack-small">
-                  <h3>{text.value}</h3>
-                  <p className="muted">{text.tombstone}</p>
-                </section>
-              )
-              : (
-                <Part
-                  title={text.value}
-                  content={record.value}
-                  action={record.value && (
-                    <Button
-                      small
-                      kind="quiet"
-                      icon="copy"
-                      aria-label={text.copyValue}
-                      title={text.copyValue}
-                      onClick={() => void copy(record.value!.data, text.valueCopied)}
-                    />
-                  )}
-                />
-              )}
-            <Part title={text.key} content={record.key} />
-            {record.headers.length > 0 && (
-              <section className="stack-small">
-                <h3>{text.headers}</h3>
-                <dl className="facts">
-                  {record.headers.map(({ name, value }, i) => (
-                    <div key={i} className="pairless">
-                      <dt className="mono">{name}</dt>
-                      <dd className="mono">{value?.data ?? "–"}</dd>
-                    </div>
-                  ))}
-                </dl>
-              </section>
-            )}
             <Facts record={record} />
+            <Part key={`key ${id} ${form}`} record={record} part="key" encoding={encoding} />
+            {record.headers.length > 0 && <Headers key={id} record={record} />}
+            <Part key={`value ${id} ${form}`} record={record} part="value" encoding={encoding} />
           </>
         )}
       </div>

@@ -1,83 +1,36 @@
-/** Writes a message, or one again that was there: with its key, headers and all that somebody edits. */
+/** The produce dialog: a new record, or an existing one again with the user's edits. */
 import { useState } from "react";
-import type { Content, NewContent, Produced, Record } from "../../../api/records.ts";
-import { path, request, RequestError } from "../../data/request.ts";
-import { count } from "../../format.ts";
+import type {
+  ContentPreview,
+  NewRecord,
+  Produced,
+  Record,
+  RecordPreview,
+} from "../../../api/records.ts";
+import { type Change, sendAll, usePlan } from "../../data/change.ts";
+import { useFresh } from "../../data/fresh.ts";
+import { path, type RequestError } from "../../data/request.ts";
+import { SUBJECTS } from "../../data/schemas.ts";
+import { bytes } from "../../format.ts";
 import { linkTo } from "../../router.ts";
-import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
-import { Check, Field, TextField } from "../../ui/field.tsx";
-import { Problem } from "../../ui/notice.tsx";
+import { TextField } from "../../ui/field.tsx";
+import { Notice, Problem } from "../../ui/notice.tsx";
 import { say } from "../../ui/said.tsx";
+import { type HeaderEdit, initialHeaders, isBlank, newHeaders, schemaHeaderOf } from "./edits.ts";
 import { recordKey } from "./filter.ts";
+import { HeadersEditor } from "./headers_editor.tsx";
+import { PartEditor } from "./part_editor.tsx";
+import { usePart } from "./use_part.ts";
+import { useWriteText } from "./write_text.ts";
 
-const useText = texts({
-  title: (topic: string) => `Write to ${topic}`,
-  key: "Key",
-  keyHint: "Messages of one key go to one partition, and stay in order.",
-  noKey: "No key",
-  value: "Value",
-  tombstone: "No value: a tombstone",
-  headers: "Headers",
-  headerName: "Name",
-  headerValue: "Value",
-  addHeader: "Add a header",
-  removeHeader: "Remove this header",
-  partition: "Partition",
-  byKey: "by the key",
-  write: "Write",
-  cancel: "Cancel",
-  cut: "The end of this value is not here. Writing it again would cut it off.",
-  written: (partition: number, offset: string) =>
-    `Written: partition ${partition}, offset ${offset}.`,
-  show: "Show",
-}, {
-  title: (topic: string) => `写入 ${topic}`,
-  key: "键",
-  keyHint: "同一个键的消息写入同一分区，并保持顺序。",
-  noKey: "无键",
-  value: "值",
-  tombstone: "空值（墓碑）",
-  headers: "消息头",
-  headerName: "名称",
-  headerValue: "值",
-  addHeader: "添加消息头",
-  removeHeader: "移除此消息头",
-  partition: "分区",
-  byKey: "由键决定",
-  write: "写入",
-  cancel: "取消",
-  cut: "此值不完整，再次写入会丢失末尾部分。",
-  written: (partition: number, offset: string) => `已写入：分区 ${partition}，位移 ${offset}。`,
-  show: "查看",
-});
-
-/** What is written, before it is sent. */
 export interface Draft {
-  readonly key: NewContent | null;
-  readonly value: NewContent | null;
-  readonly headers: readonly { readonly name: string; readonly value: NewContent | null }[];
-  readonly isCut?: boolean;
+  /** The record to produce again. The dialog reads it in full, whatever the view has shown of it. */
+  readonly source?: NewRecord["source"];
 }
 
-export const EMPTY_DRAFT: Draft = { key: null, value: { data: "" }, headers: [] };
-
-function newContent(content: Content | null): NewContent | null {
-  if (content === null) return null;
-  const { encoding, data, schema } = content;
-  if (encoding !== "schema" || schema === null) return { encoding, data };
-  return { encoding, data, schemaId: schema.id };
-}
-
-export function draftOf({ key, value, headers }: Record): Draft {
-  return {
-    key: newContent(key),
-    value: newContent(value),
-    headers: headers.map(({ name, value }) => ({ name, value: newContent(value) })),
-    isCut: [key, value, ...headers.map(({ value }) => value)].some((each) => each?.truncated),
-  };
-}
+export const EMPTY_DRAFT: Draft = {};
 
 interface WriteRecordProps {
   readonly topic: string;
@@ -87,149 +40,176 @@ interface WriteRecordProps {
   readonly onDone: () => void;
 }
 
-function Headers(
-  { headers, onChange }: {
-    readonly headers: Draft["headers"];
-    readonly onChange: (headers: Draft["headers"]) => void;
-  },
+function Preview(
+  { preview, source }: { readonly preview: RecordPreview; readonly source: Record | null },
 ) {
-  const text = useText();
-  const change = (at: number, change: Partial<Draft["headers"][number]>) =>
-    onChange(headers.map((header, i) => i === at ? { ...header, ...change } : header));
+  const text = useWriteText();
+  const describe = ({ size, schema, isOriginal }: ContentPreview) =>
+    [
+      bytes(size),
+      schema && text.schemaId(schema.type, schema.id),
+      schema?.message,
+      isOriginal && text.original,
+    ].filter(Boolean).join(", ");
+  const { partition, key, value, headerNames } = preview;
+  const hasMoved = source !== null && partition !== null && partition !== source.partition;
   return (
-    <div className="stack-small">
-      {headers.length > 0 && <div className="field-label">{text.headers}</div>}
-      {headers.map(({ name, value }, i) => (
-        <div key={i} className="pair">
-          <input
-            className="input mono"
-            aria-label={text.headerName}
-            placeholder={text.headerName}
-            value={name}
-            onChange={(event) => change(i, { name: event.target.value })}
-          />
-          <input
-            className="input mono"
-            aria-label={text.headerValue}
-            placeholder={text.headerValue}
-            value={value?.data ?? ""}
-            onChange={(event) => change(i, { value: { ...value, data: event.target.value } })}
-          />
-          <Button
-            icon="close"
-            kind="quiet"
-            aria-label={text.removeHeader}
-            onClick={() => onChange(headers.filter((_, at) => at !== i))}
-          />
-        </div>
-      ))}
-      <div>
-        <Button
-          small
-          icon="add"
-          onClick={() => onChange([...headers, { name: "", value: { data: "" } }])}
-        >
-          {text.addHeader}
-        </Button>
-      </div>
-    </div>
+    <dl className="facts">
+      <dt>{text.key}</dt>
+      <dd>{key ? describe(key) : text.nullKey}</dd>
+      <dt>{text.value}</dt>
+      <dd>{value ? describe(value) : text.nullValue}</dd>
+      {headerNames.length > 0 && (
+        <>
+          <dt>{text.headers}</dt>
+          <dd className="clipped">{headerNames.join(", ")}</dd>
+        </>
+      )}
+      <dt>{text.partition}</dt>
+      <dd>
+        {hasMoved
+          ? text.otherPartition(partition, source.partition)
+          : partition ?? text.anyPartition}
+      </dd>
+    </dl>
   );
 }
 
-export function WriteRecord(props: WriteRecordProps) {
-  const { topic, partitions = 1, draft, onClose, onDone } = props;
-  const text = useText();
-  const [key, setKey] = useState(draft.key);
-  const [value, setValue] = useState(draft.value);
-  const [headers, setHeaders] = useState(draft.headers);
-  const [partition, setPartition] = useState("");
-  const [error, setError] = useState<RequestError | null>(null);
-  const [isSending, setSending] = useState(false);
+/** The name of the form field that an error belongs to, and the message without the field's path. */
+function fieldErrorOf(error: RequestError | null) {
+  const name = /^records\.0\.(key|value|headers)\b/.exec(error?.field ?? "")?.[1];
+  return name === undefined ? null : { name, message: error!.message.replace(/^records\S+ /, "") };
+}
 
-  const write = async () => {
-    if (isSending) return;
+function ProduceForm(props: WriteRecordProps & { readonly source: Record | null }) {
+  const { topic, partitions = 1, draft, source, onClose, onDone } = props;
+  const text = useWriteText();
+  const subjects = useFresh<string[]>(SUBJECTS);
+  const key = usePart(topic, "key", source, subjects.data);
+  const value = usePart(topic, "value", source, subjects.data);
+  const originals = source?.headers ?? [];
+  const [headers, setHeaders] = useState<readonly HeaderEdit[]>(() => initialHeaders(originals));
+  const [partition, setPartition] = useState("");
+  const [isSending, setSending] = useState(false);
+  const [failure, setFailure] = useState<{ body: string; error: RequestError } | null>(null);
+
+  const isReplaced = ({ sourceIndex }: HeaderEdit) =>
+    sourceIndex !== undefined &&
+    [key, value].some(({ part, isKept, edit: { format } }) =>
+      !isKept && format !== "hex" && format !== "base64" &&
+      originals[sourceIndex].name === schemaHeaderOf(part)
+    );
+  const record: NewRecord = {
+    source: draft.source,
+    key: key.content,
+    value: value.content,
+    headers: newHeaders(headers.filter((each) => !isBlank(each) && !isReplaced(each)), originals),
+    partition: partition === "" ? undefined : Number(partition),
+  };
+  const change: Change | null = key.isReady && value.isReady
+    ? { method: "POST", path: path("topics", topic, "records"), body: { records: [record] } }
+    : null;
+  const plan = usePlan<Produced>(change && [change]);
+  const outcome = change && plan.outcomes?.[0];
+  const preview = outcome?.answer?.previews?.[0];
+  const hasFailed = failure !== null && failure.body === JSON.stringify(record);
+  const error = (hasFailed ? failure.error : outcome?.error) ?? null;
+  const fieldError = fieldErrorOf(error);
+  const errorIn = (name: string) => fieldError?.name === name ? fieldError.message : null;
+
+  // The server repeats every check of the dry run, so there is no need to wait for it.
+  const canSend = change !== null && !isSending &&
+    !(plan.isCurrent && fieldErrorOf(outcome?.error ?? null));
+  const produce = async () => {
+    if (!canSend) return;
     setSending(true);
-    setError(null);
-    try {
-      const record = {
-        key,
-        value,
-        headers: headers.filter(({ name }) => name !== ""),
-        partition: partition === "" ? undefined : Number(partition),
-      };
-      const { records: [at] } = await request<Produced>(path("topics", topic, "records"), {
-        method: "POST",
-        body: { records: [record] },
-      });
-      say(text.written(at.partition, count(at.offset)), {
-        to: linkTo(["topics", topic, "messages"], { record: recordKey(at) }),
-        text: text.show,
-      });
-      onDone();
-    } catch (error) {
-      if (!(error instanceof RequestError)) throw error;
-      setError(error);
-    } finally {
-      setSending(false);
-    }
+    const [{ answer, error }] = await sendAll<Produced>([change], { dryRun: false })
+      .finally(() => setSending(false));
+    if (error !== null) return setFailure({ body: JSON.stringify(record), error });
+    const [at] = answer.records;
+    say(text.produced(at.partition, at.offset), {
+      to: linkTo(["topics", topic, "messages"], { record: recordKey(at) }),
+      text: text.show,
+    });
+    onDone();
   };
   return (
     <Dialog
       title={text.title(topic)}
       isWide
       onClose={onClose}
-      onSubmit={() => void write()}
+      onSubmit={() => void produce()}
       foot={
         <>
+          <section
+            className="plan produce-preview"
+            aria-label={text.preview}
+            aria-live="polite"
+            aria-busy={!plan.isCurrent}
+            tabIndex={0}
+          >
+            {fieldError
+              ? <span className="field-error">{text.invalid}</span>
+              : error
+              ? <Problem error={error} />
+              : preview
+              ? <Preview preview={preview} source={source} />
+              : <span className="muted">{change === null ? text.incomplete : text.loading}</span>}
+          </section>
           <Button onClick={onClose}>{text.cancel}</Button>
-          <Button type="submit" kind="main" disabled={isSending}>{text.write}</Button>
+          <Button type="submit" kind="main" disabled={!canSend}>
+            {value.edit.format === "null" ? text.produceTombstone : text.produce}
+          </Button>
         </>
       }
     >
-      <Field label={text.value}>
-        {(ids) => (
-          <textarea
-            className="input"
-            rows={8}
-            autoFocus
-            spellCheck={false}
-            disabled={value === null}
-            value={value?.data ?? ""}
-            onChange={(event) => setValue({ ...value, data: event.target.value })}
-            onKeyDown={(event) => {
-              if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) void write();
-            }}
-            {...ids}
-          />
-        )}
-      </Field>
-      <Check
-        label={text.tombstone}
-        checked={value === null}
-        onChange={(isNull) => setValue(isNull ? null : draft.value ?? { data: "" })}
-      />
-      <div className="columns">
-        <TextField
-          label={text.key}
-          hint={text.keyHint}
-          className="input mono"
-          value={key?.data ?? ""}
-          placeholder={text.noKey}
-          onChange={(data) => setKey(data === "" ? null : { ...key, data })}
+      {subjects.error && (
+        <Notice action={<Button small onClick={subjects.reload}>{text.retry}</Button>}>
+          {text.registryDown(subjects.error.message)}
+        </Notice>
+      )}
+      {[key, value].map((state) => (
+        <PartEditor
+          key={state.part}
+          state={state}
+          subjects={subjects.data}
+          preview={preview?.[state.part]}
+          error={errorIn(state.part)}
+          onSubmit={() => void produce()}
         />
-        {partitions > 1 && (
-          <TextField
-            label={text.partition}
-            inputMode="numeric"
-            placeholder={text.byKey}
-            value={partition}
-            onChange={(written) => setPartition(written.replace(/\D/g, ""))}
-          />
-        )}
-      </div>
-      <Headers headers={headers} onChange={setHeaders} />
-      {draft.isCut && <p className="warn">{text.cut}</p>}
-      {error && <Problem error={error} />}
+      ))}
+      <HeadersEditor
+        headers={headers}
+        originals={originals}
+        isReplaced={isReplaced}
+        error={errorIn("headers")}
+        onChange={setHeaders}
+      />
+      {partitions > 1 && (
+        <TextField
+          label={text.partition}
+          className="input input-partitions"
+          inputMode="numeric"
+          placeholder={text.auto}
+          value={partition}
+          onChange={(written) => setPartition(written.replace(/\D/g, ""))}
+        />
+      )}
+    </Dialog>
+  );
+}
+
+export function WriteRecord(props: WriteRecordProps) {
+  const { topic, draft: { source }, onClose } = props;
+  const text = useWriteText();
+  const { data, error, reload } = useFresh<Record>(
+    source ? path("topics", topic, "records", source.partition, source.offset) : null,
+  );
+  if (!source || data) return <ProduceForm {...props} source={data ?? null} />;
+  if (error === null) return null;
+  return (
+    <Dialog title={text.title(topic)} onClose={onClose}>
+      <Problem error={error} onRetry={reload} />
     </Dialog>
   );
 }

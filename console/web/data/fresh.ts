@@ -1,0 +1,27 @@
+/** A GET whose response is not cached: for large responses, and for those that decide what is written. */
+import { useCallback, useEffect, useState } from "react";
+import { request, RequestError } from "./request.ts";
+import type { Resource } from "./resource.ts";
+
+/** Requests nothing for null. */
+export function useFresh<T>(path: string | null): Resource<T> {
+  const [attempt, setAttempt] = useState(0);
+  const key = `${attempt} ${path}`;
+  const [result, setResult] = useState<{ key: string; data?: T; error?: RequestError }>();
+  useEffect(() => {
+    if (path === null) return;
+    const abort = new AbortController();
+    request<T>(path, { signal: abort.signal }).then(
+      (data) => setResult({ key, data }),
+      (error) => {
+        if (abort.signal.aborted) return;
+        if (!(error instanceof RequestError)) throw error;
+        setResult({ key, error });
+      },
+    );
+    return () => abort.abort();
+  }, [key]);
+  const current = result?.key === key ? result : undefined;
+  const reload = useCallback(() => setAttempt((n) => n + 1), []);
+  return { data: current?.data, error: current?.error ?? null, reload };
+}

@@ -1,0 +1,181 @@
+/** The produce dialog's fields for a key or a value. */
+import { useId, useState } from "react";
+import type { ContentPreview } from "../../../api/records.ts";
+import { bytes } from "../../format.ts";
+import { Button } from "../../ui/button.tsx";
+import { Notice, Problem } from "../../ui/notice.tsx";
+import { Select } from "../../ui/select.tsx";
+import { type Format, FORMATS, losesLineEndings, MASK, type SchemaChoice } from "./edits.ts";
+import type { PartState } from "./use_part.ts";
+import { useWriteText } from "./write_text.ts";
+
+/** Longer originals are put into the textarea only on request, because laying them out is slow. */
+const EDITED_LENGTH_MAX = 64 * 1024;
+
+/** Maximum number of subjects that are suggested. */
+const SUGGESTIONS_MAX = 100;
+
+interface PartEditorProps {
+  readonly state: PartState;
+  readonly subjects: readonly string[] | undefined;
+  /** The dry run's result for this part, if there is one. */
+  readonly preview: ContentPreview | null | undefined;
+  readonly error: string | null;
+  readonly onSubmit: () => void;
+}
+
+function SchemaPicker({ state, subjects }: Pick<PartEditorProps, "state" | "subjects">) {
+  const text = useWriteText();
+  const listId = useId();
+  const { edit: { schema }, original, versions, messages, schemaError } = state;
+  const change = (change: Partial<SchemaChoice>) =>
+    state.change({ schema: { ...schema, ...change } });
+  const originalId = original?.schema?.subject === schema.subject ? original.schema.id : null;
+  const isUnknown = subjects !== undefined && !state.isKnownSubject &&
+    schema.version !== "original";
+  const suggested = subjects?.filter((name) =>
+    state.isKnownSubject || name.includes(schema.subject)
+  );
+  return (
+    <>
+      <div className="schema-picker">
+        <input
+          className="input mono"
+          aria-label={text.subject}
+          placeholder={text.subject}
+          aria-invalid={isUnknown || undefined}
+          autoComplete="off"
+          spellCheck={false}
+          list={listId}
+          value={schema.subject}
+          onChange={({ target }) =>
+            change({ subject: target.value, version: "latest", message: null })}
+        />
+        <datalist id={listId}>
+          {suggested?.slice(0, SUGGESTIONS_MAX).map((name) => <option key={name} value={name} />)}
+        </datalist>
+        <Select
+          label={text.version}
+          value={schema.version}
+          choices={[
+            ...(originalId === null
+              ? []
+              : [{ value: "original", label: text.originalSchema(originalId) }]),
+            { value: "latest", label: text.latest },
+            ...versions.map((n) => ({ value: String(n), label: n })).reverse(),
+          ]}
+          onChange={(version) => change({ version })}
+        />
+        {messages.length > 0 && (
+          <Select
+            label={text.message}
+            value={schema.message ?? messages[0]}
+            choices={messages.map((value) => ({ value, label: value }))}
+            onChange={(message) => change({ message })}
+          />
+        )}
+        <Select<SchemaChoice["idIn"]>
+          label={text.idIn}
+          value={schema.idIn}
+          choices={(["prefix", "header"] as const).map((value) => ({ value, label: text[value] }))}
+          onChange={(idIn) => change({ idIn })}
+        />
+      </div>
+      {isUnknown && <div className="field-error">{text.unknownSubject}</div>}
+      {schemaError && <Problem error={schemaError} onRetry={state.reloadSchema} />}
+    </>
+  );
+}
+
+function Warnings({ state, preview }: Pick<PartEditorProps, "state" | "preview">) {
+  const text = useWriteText();
+  const { part, edit: { format }, original, isKept, topicSubject, content } = state;
+  const isText = format === "text" || format === "json";
+  // Bytes that were copied or entered as hex may be valid schema data; only the dry run knows.
+  const isPlain = isText && !isKept
+    ? content !== null
+    : format !== "schema" && preview?.schema === null;
+  const warnings = [
+    topicSubject !== null && isPlain && text.notSchemaData(topicSubject),
+    part === "value" && format === "null" && text.tombstone,
+    !isKept && isText && original && losesLineEndings(original) && text.lineEndings,
+    preview?.dropsData && text.dropsData,
+  ];
+  return warnings.map((warning, i) => warning && <Notice key={i}>{warning}</Notice>);
+}
+
+export function PartEditor({ state, subjects, preview, error, onSubmit }: PartEditorProps) {
+  const text = useWriteText();
+  const id = useId();
+  const { part, edit: { format, text: data }, original, isKept } = state;
+  const [isExpanded, setExpanded] = useState(false);
+  const isKey = part === "key";
+  const isCollapsed = isKept && !isExpanded && data.length > EDITED_LENGTH_MAX;
+  const hasMask = !isKept && original?.masked && format !== "null" && data.includes(MASK);
+  const shownError = hasMask ? text.hasMask : error;
+  const note = shownError ??
+    (isKept && original && (original.masked ? text.keptMasked : text.kept));
+  const labelOf = (format: Format) =>
+    format !== "null" ? text[format] : isKey ? text.nullKey : text.nullValue;
+  return (
+    <div className="stack-small" role="group" aria-labelledby={`${id}-label`}>
+      <div className="editor-head">
+        <label id={`${id}-label`} className="field-label" htmlFor={id}>{text[part]}</label>
+        <div className="page-actions">
+          {original !== undefined && !isKept && (
+            <Button small kind="quiet" icon="back" onClick={state.revert}>{text.revert}</Button>
+          )}
+          <Select<Format | "">
+            label={isKey ? text.keyFormat : text.valueFormat}
+            hidesLabel
+            value={format ?? ""}
+            choices={[
+              ...(format === null ? [{ value: "" as const, label: text.choose }] : []),
+              ...FORMATS.map((value) => ({ value, label: labelOf(value) })),
+            ]}
+            onChange={(format) => format !== "" && state.setFormat(format)}
+          />
+        </div>
+      </div>
+      {format === "schema" && <SchemaPicker state={state} subjects={subjects} />}
+      {isCollapsed && (
+        <div className="editor-head code">
+          {text.large(bytes(original!.size))}
+          <Button small icon="write" onClick={() => setExpanded(true)}>{text.edit}</Button>
+        </div>
+      )}
+      {!isCollapsed && format !== "null" && (
+        <textarea
+          id={id}
+          className={isKey ? "input input-line" : "input"}
+          rows={isKey ? 1 : 6}
+          autoFocus={!isKey || isExpanded}
+          spellCheck={false}
+          placeholder={isKey && original?.size !== 0 && format !== "hex" && format !== "base64"
+            ? text.noKey
+            : format === "schema"
+            ? text.asJson
+            : undefined}
+          aria-invalid={shownError ? true : undefined}
+          aria-describedby={note ? `${id}-note` : undefined}
+          value={data}
+          onChange={(event) => {
+            setExpanded(true);
+            state.change({ text: event.target.value });
+          }}
+          onKeyDown={(event) => {
+            if (event.key !== "Enter" || event.nativeEvent.isComposing) return;
+            // In a key, Enter submits as in any one-line field, and Shift+Enter adds a line.
+            if (!(event.ctrlKey || event.metaKey || (isKey && !event.shiftKey))) return;
+            event.preventDefault();
+            onSubmit();
+          }}
+        />
+      )}
+      {note && (
+        <div id={`${id}-note`} className={shownError ? "field-error" : "field-hint"}>{note}</div>
+      )}
+      <Warnings state={state} preview={preview} />
+    </div>
+  );
+}

@@ -1,0 +1,152 @@
+/** The key or the value in the record pane: view, copy and download it in full. */
+import { useState } from "react";
+import type { Content, Record, RecordPart } from "../../../api/records.ts";
+import { download } from "../../data/download.ts";
+import { path, request, RequestError, withQuery } from "../../data/request.ts";
+import { bytes } from "../../format.ts";
+import { linkTo } from "../../router.ts";
+import { texts } from "../../text.ts";
+import { Button } from "../../ui/button.tsx";
+import { copyText } from "../../ui/copy.ts";
+import { Menu } from "../../ui/menu.tsx";
+import { Notice, Problem } from "../../ui/notice.tsx";
+import { say } from "../../ui/said.tsx";
+import { ContentText } from "./content.tsx";
+
+const useText = texts({
+  key: "Key",
+  value: "Value",
+  copy: (name: string) => `Copy ${name.toLowerCase()}`,
+  download: (name: string) => `Download ${name.toLowerCase()}`,
+  raw: "Raw bytes",
+  decoded: "Decoded",
+  copied: (name: string) => `${name} copied.`,
+  copiedMasked: "Copied with *** in place of masked fields.",
+  copiedLossy: "Copied with \ufffd in place of bytes that are not UTF-8.",
+  hasNul: "Not copied: the clipboard may cut text at a NUL byte. Use hex, or download it.",
+  notCopied: "Not copied: the browser denied access to the clipboard. Retry, or download it.",
+  tombstone: "Null (tombstone). In a compacted topic, it deletes the key.",
+  truncated: (size: string) => `Only the start is shown. The full size is ${size}.`,
+  showAll: "Show all",
+  masked: "Some fields are masked (takhin.mask.fields).",
+  lossy: "This is not valid UTF-8. Invalid bytes are shown as \ufffd.",
+  schema: (type: string, id: number) => `${type} schema ${id}`,
+}, {
+  key: "键",
+  value: "值",
+  copy: (name: string) => `复制${name}`,
+  download: (name: string) => `下载${name}`,
+  raw: "原始字节",
+  decoded: "解码后的内容",
+  copied: (name: string) => `${name}已复制。`,
+  copiedMasked: "已复制，脱敏字段以 *** 代替。",
+  copiedLossy: "已复制，非 UTF-8 字节以 \ufffd 代替。",
+  hasNul: "未复制：剪贴板可能在 NUL 字节处截断文本。请改用十六进制或下载。",
+  notCopied: "未复制：浏览器拒绝访问剪贴板。请重试或下载。",
+  tombstone: "Null（墓碑）。在 compact 主题中表示删除该键。",
+  truncated: (size: string) => `仅显示开头部分，完整大小为 ${size}。`,
+  showAll: "显示全部",
+  masked: "部分字段已脱敏（takhin.mask.fields）。",
+  lossy: "内容不是有效的 UTF-8，无效字节显示为 \ufffd。",
+  schema: (type: string, id: number) => `${type} Schema ${id}`,
+});
+
+interface PartProps {
+  readonly record: Record;
+  readonly part: RecordPart;
+  /** The view format; undefined for Auto. */
+  readonly encoding?: Content["encoding"];
+}
+
+/** Give it a new React key for another record or format, so that it drops the loaded content. */
+export function Part({ record, part, encoding }: PartProps) {
+  const text = useText();
+  const [whole, setWhole] = useState<Content | null>(null);
+  const [showsAll, setShowsAll] = useState(false);
+  const [error, setError] = useState<RequestError | null>(null);
+  const recordPath = path("topics", record.topic, "records", record.partition, record.offset);
+  const content = (showsAll ? whole : null) ?? record[part];
+  const name = text[part];
+  if (content === null) {
+    return (
+      <section className="stack-small">
+        <h3>{name}</h3>
+        {part === "value" && record.control === null
+          ? <p className="muted">{text.tombstone}</p>
+          : <ContentText content={null} />}
+      </section>
+    );
+  }
+
+  const attempt = (action: () => Promise<void>) => () => {
+    setError(null);
+    action().catch((error) => {
+      if (!(error instanceof RequestError)) throw error;
+      setError(error);
+    });
+  };
+  const load = async () => {
+    if (!content.truncated) return content;
+    const query = { [`${part}As`]: encoding };
+    const loaded = whole ?? (await request<Record>(recordPath, { query }))[part]!;
+    setWhole(loaded);
+    return loaded;
+  };
+  const copy = async () => {
+    const { data, masked, lossy } = await load();
+    if (data.includes("\0")) return say(text.hasNul);
+    if (!await copyText(data)) return say(text.notCopied);
+    say(masked ? text.copiedMasked : lossy ? text.copiedLossy : text.copied(name));
+  };
+  const showAll = async () => {
+    await load();
+    setShowsAll(true);
+  };
+  const save = (decoded?: true) =>
+    attempt(() => download(withQuery(`${recordPath}/${part}`, { decoded })));
+  const iconButton = (icon: "copy" | "download", onClick?: () => void) => (
+    <Button
+      small
+      kind="quiet"
+      icon={icon}
+      aria-label={text[icon](name)}
+      title={text[icon](name)}
+      onClick={onClick}
+    />
+  );
+  const { schema } = content;
+  return (
+    <section className="stack-small part" data-part={part}>
+      <div className="part-head">
+        <div>
+          <h3>{name}</h3>
+          {schema && (
+            <span className="muted">
+              {text.schema(schema.type, schema.id)}
+              {schema.message && `, ${schema.message}`}
+            </span>
+          )}
+          {schema?.subject && <a href={linkTo(["schemas", schema.subject])}>{schema.subject}</a>}
+          {content.encoding === "hex" && <span className="muted">hex</span>}
+        </div>
+        {iconButton("copy", attempt(copy))}
+        <Menu
+          trigger={iconButton("download")}
+          items={[
+            ...(content.masked ? [] : [{ label: text.raw, onClick: save() }]),
+            { label: text.decoded, onClick: save(true) },
+          ]}
+        />
+      </div>
+      {error && <Problem error={error} />}
+      {content.truncated && (
+        <Notice action={<Button small onClick={attempt(showAll)}>{text.showAll}</Button>}>
+          {text.truncated(bytes(content.size))}
+        </Notice>
+      )}
+      {content.masked && <p className="muted">{text.masked}</p>}
+      {content.lossy && <p className="muted">{text.lossy}</p>}
+      <ContentText content={content} />
+    </section>
+  );
+}
