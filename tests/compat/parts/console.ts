@@ -7,6 +7,7 @@ import { CheckError, type Report } from "../report.ts";
 const ACTS: readonly ActName[] = [
   "topics",
   "messages",
+  "produce",
   "groups",
   "schemas",
   "looks",
