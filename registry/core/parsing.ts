@@ -1,5 +1,6 @@
 /** From what is sent or stored to schemas that can be compared, with all that they refer to. */
 import {
+  type EarlierText,
   InvalidSchemaError,
   type ParsedSchema,
   type ParseSchema,
@@ -33,6 +34,7 @@ interface TypedSchema extends Identity {
 export interface CanonicalSchema extends TypedSchema {
   readonly parsed: ParsedSchema;
   readonly guid: string;
+  earlierTexts(): readonly EarlierText[];
 }
 
 export interface CanonicalOptions {
@@ -70,10 +72,12 @@ export class SchemaParser {
     let parsed = parse(sent.text);
     if (options.checksTypes) this.refusing(type, () => parsed.checkTypes?.());
     if (options.checksFields) this.refusing(type, () => parsed.checkFields?.());
+    const original = parsed;
+    const earlierTexts = () => original.earlierTexts?.(options.normalize) ?? [];
     // What is normalized is another schema, with a canonical text of its own.
     if (options.normalize) parsed = parse(parsed.normalized());
     const schema = { ...sent, type, text: parsed.canonical, references };
-    return { ...schema, parsed, guid: guidOf(schema) };
+    return { ...schema, parsed, guid: guidOf(schema), earlierTexts };
   }
 
   /** Throws `RegistryError`. */

@@ -26,7 +26,7 @@ import {
 import type { Candidate, CanonicalOptions, CanonicalSchema, SchemaParser } from "./parsing.ts";
 import type { Change, SchemaVersion } from "./records.ts";
 import { changesSchemas, type Config, isImporting } from "./settings.ts";
-import { isSameSchema } from "./same_schema.ts";
+import { findByEarlierText, isSameSchema } from "./same_schema.ts";
 import type { RegisteredSchema, RegistryState, StoredSchema } from "./state.ts";
 import { contextOf, DEFAULT_CONTEXT, prefixOf } from "./subjects.ts";
 
@@ -67,6 +67,14 @@ export interface RegisterOptions {
   readonly force?: boolean;
 }
 
+interface FindOptions {
+  readonly normalize: boolean;
+  readonly withDeleted?: boolean;
+  readonly latestOnly?: boolean;
+  /** Also match a version that an earlier release stored incorrectly. */
+  readonly includesBroken?: boolean;
+}
+
 export class Registration {
   constructor(private readonly state: RegistryState, private readonly parser: SchemaParser) {}
 
@@ -89,7 +97,7 @@ export class Registration {
     const config = this.state.config(subject);
     const changes = request.tagsToAdd?.length || request.tagsToRemove?.length || request.keepsTags;
     if (changes || changesSchemas(config)) return null;
-    const found = this.find(subject, request, normalize, false, version === -1);
+    const found = this.find(subject, request, { normalize, latestOnly: version === -1 });
     if (found === null) return null;
     if (version <= 0) return id < 0 || found.id === id ? found : null;
     if (found.id !== id) return null;
@@ -269,7 +277,8 @@ export class Registration {
     normalize: boolean,
     withDeleted: boolean,
   ): FoundSchema | null {
-    const found = this.find(subject, request, normalize, withDeleted);
+    const options = { normalize, withDeleted, includesBroken: true };
+    const found = this.find(subject, request, options);
     const latest = this.state.latest(subject);
     if (found !== null || latest === null || request.text.trim() === "") return found;
     const filled = this.filled(
@@ -279,15 +288,13 @@ export class Registration {
       null,
     );
     const isOther = filled.metadata !== request.metadata || filled.ruleSet !== request.ruleSet;
-    return isOther ? this.find(subject, filled, normalize, withDeleted) : null;
+    return isOther ? this.find(subject, filled, options) : null;
   }
 
   private find(
     subject: string,
     request: Candidate,
-    normalize: boolean,
-    withDeleted: boolean,
-    latestOnly = false,
+    { normalize, withDeleted = false, latestOnly = false, includesBroken = false }: FindOptions,
   ): FoundSchema | null {
     if (request.text.trim() === "") return null;
     const { state, parser } = this;
@@ -299,7 +306,8 @@ export class Registration {
       guid === schema.guid && type === schema.type
     );
     if (same !== undefined && !latestOnly) return withoutTimes(same);
-    return same ?? versions.findLast((each) => isSameSchema(schema, each, parser)) ?? null;
+    return same ?? versions.findLast((each) => isSameSchema(schema, each, parser)) ??
+      findByEarlierText(schema, versions, includesBroken, parser) ?? null;
   }
 
   /** Why a schema may not follow the given versions; empty where it may. Throws `RegistryError`. */

@@ -26,6 +26,23 @@ export function isSameSchema(
   return resolved !== undefined && resolved === other.resolved?.();
 }
 
+/** The newest version that has the schema in a text of earlier releases; broken texts only if `includesBroken`. */
+export function findByEarlierText(
+  schema: CanonicalSchema,
+  versions: readonly StoredSchema[],
+  includesBroken: boolean,
+  parser: SchemaParser,
+): StoredSchema | undefined {
+  if (versions.length === 0) return undefined;
+  const texts = schema.earlierTexts()
+    .filter(({ isEquivalent }) => isEquivalent || includesBroken)
+    .map(({ text }) => text);
+  return versions.findLast((stored) => {
+    return texts.includes(stored.text) &&
+      isSameSchema({ ...schema, text: stored.text }, stored, parser);
+  });
+}
+
 function haveSameReferences(a: readonly Reference[], b: readonly Reference[]): boolean {
   return a.length === b.length &&
     a.every((each, i) =>

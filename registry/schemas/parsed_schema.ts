@@ -60,6 +60,13 @@ export interface EncodeOptions {
   readonly addDefaults?: boolean;
 }
 
+/** A text under which an earlier version, or Confluent's registry, would have stored a schema. */
+export interface EarlierText {
+  readonly text: string;
+  /** If false, the text may be broken: lookups find it, but registering the schema adds a corrected version. */
+  readonly isEquivalent: boolean;
+}
+
 export interface ParsedSchema {
   readonly type: SchemaType;
   /** The text by which two schemas are the same one. */
@@ -71,6 +78,8 @@ export interface ParsedSchema {
   resolved?(): string;
   /** The text in its normal form (`normalize`). */
   normalized(): string;
+  /** Absent if the canonical text of this type has never changed. */
+  earlierTexts?(normalize: boolean): readonly EarlierText[];
   /** The text in a `format` that the type has, such as `resolved` or `serialized`; null for others. */
   formatted(format: string): string | null;
   /** Why this schema, as the reader's, cannot read what `writer` has written; empty where it can. */

@@ -6,16 +6,18 @@ import { InvalidSchemaError } from "../parsed_schema.ts";
 import {
   type EnumElement,
   type FieldElement,
+  fieldsOf,
   type FileElement,
+  groupsOf,
+  isEnabled,
   mapTypes,
   type MessageElement,
-  type OptionElement,
   type Reserved,
   SCALARS,
   TAG_MAX,
   type TagRange,
-  type TypeElement,
 } from "./elements.ts";
+import { featureOf, isEdition } from "./features.ts";
 import { join } from "./types.ts";
 
 /** Protobuf keeps these numbers for itself. */
@@ -53,14 +55,19 @@ class Checker {
     const { file } = this;
     const names = new Names(file.package ?? "the schema");
     for (const { name } of file.services) names.add(name, "a service");
-    this.types(file.types, names, file.package ?? "");
+    this.types(file, names, file.package ?? "");
     for (const { fields } of file.extends) {
       for (const field of fields) names.add(field.name, "an extension");
     }
   }
 
-  types(types: readonly TypeElement[], names: Names, scope: string): void {
-    for (const type of types) {
+  types(parent: FileElement | MessageElement, names: Names, scope: string): void {
+    const groups = groupsOf(parent);
+    if (groups.length > 0 && this.isProto3) fail(names.place, "proto3 has no groups");
+    if (groups.length > 0 && isEdition(this.file.syntax)) {
+      fail(names.place, "editions have no groups: use features.message_encoding = DELIMITED");
+    }
+    for (const type of [...parent.types, ...groups]) {
       names.add(type.name, `${type.kind === "enum" ? "an" : "a"} ${type.kind}`);
       const place = join(scope, type.name);
       if (type.kind === "message") this.message(type, place);
@@ -75,18 +82,13 @@ class Checker {
   message(message: MessageElement, place: string): void {
     const names = new Names(place);
     const { oneofs } = message;
-    const groups = [...message.groups, ...oneofs.flatMap(({ groups }) => groups)];
-    const members: { name: string; tag: number }[] = [
-      ...message.fields,
-      ...oneofs.flatMap(({ fields }) => fields),
-      ...groups.map(({ name, tag }) => ({ name: name.toLowerCase(), tag })),
-    ];
+    const members = fieldsOf(message);
     for (const { name } of members) names.add(name, "a field");
-    for (const { name, fields, groups } of oneofs) {
+    for (const { name, fields } of oneofs) {
       names.add(name, "a oneof");
-      if (fields.length + groups.length === 0) fail(place, `the oneof ${name} has no field`);
+      if (fields.length === 0) fail(place, `the oneof ${name} has no field`);
     }
-    this.types(message.types, names, place);
+    this.types(message, names, place);
     const tags = new Map<number, string>();
     const extensions = message.extensions.flatMap(({ ranges }) => ranges);
     for (const { name, tag } of members) {
@@ -106,7 +108,6 @@ class Checker {
     checkReserved(message.reserved, members, place);
     for (const field of message.fields) this.field(field, place);
     if (this.isProto3 && extensions.length > 0) fail(place, "proto3 has no extensions of messages");
-    if (this.isProto3 && groups.length > 0) fail(place, "proto3 has no groups");
   }
 
   field({ name, type, defaultValue }: FieldElement, place: string): void {
@@ -121,12 +122,13 @@ class Checker {
 
   enum({ values, reserved, options }: EnumElement, place: string): void {
     if (values.length === 0) fail(place, "an enum has at least one value");
-    const isOpen = this.isProto3 || this.file.syntax === "2023" && !options.some(isClosed);
+    const isOpen = this.isProto3 ||
+      isEdition(this.file.syntax) && featureOf("enum_type", options, this.file) !== "CLOSED";
     if (isOpen && values[0].tag !== 0) {
       fail(place, `the first value has to be 0, and ${values[0].name} is ${values[0].tag}`);
     }
     checkReserved(reserved, values, place);
-    if (options.some((option) => isTrue(option, "allow_alias"))) return;
+    if (isEnabled(options, "allow_alias")) return;
     const tags = new Map<number, string>();
     for (const { name, tag } of values) {
       const other = tags.get(tag);
@@ -136,14 +138,6 @@ class Checker {
       tags.set(tag, name);
     }
   }
-}
-
-function isTrue({ name, value }: OptionElement, option: string): boolean {
-  return name === option && "text" in value && value.text === "true";
-}
-
-function isClosed({ name, value }: OptionElement): boolean {
-  return name === "features.enum_type" && "text" in value && value.text === "CLOSED";
 }
 
 function checkReserved(

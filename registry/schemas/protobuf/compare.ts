@@ -1,6 +1,14 @@
 /** Whether one Protobuf schema reads what another has written, by the rules of Confluent's registry. */
 import type { Incompatibility } from "../parsed_schema.ts";
-import type { FieldElement, FileElement, MessageElement, TypeElement } from "./elements.ts";
+import {
+  type FieldElement,
+  type FileElement,
+  groupsOf,
+  type Label,
+  type MessageElement,
+  type TypeElement,
+} from "./elements.ts";
+import { featureOf, isEdition } from "./features.ts";
 import { type FieldType, join, type Types } from "./types.ts";
 
 /** One of the two schemas, and where in it the comparison is. */
@@ -37,9 +45,20 @@ interface Member {
   readonly oneof: string | undefined;
 }
 
-function membersOf(message: MessageElement): Map<number, Member> {
+/** The label, or `required` for the feature that replaces it in editions. */
+function labelOf({ label, options }: FieldElement, file: FileElement): Label | undefined {
+  return featureOf("field_presence", options, file) === "LEGACY_REQUIRED" ? "required" : label;
+}
+
+function isDelimited({ group, options }: FieldElement, file: FileElement): boolean {
+  return group !== undefined || featureOf("message_encoding", options, file) === "DELIMITED";
+}
+
+function membersOf(message: MessageElement, { file }: Types): Map<number, Member> {
   const members = new Map<number, Member>();
-  for (const field of message.fields) members.set(field.tag, { field, oneof: undefined });
+  for (const field of message.fields) {
+    members.set(field.tag, { field: { ...field, label: labelOf(field, file) }, oneof: undefined });
+  }
   for (const { name, fields } of message.oneofs) {
     for (const field of fields) members.set(field.tag, { field, oneof: name });
   }
@@ -68,12 +87,16 @@ class Comparison {
   }
 
   types(
-    original: readonly TypeElement[],
-    update: readonly TypeElement[],
+    original: FileElement | MessageElement,
+    update: FileElement | MessageElement,
     path: readonly string[],
   ): void {
-    const after = named<MessageElement>(update, "message");
-    for (const [name, message] of named<MessageElement>(original, "message")) {
+    const after = named<MessageElement>([...update.types, ...groupsOf(update)], "message");
+    // A group may be removed like any other field.
+    const groups = groupsOf(original).filter(({ name }) => after.has(name));
+    for (
+      const [name, message] of named<MessageElement>([...original.types, ...groups], "message")
+    ) {
       const other = after.get(name);
       const here = [...path, name];
       if (other !== undefined) this.messages(message, other, here);
@@ -93,7 +116,10 @@ class Comparison {
   }
 
   messages(original: MessageElement, update: MessageElement, path: readonly string[]): void {
-    const [before, after] = [membersOf(original), membersOf(update)];
+    const [before, after] = [
+      membersOf(original, this.original.types),
+      membersOf(update, this.update.types),
+    ];
     this.#oneofs(update, before, path);
     const gone = original.oneofs.filter(({ name, fields }) => {
       return !update.oneofs.some((oneof) => oneof.name === name) &&
@@ -123,7 +149,7 @@ class Comparison {
         "make it optional";
       this.add("REQUIRED_FIELD_ADDED", [...path, String(tag)], says);
     }
-    this.types(original.types, update.types, path);
+    this.types(original, update, path);
   }
 
   /** Fields that could be set together cannot move into one oneof. */
@@ -160,6 +186,7 @@ class Comparison {
     // Types that are not there were refused when the schema came.
     if (from === undefined || to === undefined) return;
     this.#fieldTypes(from, to, place, `(${update.name}) `);
+    if (from.kind === "message" && to.kind === "message") this.#encoding(original, update, place);
     const family = familyOf(from);
     // Of strings and messages the last one counts, where there are several.
     if (family === undefined || family === "text" || family !== familyOf(to)) return;
@@ -168,6 +195,20 @@ class Comparison {
     if (had === undefined || has === undefined || had === has) return;
     const says = `(${update.name}) is ${has} in the %reader schema, and ${had} in the %writer one`;
     this.add("FIELD_NUMERIC_LABEL_CHANGED", place, says);
+  }
+
+  /**
+   * Only checked for editions. Between proto2 schemas a field may become a group, because groups that were
+   * registered as descriptors used to be stored as plain fields.
+   */
+  #encoding(original: FieldElement, update: FieldElement, place: readonly string[]): void {
+    const [before, after] = [this.original.types.file, this.update.types.file];
+    if (!isEdition(before.syntax) && !isEdition(after.syntax)) return;
+    const [had, has] = [isDelimited(original, before), isDelimited(update, after)]
+      .map((isDelimited) => isDelimited ? "delimited" : "length-prefixed");
+    if (had === has) return;
+    const says = `(${update.name}) is ${has} in the %reader schema, and ${had} in the %writer one`;
+    this.add("FIELD_KIND_CHANGED", place, says);
   }
 
   #fieldTypes(from: FieldType, to: FieldType, place: readonly string[], name: string): void {
@@ -198,7 +239,7 @@ class Comparison {
     seen.set(after, true);
     const sides = [[this.original, from], [this.update, to]] as const;
     const [original, update] = sides.map(([{ types }, { info }]) => ({
-      types,
+      types: types.within(info.file),
       package: info.package,
     }));
     const inner = new Comparison(original, update);
@@ -250,6 +291,6 @@ export function compareFiles(
     const says = `is the package ${after} in the %reader schema, and ${before} in the %writer one`;
     comparison.add("PACKAGE_CHANGED", [], says);
   }
-  comparison.types(writer.file.types, reader.file.types, []);
+  comparison.types(writer.file, reader.file, []);
   return comparison.found;
 }

@@ -1,18 +1,16 @@
 /** Data of Protobuf schemas: the place of the message in its file, and the message. */
 import type { JsonShape } from "../json_shape.ts";
 import { SchemaDataError } from "../parsed_schema.ts";
-import { compileFile } from "./descriptor.ts";
+import { createDataRegistry } from "./data_registry.ts";
 import type { FileElement, MessageElement, TypeElement } from "./elements.ts";
+import { readJsonMessage } from "./json_input.ts";
 import { knownFile } from "./known_types.ts";
 import {
   BinaryReader,
   BinaryWriter,
-  createFileRegistry,
   type DescMessage,
-  type FileRegistry,
   fromBinary,
-  fromJsonString,
-  PROTOBUF_FILES,
+  type Registry,
   toBinary,
   toJsonString,
 } from "./runtime.ts";
@@ -23,6 +21,8 @@ import { join, mapTypeOf, type Types } from "./types.ts";
 const INDEXES_MAX = 100;
 /** How many message names an error lists. */
 const LISTED_NAMES_MAX = 20;
+
+const UNKNOWN_ANY_TYPE = /Any (?:to|from) JSON: "?(.*?)"? is not in the type registry$/;
 
 function messagesIn(types: readonly TypeElement[]): readonly MessageElement[] {
   return types.filter((type) => type.kind === "message");
@@ -57,26 +57,15 @@ export function messageIndexes(file: FileElement): Map<string, readonly number[]
 
 /** Reads and writes data of one file. */
 export class ProtobufData {
-  readonly #registry: FileRegistry;
+  readonly #registry: Registry;
   readonly #home: FileElement;
   readonly #shapes: ProtobufShapes;
   #indexes: ReadonlyMap<string, readonly number[]> | undefined;
 
   /** `references` are by the path of their import. */
-  constructor(
-    file: FileElement,
-    types: Types,
-    references: ReadonlyMap<string, FileElement>,
-  ) {
-    const compile = (path: string, file: FileElement) =>
-      compileFile(file, types, references, path, true);
-    this.#home = homeFile(file, references);
-    this.#registry = createFileRegistry(compile("schema.proto", file), (path) => {
-      const reference = references.get(path);
-      if (reference !== undefined) return compile(path, reference);
-      const known = knownFile(path);
-      return PROTOBUF_FILES.get(path) ?? (known && compile(path, known));
-    });
+  constructor(types: Types, references: ReadonlyMap<string, FileElement>) {
+    this.#home = homeFile(types.file, references);
+    this.#registry = guard(() => createDataRegistry(types, references));
     this.#shapes = new ProtobufShapes(this.#registry);
   }
 
@@ -151,7 +140,7 @@ export class ProtobufData {
     return guard(() => {
       const indexes = name === undefined ? [0] : this.#indexesOf(name);
       const message = this.#message(indexes);
-      const data = toBinary(message, fromJsonString(message, json, { registry: this.#registry }));
+      const data = toBinary(message, readJsonMessage(message, json, this.#registry));
       const writer = new BinaryWriter();
       const isFirst = indexes.length === 1 && indexes[0] === 0;
       for (const value of isFirst ? [0] : [indexes.length, ...indexes]) writer.sint32(value);
@@ -166,6 +155,11 @@ function guard<T>(work: () => T): T {
     return work();
   } catch (error) {
     if (!(error instanceof Error) || error instanceof SchemaDataError) throw error;
-    throw new SchemaDataError(error.message);
+    const url = UNKNOWN_ANY_TYPE.exec(error.message)?.[1];
+    if (url === undefined) throw new SchemaDataError(error.message);
+    throw new SchemaDataError(
+      `a google.protobuf.Any contains "${url}", which neither the schema nor its references define: ` +
+        "add that message's schema as a reference",
+    );
   }
 }

@@ -1,20 +1,24 @@
 /** From the elements of a file to its compiled form (`FileDescriptorProto`). */
 import { InvalidSchemaError } from "../parsed_schema.ts";
-import { writeDescriptorOptions } from "./descriptor_options.ts";
+import { parseFloatLiteral, writeDescriptorOptions } from "./descriptor_options.ts";
 import {
   type ExtendElement,
   type FieldElement,
   type FileElement,
-  type GroupElement,
+  groupsOf,
   mapTypes,
   type MessageElement,
+  type OptionElement,
   SCALARS,
   type ServiceElement,
   type TypeElement,
 } from "./elements.ts";
-import { homeOf, knownFile } from "./known_types.ts";
+import { EDITIONS, isEdition, VISIBILITIES } from "./features.ts";
+import { plainField } from "./option_members.ts";
+import { parseInteger } from "./reader.ts";
 import {
   create,
+  type DescMessage,
   type DescriptorProto,
   DescriptorProtoSchema,
   type EnumDescriptorProtoSchema,
@@ -35,7 +39,8 @@ import {
   OneofOptionsSchema,
   ServiceOptionsSchema,
 } from "./runtime.ts";
-import { join, type Types } from "./types.ts";
+import { escapeBytes } from "./strings.ts";
+import { defaultJsonName, join, mapEntryName, type Types } from "./types.ts";
 
 type FieldInit = MessageInitShape<typeof FieldDescriptorProtoSchema>;
 
@@ -45,70 +50,104 @@ const LABELS = {
   repeated: FieldDescriptorProto_Label.REPEATED,
 } as const;
 
-/** `some_field` as `SomeField`, by protoc's rules. */
-function camelCase(name: string): string {
-  return name.replace(/(?:^|_)([a-z]?)/g, (_, letter: string) => letter.toUpperCase());
+/** A default value as descriptors store it: numbers in decimal, and bytes C-escaped. */
+function defaultText(type: string, text: string): string {
+  if (type === "bytes") return escapeBytes(text);
+  if (type === "string") {
+    if (text.isWellFormed()) return text;
+    throw new InvalidSchemaError("the default of a string field is not valid UTF-8: use bytes");
+  }
+  if (type !== "float" && type !== "double") return String(parseInteger(text) ?? text);
+  const value = parseFloatLiteral(text);
+  if (value === undefined || Number.isNaN(value)) return text;
+  return Object.is(value, -0) ? "-0" : String(value).replace("Infinity", "inf");
 }
 
-class Compiler {
-  /** Built-in files that are used without an import. */
-  readonly implied = new Set<string>();
+function visibilityOf({ visibility }: TypeElement): { visibility?: number } {
+  return visibility === undefined ? {} : { visibility: VISIBILITIES[visibility] };
+}
 
-  constructor(
-    readonly file: FileElement,
-    readonly types: Types,
-    readonly isThere: (path: string) => boolean,
-    readonly hasJsonNames: boolean,
-  ) {}
+const isFeature = ({ name, isCustom }: OptionElement) => !isCustom && /^features\b/.test(name);
+
+class Compiler {
+  /** Files that are used without an import. */
+  readonly implied = new Set<string>();
+  readonly file: FileElement;
+
+  constructor(readonly types: Types, readonly isForData: boolean) {
+    this.file = types.file;
+  }
+
+  options<Schema extends DescMessage>(
+    schema: Schema,
+    options: readonly OptionElement[],
+    scope: string,
+  ) {
+    const needed = this.isForData ? options.filter(({ isCustom }) => !isCustom) : options;
+    return writeDescriptorOptions(schema, needed, this.types, scope);
+  }
 
   compile(name: string): FileDescriptorProto {
     const { file } = this;
     const scope = file.package ?? "";
-    const messages = this.messages(file.types, scope);
+    const messages = this.messages(file, scope);
     const extension = this.extensions(file.extends, scope);
     const services = file.services.map((service) => this.service(service, scope));
-    const [plain, open, weak] = [file.imports, file.publicImports, file.weakImports]
-      .map((paths) => paths.filter(this.isThere));
+    const [plain, open, weak, optionDependency] = [
+      file.imports,
+      file.publicImports,
+      file.weakImports,
+      file.optionImports,
+    ]
+      .map((paths) => paths.filter((path) => this.types.imported(path) !== undefined));
     const imports = [...plain, ...open, ...weak];
     const implied = [...this.implied].filter((path) => !imports.includes(path));
-    const edition = file.syntax === "2023" ? { syntax: "editions", edition: 1000 } : {};
+    const edition = isEdition(file.syntax)
+      ? { syntax: "editions", edition: EDITIONS[file.syntax] }
+      : {};
     return create(FileDescriptorProtoSchema, {
       name,
       ...file.package === undefined ? {} : { package: file.package },
       dependency: [...imports, ...implied],
       publicDependency: open.map((_, i) => plain.length + i),
       weakDependency: weak.map((_, i) => plain.length + open.length + i),
+      optionDependency,
       messageType: messages,
-      enumType: this.enums(file.types),
+      enumType: this.enums(file.types, scope),
       service: services,
       extension,
-      options: writeDescriptorOptions(FileOptionsSchema, file.options),
+      options: this.options(FileOptionsSchema, file.options, scope),
       ...file.syntax === undefined ? {} : { syntax: file.syntax },
       ...edition,
     });
   }
 
-  messages(types: readonly TypeElement[], scope: string): DescriptorProto[] {
-    return types.flatMap((type) => {
-      return type.kind === "message" ? [this.message(type, join(scope, type.name))] : [];
+  /** The declared messages come first, so that their positions are the message indexes of the wire format. */
+  messages(parent: FileElement | MessageElement, scope: string): DescriptorProto[] {
+    return [...parent.types, ...groupsOf(parent)].flatMap((type) => {
+      return type.kind === "message" ? [this.message(type, scope)] : [];
     });
   }
 
-  enums(types: readonly TypeElement[]): MessageInitShape<typeof EnumDescriptorProtoSchema>[] {
+  enums(
+    types: readonly TypeElement[],
+    scope: string,
+  ): MessageInitShape<typeof EnumDescriptorProtoSchema>[] {
     return types.flatMap((type) => type.kind === "enum" ? [type] : []).map((type) => ({
       name: type.name,
+      ...visibilityOf(type),
       value: type.values.map(({ name, tag, options }) => {
         return {
           name,
           number: tag,
-          options: writeDescriptorOptions(EnumValueOptionsSchema, options),
+          options: this.options(EnumValueOptionsSchema, options, scope),
         };
       }),
       reservedRange: type.reserved.flat().flatMap((value) => {
         return typeof value === "string" ? [] : [{ start: value.start, end: value.end }];
       }),
       reservedName: type.reserved.flat().filter((value) => typeof value === "string"),
-      options: writeDescriptorOptions(EnumOptionsSchema, type.options),
+      options: this.options(EnumOptionsSchema, type.options, scope),
     }));
   }
 
@@ -118,8 +157,8 @@ class Compiler {
     if (info === undefined) {
       throw new InvalidSchemaError(`there is no type "${type}" (in ${scope})`);
     }
-    const home = homeOf(info.fullName);
-    if (home !== undefined && info.package !== this.file.package) this.implied.add(home);
+    const path = this.types.pathOf(info.file);
+    if (path !== undefined && !this.types.isVisible(info.file)) this.implied.add(path);
     const isEnum = info.element.kind === "enum";
     return {
       typeName: `.${info.fullName}`,
@@ -127,69 +166,70 @@ class Compiler {
     };
   }
 
-  jsonName(name: string, given?: string): { jsonName?: string } {
-    if (given !== undefined) return { jsonName: given };
-    if (!this.hasJsonNames) return {};
-    return { jsonName: name.replace(/_+(.?)/g, (_, next: string) => next.toUpperCase()) };
-  }
-
   field(field: FieldElement, scope: string): FieldInit {
     const name = field.type.toUpperCase() as keyof typeof FieldDescriptorProto_Type;
     const type = SCALARS.has(field.type)
       ? { type: FieldDescriptorProto_Type[name] }
       : this.named(field.type, scope);
+    // Confluent does not set the default label in proto3.
+    const label = field.label ?? (this.file.syntax === "proto3" ? undefined : "optional");
+    // JSON omits unset fields, so defaults do not affect data.
+    const defaultValue = this.isForData ? undefined : field.defaultValue;
+    const jsonName = field.jsonName ?? (this.isForData ? defaultJsonName(field.name) : undefined);
     return {
       name: field.name,
       number: field.tag,
       ...type,
-      ...field.label === undefined ? {} : { label: LABELS[field.label] },
-      ...field.defaultValue === undefined ? {} : { defaultValue: field.defaultValue },
-      ...this.jsonName(field.name, field.jsonName),
-      options: writeDescriptorOptions(FieldOptionsSchema, field.options),
+      ...label === undefined ? {} : { label: LABELS[label] },
+      ...field.group === undefined ? {} : { type: FieldDescriptorProto_Type.GROUP },
+      ...defaultValue === undefined ? {} : { defaultValue: defaultText(field.type, defaultValue) },
+      ...jsonName === undefined ? {} : { jsonName },
+      ...field.label === "optional" && this.file.syntax === "proto3"
+        ? { proto3Optional: true }
+        : {},
+      options: this.options(FieldOptionsSchema, field.options, scope),
     };
   }
 
-  message(message: MessageElement, scope: string): DescriptorProto {
-    const nested = this.messages(message.types, scope);
+  message(message: MessageElement, parent: string): DescriptorProto {
+    const scope = join(parent, message.name);
+    const nested = this.messages(message, scope);
     const fields: FieldInit[] = [];
     const oneofs: { name: string }[] = message.oneofs.map(({ name, options }) => {
-      return { name, options: writeDescriptorOptions(OneofOptionsSchema, options) };
+      return { name, options: this.options(OneofOptionsSchema, options, scope) };
     });
     for (const [oneofIndex, oneof] of message.oneofs.entries()) {
       for (const field of oneof.fields) fields.push({ ...this.field(field, scope), oneofIndex });
-      for (const group of oneof.groups) {
-        fields.push({ ...this.group(group, scope, nested), oneofIndex });
-      }
     }
+    const names = new Set([...fields, ...message.fields, ...oneofs].map(({ name }) => name));
     for (const field of message.fields) {
       const map = mapTypes(field.type);
-      if (map !== undefined) fields.push(this.map(field, map, scope, nested));
-      else if (field.label === "optional" && this.file.syntax === "proto3") {
-        fields.push({
-          ...this.field(field, scope),
-          oneofIndex: oneofs.length,
-          proto3Optional: true,
-        });
-        oneofs.push({ name: `_${field.name}` });
-      } else fields.push(this.field(field, scope));
+      const compiled = map ? this.map(field, map, scope, nested) : this.field(field, scope);
+      fields.push(compiled.proto3Optional ? { ...compiled, oneofIndex: oneofs.length } : compiled);
+      if (!compiled.proto3Optional) continue;
+      // protoc names the synthetic oneof of an optional field like this.
+      let name = field.name.replace(/^_?/, "_");
+      while (names.has(name)) name = `X${name}`;
+      names.add(name);
+      oneofs.push({ name });
     }
-    for (const group of message.groups) fields.push(this.group(group, scope, nested));
     return create(DescriptorProtoSchema, {
       name: message.name,
+      ...visibilityOf(message),
       field: fields,
       nestedType: nested,
-      enumType: this.enums(message.types),
+      enumType: this.enums(message.types, scope),
       extensionRange: message.extensions.flatMap(({ ranges, options }) => {
         return ranges.map(({ start, end }) => {
           return {
             start,
             end: end + 1,
-            options: writeDescriptorOptions(ExtensionRangeOptionsSchema, options),
+            options: this.options(ExtensionRangeOptionsSchema, options, parent),
           };
         });
       }),
       extension: this.extensions(message.extends, scope),
-      options: writeDescriptorOptions(MessageOptionsSchema, message.options),
+      options: this.options(MessageOptionsSchema, message.options, parent),
       oneofDecl: oneofs,
       reservedRange: message.reserved.flat().flatMap((value) => {
         return typeof value === "string" ? [] : [{ start: value.start, end: value.end + 1 }];
@@ -205,10 +245,11 @@ class Compiler {
     scope: string,
     nested: DescriptorProto[],
   ): FieldInit {
-    const name = `${camelCase(field.name)}Entry`;
+    const name = mapEntryName(field.name);
+    // The key and the value inherit the features of the map.
+    const options = field.options.filter(isFeature);
     const entry = (name: string, type: string, tag: number) => {
-      const none = { options: [], label: undefined, defaultValue: undefined, jsonName: undefined };
-      return this.field({ name, type, tag, ...none }, scope);
+      return this.field({ ...plainField(name, type, tag), options }, scope);
     };
     nested.push(create(DescriptorProtoSchema, {
       name,
@@ -220,21 +261,6 @@ class Compiler {
       type: FieldDescriptorProto_Type.MESSAGE,
       typeName: `.${join(scope, name)}`,
       label: FieldDescriptorProto_Label.REPEATED,
-    };
-  }
-
-  /** A group is a message of its own, and a field of that type. */
-  group(group: GroupElement, scope: string, nested: DescriptorProto[]): FieldInit {
-    const fullName = join(scope, group.name);
-    const field = group.fields.map((field) => this.field(field, fullName));
-    nested.push(create(DescriptorProtoSchema, { name: group.name, field }));
-    return {
-      name: group.name.toLowerCase(),
-      ...this.jsonName(group.name.toLowerCase()),
-      number: group.tag,
-      type: FieldDescriptorProto_Type.GROUP,
-      typeName: `.${fullName}`,
-      label: LABELS[group.label ?? "optional"],
     };
   }
 
@@ -256,25 +282,17 @@ class Compiler {
         outputType: this.named(rpc.response, scope).typeName,
         clientStreaming: rpc.isRequestStream,
         serverStreaming: rpc.isResponseStream,
-        options: writeDescriptorOptions(MethodOptionsSchema, rpc.options),
+        options: this.options(MethodOptionsSchema, rpc.options, scope),
       })),
-      options: writeDescriptorOptions(ServiceOptionsSchema, options),
+      options: this.options(ServiceOptionsSchema, options, scope),
     };
   }
 }
 
 /**
- * `references` are by the path of their import. What is imported and not there was not needed for any type.
- * `hasJsonNames` gives each field its name in JSON, even where the file does not.
- * Throws `InvalidSchemaError` for a type that is not there.
+ * Compiles the file of `types`. Imports that are neither references nor built in are omitted. `isForData` gives every
+ * field its JSON name, and omits what encoding and decoding do not need. Throws `InvalidSchemaError`.
  */
-export function compileFile(
-  file: FileElement,
-  types: Types,
-  references: ReadonlyMap<string, FileElement>,
-  name: string,
-  hasJsonNames = false,
-): FileDescriptorProto {
-  const isThere = (path: string) => references.has(path) || knownFile(path) !== undefined;
-  return new Compiler(file, types, isThere, hasJsonNames).compile(name);
+export function compileFile(types: Types, name: string, isForData = false): FileDescriptorProto {
+  return new Compiler(types, isForData).compile(name);
 }

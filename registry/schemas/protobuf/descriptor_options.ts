@@ -1,107 +1,188 @@
-/** Options in the compiled form: the language's own, and Confluent's meta data. */
+/** Encodes options for a descriptor. Built-in options are fields of the options message, custom ones extensions. */
 import { InvalidSchemaError } from "../parsed_schema.ts";
-import type { OptionElement, OptionValue } from "./elements.ts";
+import {
+  type EnumElement,
+  isEnabled,
+  type OptionElement,
+  type OptionScalar,
+  type OptionValue,
+  SCALARS,
+} from "./elements.ts";
+import { findMember, isDelimited, type Member, typeOf } from "./option_members.ts";
+import { valuesIn } from "./parse_options.ts";
+import { parseInteger } from "./reader.ts";
 import {
   BinaryWriter,
   type DescMessage,
-  fromJson,
-  type JsonObject,
-  type JsonValue,
+  fromBinary,
   type MessageShape,
+  WireType,
 } from "./runtime.ts";
+import { stringToBytes } from "./strings.ts";
+import type { TypeInfo, Types } from "./types.ts";
 
-/** The number of `confluent.field_meta` and its kin. */
-const META = 1088;
+/** A key in text format (`field` or `[extension]`) and its value. */
+type Entry = readonly [key: string, value: OptionValue];
 
-function toJson(value: OptionValue): JsonValue {
-  switch (value.kind) {
-    case "map":
-      return Object.fromEntries([...value.entries].map(([name, each]) => [name, toJson(each)]));
-    case "list":
-      return value.values.map(toJson);
-    case "option":
-      return { [value.option.name]: toJson(value.option.value) };
-    default:
-      return value.kind === "boolean" ? value.text === "true" : value.text;
+const BOOLEANS: ReadonlyMap<string, boolean> = new Map([
+  ...["true", "True", "t", "1"].map((text) => [text, true] as const),
+  ...["false", "False", "f", "0"].map((text) => [text, false] as const),
+]);
+
+/** The value of a floating-point literal; undefined for other text. */
+export function parseFloatLiteral(text: string): number | undefined {
+  const sign = text.startsWith("-") ? -1 : 1;
+  const digits = text.replace(/^[-+]/, "").toLowerCase();
+  if (digits === "nan") return NaN;
+  if (digits === "inf" || digits === "infinity") return sign * Infinity;
+  const value = Number(parseInteger(digits) ?? digits.replace(/f$/, ""));
+  return Number.isNaN(value) || digits === "" ? undefined : sign * value;
+}
+
+function isInRange(value: bigint, type: string): boolean {
+  const bits = type.endsWith("32") ? 32 : 64;
+  const isUnsigned = type.startsWith("u") || type.startsWith("f");
+  return value === (isUnsigned ? BigInt.asUintN(bits, value) : BigInt.asIntN(bits, value));
+}
+
+/** Returns false, and writes nothing, if the value does not match the type. */
+function writeScalar(
+  writer: BinaryWriter,
+  tag: number,
+  type: string,
+  { kind, text }: OptionScalar,
+) {
+  if (type === "string" || type === "bytes") {
+    if (kind !== "string" && type === "bytes") return false;
+    writer.tag(tag, WireType.LengthDelimited).bytes(stringToBytes(text));
+  } else if (type === "bool") {
+    const value = BOOLEANS.get(text);
+    if (value === undefined) return false;
+    writer.tag(tag, WireType.Varint).bool(value);
+  } else if (type === "double" || type === "float") {
+    const value = parseFloatLiteral(text);
+    if (value === undefined) return false;
+    if (type === "double") writer.tag(tag, WireType.Bit64).double(value);
+    else writer.tag(tag, WireType.Bit32).float(Math.fround(value));
+  } else {
+    const value = parseInteger(text);
+    if (value === undefined || !isInRange(value, type)) return false;
+    const is32 = type.endsWith("32");
+    writer.tag(
+      tag,
+      !type.includes("fixed") ? WireType.Varint : is32 ? WireType.Bit32 : WireType.Bit64,
+    );
+    if (is32) writer[type as "int32"](Number(value));
+    else writer[type as "int64"](value);
+  }
+  return true;
+}
+
+function enumNumber({ values }: EnumElement, value: OptionScalar): OptionScalar {
+  const known = values.find(({ name }) => name === value.text);
+  return known === undefined ? value : { kind: "number", text: String(known.tag) };
+}
+
+class OptionEncoder {
+  constructor(readonly types: Types, readonly scope: string) {}
+
+  entryOf({ name, isCustom, value }: OptionElement): Entry {
+    if (isCustom) return [`[${name}]`, value];
+    const dot = name.indexOf(".");
+    if (dot === -1) return [name, value];
+    const option = { name: name.slice(dot + 1), isCustom, value };
+    return [name.slice(0, dot), { kind: "option", option }];
+  }
+
+  entriesOf(value: OptionValue): readonly Entry[] | undefined {
+    if (value.kind === "option") return [this.entryOf(value.option)];
+    return value.kind === "map" ? [...value.entries] : undefined;
+  }
+
+  /**
+   * Like Confluent, the registry accepts options whose definition it does not have. They cannot be encoded and are
+   * skipped, as are custom options whose value protoc would reject.
+   */
+  message(type: TypeInfo, entries: readonly Entry[], isBuiltIn: boolean): Uint8Array {
+    const writer = new BinaryWriter();
+    const assignments = entries.flatMap(([key, value]) => {
+      if (key.includes("/")) this.any(writer, key.slice(1, -1), value);
+      const member = findMember(this.types, type, key, this.scope);
+      return member === undefined || !this.belongsTo(member, type) ? [] : [{ member, value }];
+    }).sort((a, b) => a.member.field.tag - b.member.field.tag);
+    for (const same of Map.groupBy(assignments, ({ member }) => member.field).values()) {
+      const [{ member }] = same;
+      const values = same.flatMap(({ value }) => valuesIn(value));
+      const isStrict = isBuiltIn && member.extension === undefined;
+      if (this.field(writer, member, type, values, isStrict) || !isStrict) continue;
+      throw new InvalidSchemaError(`invalid value for option "${member.field.name}"`);
+    }
+    return writer.finish();
+  }
+
+  belongsTo({ extension }: Member, { fullName }: TypeInfo): boolean {
+    if (extension === undefined) return true;
+    return this.types.extendeeOf(this.types.extension(`.${extension}`, "")!) === fullName;
+  }
+
+  any(writer: BinaryWriter, url: string, value: OptionValue): void {
+    const type = this.types.type(`.${url.slice(url.lastIndexOf("/") + 1)}`, "");
+    const entries = this.entriesOf(value);
+    if (type === undefined || entries === undefined) return;
+    writer.tag(1, WireType.LengthDelimited).string(url);
+    writer.tag(2, WireType.LengthDelimited).bytes(this.message(type, entries, false));
+  }
+
+  /** Returns false if a value does not match the field's type. */
+  field(
+    writer: BinaryWriter,
+    member: Member,
+    parent: TypeInfo,
+    values: readonly OptionValue[],
+    isBuiltIn: boolean,
+  ): boolean {
+    const { tag } = member.field;
+    const type = typeOf(member, this.types);
+    const element = type?.element;
+    if (type === undefined || element?.kind === "enum") {
+      if (type === undefined && !SCALARS.has(member.field.type)) return false;
+      return values.every((value) => {
+        if (!("text" in value)) return false;
+        if (element?.kind !== "enum") return writeScalar(writer, tag, member.field.type, value);
+        return writeScalar(writer, tag, "int32", enumNumber(element, value));
+      });
+    }
+    const parts = values.map((value) => this.entriesOf(value));
+    if (!parts.every((entries) => entries !== undefined)) return false;
+    for (const entries of member.isRepeated || parts.length === 0 ? parts : [parts.flat()]) {
+      const bytes = this.message(type, entries, isBuiltIn);
+      if (isEnabled(parent.element.options, "message_set_wire_format")) {
+        writer.tag(1, WireType.StartGroup).tag(2, WireType.Varint).uint32(tag);
+        writer.tag(3, WireType.LengthDelimited).bytes(bytes).tag(1, WireType.EndGroup);
+      } else if (isDelimited(member, type, parent)) {
+        writer.tag(tag, WireType.StartGroup).raw(bytes).tag(tag, WireType.EndGroup);
+      } else writer.tag(tag, WireType.LengthDelimited).bytes(bytes);
+    }
+    return true;
   }
 }
 
-function isObject(json: JsonValue | undefined): json is JsonObject {
-  return typeof json === "object" && json !== null && !Array.isArray(json);
-}
-
-/** Options that are repeated, or that come in parts, such as `features.field_presence`. */
-function add(options: JsonObject, path: readonly string[], value: JsonValue): void {
-  const [name, ...rest] = path;
-  const before = options[name];
-  if (rest.length > 0) {
-    const inner = isObject(before) ? before : options[name] = {};
-    add(inner, rest, value);
-  } else if (isObject(before) && isObject(value)) Object.assign(before, value);
-  else options[name] = before === undefined ? value : [before, value].flat();
-}
-
-const REPEATED = ["targets", "edition_defaults", "declaration"];
-
-/** Undefined where there are none. Custom options say nothing about the data and are left out. */
+/** Undefined if there are no options. Throws `InvalidSchemaError` for an invalid value of a built-in option. */
 export function writeDescriptorOptions<Schema extends DescMessage>(
   schema: Schema,
   options: readonly OptionElement[],
+  types: Types,
+  scope: string,
 ): MessageShape<Schema> | undefined {
-  const json: JsonObject = {};
-  const metas: OptionValue[] = [];
-  for (const { name, isCustom, value } of options) {
-    if (isCustom) {
-      if (/^\.?confluent\.\w+_meta$/.test(name)) metas.push(value);
-    } else {
-      const written = toJson(value);
-      add(json, name.split("."), REPEATED.includes(name) ? [written].flat() : written);
-    }
-  }
-  if (Object.keys(json).length === 0 && metas.length === 0) return undefined;
-  let message;
+  if (options.length === 0) return undefined;
+  const encoder = new OptionEncoder(types, scope);
+  const entries = options.map((option) => encoder.entryOf(option));
+  const bytes = encoder.message(types.type(`.${schema.typeName}`, "")!, entries, true);
+  if (bytes.length === 0) return undefined;
   try {
-    message = fromJson(schema, json, { ignoreUnknownFields: true });
+    return fromBinary(schema, bytes);
   } catch (error) {
-    throw new InvalidSchemaError(`an option has no such value: ${(error as Error).message}`);
+    // The schema has its own descriptor.proto, which gives a built-in option another type.
+    throw new InvalidSchemaError(`invalid ${schema.name}: ${(error as Error).message}`);
   }
-  const meta = writeMeta(metas);
-  if (meta.length > 0) {
-    const data = new BinaryWriter().bytes(meta).finish();
-    message.$unknown = [{ no: META, wireType: 2, data }];
-  }
-  return message;
-}
-
-function entriesOf(value: OptionValue): ReadonlyMap<string, OptionValue> {
-  if (value.kind === "option") return new Map([[value.option.name, value.option.value]]);
-  return value.kind === "map" ? value.entries : new Map();
-}
-
-/** The values of one field, whether it is written as a list or several times. */
-function valuesOf(metas: readonly OptionValue[], name: string): readonly OptionValue[] {
-  return metas.flatMap((meta) => {
-    const value = entriesOf(meta).get(name);
-    return value === undefined ? [] : value.kind === "list" ? value.values : [value];
-  });
-}
-
-/** `confluent.Meta`. */
-function writeMeta(metas: readonly OptionValue[]): Uint8Array {
-  const writer = new BinaryWriter();
-  const write = (writer: BinaryWriter, number: number, value: OptionValue | undefined) => {
-    if (value !== undefined && "text" in value) writer.uint32(number << 3 | 2).string(value.text);
-  };
-  const writeAll = (number: number, name: string, fields: readonly string[]) => {
-    for (const value of valuesOf(metas, name)) {
-      const inner = new BinaryWriter();
-      for (const [i, field] of fields.entries()) write(inner, i + 1, entriesOf(value).get(field));
-      writer.uint32(number << 3 | 2).bytes(inner.finish());
-    }
-  };
-  write(writer, 1, valuesOf(metas, "doc").at(-1));
-  writeAll(2, "params", ["key", "value"]);
-  for (const tag of valuesOf(metas, "tags")) write(writer, 3, tag);
-  writeAll(4, "rules", ["name", "doc", "expr", "sql"]);
-  return writer.finish();
 }

@@ -2,6 +2,9 @@
 
 export type Label = "required" | "optional" | "repeated";
 
+/** Since edition 2024. */
+export type Visibility = "export" | "local";
+
 export interface OptionMap {
   readonly kind: "map";
   readonly entries: ReadonlyMap<string, OptionValue>;
@@ -42,19 +45,13 @@ export interface FieldElement {
   readonly options: readonly OptionElement[];
   readonly defaultValue: string | undefined;
   readonly jsonName: string | undefined;
-}
-
-export interface GroupElement {
-  readonly name: string;
-  readonly tag: number;
-  readonly label: Label | undefined;
-  readonly fields: readonly FieldElement[];
+  /** The message that a proto2 group declares. `type` is its name, and `name` is that in lowercase. */
+  readonly group?: MessageElement;
 }
 
 export interface OneofElement {
   readonly name: string;
   readonly fields: readonly FieldElement[];
-  readonly groups: readonly GroupElement[];
   readonly options: readonly OptionElement[];
 }
 
@@ -81,11 +78,11 @@ export interface ExtendElement {
 export interface MessageElement {
   readonly kind: "message";
   readonly name: string;
+  readonly visibility?: Visibility;
   readonly options: readonly OptionElement[];
   readonly reserved: readonly Reserved[];
   readonly fields: readonly FieldElement[];
   readonly oneofs: readonly OneofElement[];
-  readonly groups: readonly GroupElement[];
   readonly extensions: readonly ExtensionsElement[];
   readonly extends: readonly ExtendElement[];
   readonly types: readonly TypeElement[];
@@ -100,6 +97,7 @@ export interface EnumValueElement {
 export interface EnumElement {
   readonly kind: "enum";
   readonly name: string;
+  readonly visibility?: Visibility;
   readonly options: readonly OptionElement[];
   readonly reserved: readonly Reserved[];
   readonly values: readonly EnumValueElement[];
@@ -122,7 +120,7 @@ export interface ServiceElement {
   readonly options: readonly OptionElement[];
 }
 
-export type Syntax = "proto2" | "proto3" | "2023";
+export type Syntax = "proto2" | "proto3" | "2023" | "2024";
 
 export interface FileElement {
   /** Undefined where the file does not say, which means proto2. */
@@ -131,6 +129,8 @@ export interface FileElement {
   readonly imports: readonly string[];
   readonly publicImports: readonly string[];
   readonly weakImports: readonly string[];
+  /** `import option`, since edition 2024. */
+  readonly optionImports: readonly string[];
   readonly options: readonly OptionElement[];
   readonly types: readonly TypeElement[];
   readonly extends: readonly ExtendElement[];
@@ -138,6 +138,32 @@ export interface FileElement {
 }
 
 export const TAG_MAX = 536_870_911;
+export const ENUM_VALUE_MAX = 2 ** 31 - 1;
+
+/** Whether a built-in boolean option is set. */
+export function isEnabled(options: readonly OptionElement[], name: string): boolean {
+  return options.some((option) => {
+    const { isCustom, value } = option;
+    return option.name === name && !isCustom && "text" in value && value.text === "true";
+  });
+}
+
+/** The number that `max` represents in the ranges of a message with these options. */
+export function rangeMaxOf(options: readonly OptionElement[]): number {
+  return isEnabled(options, "message_set_wire_format") ? ENUM_VALUE_MAX - 1 : TAG_MAX;
+}
+
+/** The fields of a message, including those in oneofs. */
+export function fieldsOf({ fields, oneofs }: MessageElement): readonly FieldElement[] {
+  return oneofs.length === 0 ? fields : [...fields, ...oneofs.flatMap(({ fields }) => fields)];
+}
+
+/** The messages that the groups of a message or file declare, including groups that are extensions. */
+export function groupsOf(parent: MessageElement | FileElement): MessageElement[] {
+  const own = "kind" in parent ? fieldsOf(parent) : [];
+  return [...own, ...parent.extends.flatMap(({ fields }) => fields)]
+    .flatMap(({ group }) => group ?? []);
+}
 
 export const SCALARS: ReadonlySet<string> = new Set([
   "bool",

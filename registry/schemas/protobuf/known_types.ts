@@ -90,6 +90,9 @@ const TEXTS: Readonly<Record<string, string>> = {
   "google/type/latlng.proto": google(
     message("LatLng", ...scalars("double", "latitude", "longitude")),
   ),
+  "google/type/localized_text.proto": google(
+    message("LocalizedText", ...scalars("string", "text", "language_code")),
+  ),
   "google/type/money.proto": google(
     message("Money", "string currency_code", "int64 units", "int32 nanos"),
   ),

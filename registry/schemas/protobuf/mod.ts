@@ -1,6 +1,8 @@
-/** Protobuf schemas, of proto2, proto3 and edition 2023, as Confluent's registry treats them. */
+/** Protobuf schemas, of proto2, proto3 and editions 2023 and 2024, as Confluent's registry treats them. */
 import type { JsonShape } from "../json_shape.ts";
 import {
+  type EarlierText,
+  type EncodeOptions,
   type Incompatibility,
   InvalidSchemaError,
   type ParsedSchema,
@@ -12,11 +14,10 @@ import { checkFile } from "./check.ts";
 import { compareFiles } from "./compare.ts";
 import { homeFile, messageIndexes, ProtobufData } from "./data.ts";
 import { compileFile } from "./descriptor.ts";
-import type { FileElement } from "./elements.ts";
+import { fieldsOf, type FileElement } from "./elements.ts";
 import { Normalizer } from "./normalize.ts";
-import { parseProto } from "./parse.ts";
-import { readSerialized } from "./read_descriptor.ts";
 import { FileDescriptorProtoSchema, toBinary } from "./runtime.ts";
+import { isSerialized, readReferences, readSource } from "./source.ts";
 import { changeTags, taggedEntities } from "./tags.ts";
 import { Types } from "./types.ts";
 import { writeProto } from "./write.ts";
@@ -24,6 +25,7 @@ import { writeProto } from "./write.ts";
 class ProtobufSchema implements ParsedSchema {
   readonly type = "PROTOBUF";
   readonly canonical: string;
+  readonly #text: string;
   readonly #file: FileElement;
   readonly #references: ReadonlyMap<string, FileElement>;
   readonly #types: Types;
@@ -31,29 +33,51 @@ class ProtobufSchema implements ParsedSchema {
   #data: ProtobufData | undefined;
 
   constructor(source: SchemaSource) {
-    this.#file = parseFile(source.text);
+    this.#text = source.text;
+    this.#references = readReferences(source.references);
+    this.#file = readSource(source.text, { isStored: source.isStored }, this.#references);
     if (!source.isStored) checkFile(this.#file);
-    this.#references = new Map(source.references.map(({ name, text }) => {
-      return [name, parseReference(name, text)];
-    }));
-    this.#types = new Types(this.#file, this.#references.values());
+    this.#types = Types.of(this.#file, this.#references);
     this.canonical = writeProto(this.#file);
     // This looks every type up.
     if (!source.isStored) this.normalized();
   }
 
   normalized(): string {
-    return this.#normalized ??= writeProto(this.#file, new Normalizer(this.#types));
+    return this.#normalized ??= writeProto(this.#file, { normalizer: new Normalizer(this.#types) });
+  }
+
+  earlierTexts(normalize: boolean): readonly EarlierText[] {
+    const rewrite = (isLegacy: boolean, isEquivalent: boolean): EarlierText[] => {
+      const read = (text: string) => readSource(text, { isStored: true, isLegacy });
+      try {
+        let file = read(this.#text);
+        if (normalize) {
+          const normalizer = new Normalizer(Types.of(file, this.#references), isLegacy);
+          file = read(writeProto(file, { normalizer, isLegacy }));
+        }
+        return [{ text: writeProto(file, { isLegacy }), isEquivalent }];
+      } catch (error) {
+        if (!(error instanceof InvalidSchemaError)) throw error;
+        return []; // Earlier versions rejected this schema, so they stored no text for it.
+      }
+    };
+    return [
+      // Confluent and earlier versions store a descriptor without its custom options.
+      ...isSerialized(this.#text) ? rewrite(false, true) : [],
+      ...rewrite(true, false),
+      { text: this.#text, isEquivalent: false },
+    ];
   }
 
   formatted(format: string): string | null {
     switch (format.toLowerCase()) {
       case "serialized": {
-        const compiled = compileFile(this.#file, this.#types, this.#references, "default");
+        const compiled = compileFile(this.#types, "default");
         return toBinary(FileDescriptorProtoSchema, compiled).toBase64();
       }
       case "ignore_extensions":
-        return writeProto(this.#file, undefined, true);
+        return writeProto(this.#file, { isBare: true });
       default:
         return null;
     }
@@ -77,7 +101,7 @@ class ProtobufSchema implements ParsedSchema {
     return this.#reader().jsonShape(payload);
   }
 
-  fromJson(json: string, options?: { readonly message?: string }): Uint8Array {
+  fromJson(json: string, options?: EncodeOptions): Uint8Array {
     return this.#reader().fromJson(json, options?.message);
   }
 
@@ -95,28 +119,15 @@ class ProtobufSchema implements ParsedSchema {
 
   /** All types that are used have to be imported: a reference alone does for the others. */
   checkFields(): void {
-    const imported = new Set<FileElement>();
-    const add = (paths: readonly string[]) => {
-      for (const path of paths) {
-        const file = this.#references.get(path);
-        if (file === undefined || imported.has(file)) continue;
-        imported.add(file);
-        add(file.publicImports);
-      }
-    };
-    const { imports, publicImports, weakImports } = this.#file;
-    add([...imports, ...publicImports, ...weakImports]);
+    const imported = [...this.#references].filter(([, file]) => this.#types.isVisible(file));
     // This looks every type up.
-    writeProto(this.#file, new Normalizer(new Types(this.#file, imported)));
+    writeProto(this.#file, { normalizer: new Normalizer(Types.of(this.#file, new Map(imported))) });
   }
 
   hasField(name: string): boolean {
     const { types } = homeFile(this.#file, this.#references);
     const messages = types.filter((type) => type.kind === "message");
-    const fields = messages.flatMap((
-      { fields, oneofs },
-    ) => [fields, ...oneofs.map(({ fields }) => fields)]);
-    return fields.flat().some((field) => field.name === name);
+    return messages.flatMap(fieldsOf).some((field) => field.name === name);
   }
 
   tagged(): readonly TaggedEntity[] {
@@ -128,20 +139,7 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   #reader(): ProtobufData {
-    return this.#data ??= new ProtobufData(this.#file, this.#types, this.#references);
-  }
-}
-
-function parseFile(text: string): FileElement {
-  return readSerialized(text) ?? parseProto(text);
-}
-
-function parseReference(name: string, text: string): FileElement {
-  try {
-    return parseFile(text);
-  } catch (error) {
-    if (!(error instanceof InvalidSchemaError)) throw error;
-    throw new InvalidSchemaError(`the reference ${JSON.stringify(name)}: ${error.message}`);
+    return this.#data ??= new ProtobufData(this.#types, this.#references);
   }
 }
 

@@ -1,10 +1,10 @@
 /** The normal form of a `.proto` file: full names, and an order for all whose order means nothing. */
 import { InvalidSchemaError } from "../parsed_schema.ts";
 import {
+  type EnumValueElement,
   type ExtendElement,
   type ExtensionsElement,
   mapTypes,
-  type MessageElement,
   type OneofElement,
   type OptionElement,
   type OptionMap,
@@ -14,12 +14,16 @@ import {
   type TagRange,
   type TypeElement,
 } from "./elements.ts";
+import { findMember, type Member, memberOf, messageOf } from "./option_members.ts";
+import { valuesIn } from "./parse_options.ts";
+import { parseInteger } from "./reader.ts";
 import { join, type TypeInfo, type Types } from "./types.ts";
 
 const order = (a: string, b: string) => a < b ? -1 : a > b ? 1 : 0;
 
 export class Normalizer {
-  constructor(readonly types: Types) {}
+  /** `isLegacy` reproduces the mistakes of earlier versions (see `ReadMode`). */
+  constructor(readonly types: Types, readonly isLegacy = false) {}
 
   /** With a leading dot. Throws `InvalidSchemaError` for a type that is not there. */
   typeName(name: string, scope: string): string {
@@ -68,14 +72,19 @@ export class Normalizer {
   }
 
   oneofs(oneofs: readonly OneofElement[]): OneofElement[] {
+    const firstField = ({ fields }: OneofElement) => fields.find(({ group }) => !group);
+    const firstTag = (oneof: OneofElement) => (firstField(oneof) ?? oneof.fields[0]).tag;
     return oneofs
-      .filter(({ fields }) => fields.length > 0)
-      .map((oneof) => ({
-        ...oneof,
-        fields: oneof.fields.toSorted((a, b) => a.tag - b.tag),
-        groups: oneof.groups.toSorted((a, b) => a.tag - b.tag),
-      }))
-      .sort((a, b) => a.fields[0].tag - b.fields[0].tag);
+      .filter((oneof) => this.isLegacy ? firstField(oneof) : oneof.fields.length > 0)
+      .map((oneof) => ({ ...oneof, fields: oneof.fields.toSorted((a, b) => a.tag - b.tag) }))
+      .sort((a, b) => firstTag(a) - firstTag(b));
+  }
+
+  /** By number, but a leading 0 stays ahead of negative numbers: open enums and map values require that. */
+  enumValues(values: readonly EnumValueElement[]): EnumValueElement[] {
+    const keepsZeroFirst = !this.isLegacy && values[0]?.tag === 0;
+    const rank = ({ tag }: EnumValueElement) => keepsZeroFirst && tag === 0 ? -(2 ** 32) : tag;
+    return values.toSorted((a, b) => rank(a) - rank(b) || order(a.name, b.name));
   }
 
   /** One for each message that is extended. */
@@ -91,72 +100,103 @@ export class Normalizer {
   options(options: readonly OptionElement[], scope: string): OptionElement[] {
     const named = options.map((option) => {
       const found = option.isCustom ? this.types.extension(option.name, scope) : undefined;
-      const value = found === undefined ? option.value : asMap(option.value);
-      return { ...option, name: found?.fullName ?? option.name, value, found };
+      if (found === undefined) return { ...option, member: undefined };
+      const member = memberOf(found);
+      const value = this.#asMap(option.value, scope);
+      return { ...option, name: found.fullName, value, member };
     }).sort((a, b) => order(a.name, b.name));
-    return [...Map.groupBy(named, ({ name }) => name).values()].flatMap((same) => {
-      const [{ found, ...first }] = same;
-      if (found === undefined || found.field.label === "repeated") {
-        return same.map(({ name, isCustom, value }) => {
-          return { name, isCustom, value: this.#value(value, scope) };
-        });
-      }
+    const groups = Map.groupBy(named, ({ name, isCustom }) => `${isCustom} ${name}`);
+    return [...groups.values()].flatMap((same) => {
+      const [{ member, name, isCustom }] = same;
+      const type = member && messageOf(member, this.types);
+      const values = same.map(({ value }) => value);
       // Several assignments to parts of one option are one value.
-      const message = this.#message(found.field.type, found.package);
-      const value = same.map(({ value }) => value)
-        .reduce((before, after) => this.#merge(message, before, after));
-      return [{ ...first, value: this.#value(value, scope) }];
+      const merged = member === undefined || member.field.label === "repeated"
+        ? values
+        : [values.reduce((before, after) => this.#merge(type, before, after, scope))];
+      const isAbsolute = member && !this.isLegacy && this.types.isShadowed(name, scope);
+      return merged.map((value) => {
+        return {
+          name: isAbsolute ? `.${name}` : name,
+          isCustom,
+          value: this.#value(value, type, scope),
+        };
+      });
     });
   }
 
-  #message(type: string, scope: string): TypeInfo | undefined {
-    const info = this.types.type(type, scope);
-    return info?.element.kind === "message" ? info : undefined;
+  /** `(a).b.(c) = 1` as `(a) = { b: { [c]: 1 } }`. */
+  #asMap(value: OptionValue, scope: string): OptionValue {
+    if (value.kind !== "option") return value;
+    const { name, isCustom, value: inner } = value.option;
+    const key = isCustom && !this.isLegacy
+      ? `[${this.types.extension(name, scope)?.fullName ?? name.replace(/^\./, "")}]`
+      : name;
+    return { kind: "map", entries: new Map([[key, this.#asMap(inner, scope)]]) };
   }
 
-  #merge(type: TypeInfo | undefined, before: OptionValue, after: OptionValue): OptionValue {
+  /** The entries of a value under their normal names, with the fields that they set. */
+  #entries(
+    { entries }: OptionMap,
+    type: TypeInfo | undefined,
+    scope: string,
+  ): (readonly [string, OptionValue, Member | undefined])[] {
+    return [...entries].map(([name, value]) => {
+      const member = findMember(this.types, type, name, scope);
+      const isExtension = member?.extension !== undefined && name.startsWith("[");
+      return [isExtension ? `[${member.extension}]` : name, value, member];
+    });
+  }
+
+  #merge(
+    type: TypeInfo | undefined,
+    before: OptionValue,
+    after: OptionValue,
+    scope: string,
+  ): OptionValue {
     if (before.kind !== "map" || after.kind !== "map") return after;
-    const entries = new Map(before.entries);
-    for (const [name, value] of after.entries) {
-      const earlier = entries.get(name);
-      const field = type &&
-        fieldsOf(type.element as MessageElement).find((each) => each.name === name);
-      if (earlier === undefined) entries.set(name, value);
-      else if (field === undefined || field.label === "repeated") {
-        entries.set(name, { kind: "list", values: distinct([earlier, value]) });
-      } else {entries.set(
-          name,
-          this.#merge(this.#message(field.type, type!.fullName), earlier, value),
-        );}
+    const entries = new Map<string, OptionValue>();
+    const keys = new Map<unknown, string>();
+    const all = [before, after].flatMap((map) => this.#entries(map, type, scope));
+    for (const [name, value, member] of all) {
+      // A group has two names, that of its field and that of its message.
+      const key = keys.get(member?.field ?? name) ?? name;
+      keys.set(member?.field ?? name, key);
+      const earlier = entries.get(key);
+      if (earlier === undefined) entries.set(key, value);
+      else if (member === undefined || member.isRepeated) {
+        const values = [earlier, value].flatMap(valuesIn);
+        entries.set(key, { kind: "list", values: this.isLegacy ? distinct(values) : values });
+      } else entries.set(key, this.#merge(messageOf(member, this.types), earlier, value, scope));
     }
     return { kind: "map", entries };
   }
 
-  #value(value: OptionValue, scope: string): OptionValue {
-    if (value.kind === "number") return { kind: "number", text: plainNumber(value.text) };
+  #value(value: OptionValue, type: TypeInfo | undefined, scope: string): OptionValue {
+    if (value.kind === "number") {
+      return { kind: "number", text: plainNumber(value.text, this.isLegacy) };
+    }
     if (value.kind === "list") {
-      return { kind: "list", values: value.values.map((each) => this.#value(each, scope)) };
+      return { kind: "list", values: value.values.map((each) => this.#value(each, type, scope)) };
     }
     if (value.kind !== "map") return value;
-    const entries = [...value.entries].flatMap(([name, each]): [string, OptionValue][] => {
-      if (each.kind === "list" && each.values.length === 0) return [];
-      const extension = /^\[(.+)\]$/.exec(name)?.[1];
-      const found = extension === undefined ? undefined : this.types.extension(extension, scope);
+    const entries = new Map<string, OptionValue>();
+    const sorted = this.#entries(value, type, scope).sort(([a], [b]) => order(a, b));
+    // Two spellings of an extension's name may have become one.
+    for (const [name, same] of Map.groupBy(sorted, ([name]) => name)) {
+      const values = same.flatMap(([, each]) => valuesIn(each));
+      if (values.length === 0) continue;
+      const [[, , member]] = same;
       // A single value is a list, too.
-      const only = each.kind === "list" && each.values.length === 1 ? each.values[0] : each;
-      return [[found === undefined ? name : `[${found.fullName}]`, this.#value(only, scope)]];
-    });
-    return { kind: "map", entries: new Map(entries.sort(([a], [b]) => order(a, b))) };
+      const only = values.length === 1 ? values[0] : { kind: "list", values } as const;
+      entries.set(name, this.#value(only, member && messageOf(member, this.types), scope));
+    }
+    return { kind: "map", entries };
   }
 }
 
-function fieldsOf(message: MessageElement) {
-  return [...message.fields, ...message.oneofs.flatMap(({ fields }) => fields)];
-}
-
 function distinct(values: readonly OptionValue[]): OptionValue[] {
-  const all = values.flatMap((value) => value.kind === "list" ? value.values : [value]);
-  return [...new Map(all.map((value) => [keyOf(value), value])).values()];
+  return [...new Map(values.map((value) => [keyOf(value), value])).values()];
 }
 
 function keyOf(value: OptionValue): string {
@@ -166,22 +206,11 @@ function keyOf(value: OptionValue): string {
   return JSON.stringify(value.kind === "list" ? value.values.map(keyOf) : value);
 }
 
-/** `(a).b = 1` as `(a) = { b: 1 }`. */
-function asMap(value: OptionValue): OptionValue {
-  if (value.kind !== "option") return value;
-  const { name, value: inner } = value.option;
-  const map: OptionMap = { kind: "map", entries: new Map([[name, asMap(inner)]]) };
-  return map;
-}
-
 /** `0x10` as 16 and `1.50` as 1.5. */
-function plainNumber(text: string): string {
-  const sign = text.startsWith("-") ? "-" : "";
-  const digits = text.slice(sign.length);
-  if (/^(?:0[xX][\da-fA-F]+|\d+)$/.test(digits)) {
-    const isOctal = /^0[0-7]+$/.test(digits);
-    return sign + BigInt(isOctal ? `0o${digits.slice(1)}` : digits);
-  }
+function plainNumber(text: string, isLegacy: boolean): string {
+  const integer = parseInteger(text);
+  if (integer !== undefined) return integer === 0n && text.startsWith("-") ? "-0" : String(integer);
   const number = Number(text.replace(/f$/i, ""));
+  if (Object.is(number, -0) && !isLegacy) return "-0.0";
   return Number.isFinite(number) ? String(number) : text;
 }

@@ -1,43 +1,46 @@
 /** Reads a `.proto` file. */
 import {
+  ENUM_VALUE_MAX,
   type EnumElement,
   type EnumValueElement,
   type ExtendElement,
   type ExtensionsElement,
   type FieldElement,
   type FileElement,
-  type GroupElement,
   type Label,
   type MessageElement,
   type OneofElement,
   type OptionElement,
+  rangeMaxOf,
   type Reserved,
   type RpcElement,
   type ServiceElement,
   type Syntax,
-  TAG_MAX,
   type TagRange,
   type TypeElement,
 } from "./elements.ts";
+import { EDITIONS, isEdition } from "./features.ts";
+import { type ReadMode, withoutPresenceLabel } from "./legacy.ts";
 import { readOption, readOptions } from "./parse_options.ts";
 import { ProtoReader } from "./reader.ts";
 
-const LABELS: ReadonlySet<string> = new Set(["required", "optional", "repeated"]);
+const LABELS: readonly Label[] = ["required", "optional", "repeated"];
+/** Keywords that a fully qualified name may follow without whitespace: `repeated.a.B`. */
+const BEFORE_TYPES = [...LABELS, "extend"];
 /** As protoc has it. */
 const NESTING_MAX = 32;
 
 class Parser {
   readonly #reader: ProtoReader;
   #syntax: Syntax | undefined;
-  #isInGroup = false;
 
-  constructor(text: string) {
-    this.#reader = new ProtoReader(text);
+  constructor(text: string, mode: ReadMode) {
+    this.#reader = new ProtoReader(text, mode);
   }
 
   file(): FileElement {
     const reader = this.#reader;
-    const [imports, publicImports, weakImports] = [[], [], []] as string[][];
+    const [imports, publicImports, weakImports, optionImports] = [[], [], [], []] as string[][];
     const [options, types, extend, services]: [
       OptionElement[],
       TypeElement[],
@@ -48,7 +51,7 @@ class Parser {
     for (let isFirst = true; !reader.isAtEnd(); isFirst = false) {
       if (reader.take(";")) continue;
       const start = reader.position;
-      const word = reader.word();
+      const word = this.#firstWord();
       switch (word) {
         case "syntax":
         case "edition":
@@ -57,13 +60,20 @@ class Parser {
           break;
         case "package":
           if (packageName !== undefined) reader.fail("there are two packages", start);
-          packageName = reader.word();
+          packageName = reader.qualifiedName();
           reader.expect(";");
           break;
         case "import": {
           const kind = /["']/.test(reader.peek()) ? "" : reader.word();
-          const target = { "": imports, public: publicImports, weak: weakImports }[kind];
-          if (target === undefined) return reader.fail("expected a string, public or weak", start);
+          const target = new Map([
+            ["", imports],
+            ["public", publicImports],
+            this.#syntax === "2024" ? ["option", optionImports] : ["weak", weakImports],
+          ]).get(kind);
+          if (target === undefined) {
+            const other = this.#syntax === "2024" ? "option" : "weak";
+            return reader.fail(`expected a string, public or ${other}`, start);
+          }
           target.push(reader.string());
           reader.expect(";");
           break;
@@ -71,20 +81,17 @@ class Parser {
         case "option":
           options.push(this.#option());
           break;
-        case "message":
-          types.push(this.#message(0));
-          break;
-        case "enum":
-          types.push(this.#enum());
-          break;
         case "extend":
-          extend.push(this.#extend());
+          extend.push(this.#extend(0));
           break;
         case "service":
           services.push(this.#service());
           break;
         default:
-          reader.fail(`expected a message, an enum or the like, not "${word}"`, start);
+          types.push(
+            this.#type(word, 0) ??
+              reader.fail(`expected a message, an enum or the like, not "${word}"`, start),
+          );
       }
     }
     return {
@@ -93,6 +100,7 @@ class Parser {
       imports,
       publicImports,
       weakImports,
+      optionImports,
       options,
       types,
       extends: extend,
@@ -105,8 +113,10 @@ class Parser {
     reader.expect("=");
     const start = reader.position;
     const name = reader.string();
-    const known = word === "syntax" ? ["proto2", "proto3"] : ["2023"];
-    if (!known.includes(name)) reader.fail(`"${name}" is none of ${known.join(", ")}`, start);
+    const known = word === "syntax" ? ["proto2", "proto3"] : Object.keys(EDITIONS);
+    if (!known.includes(name)) {
+      reader.fail(`unsupported ${word} "${name}" (supported: ${known.join(", ")})`, start);
+    }
     reader.expect(";");
     return name as Syntax;
   }
@@ -118,8 +128,24 @@ class Parser {
     while (!reader.take("}")) {
       if (reader.take(";")) continue;
       const start = reader.position;
-      read(reader.word(), start);
+      read(this.#firstWord(), start);
     }
+  }
+
+  #firstWord(): string {
+    const reader = this.#reader;
+    return BEFORE_TYPES.find((keyword) => reader.takeKeyword(keyword)) ?? reader.word();
+  }
+
+  /** The message or enum that starts with this word; undefined if the word starts something else. */
+  #type(word: string, depth: number): TypeElement | undefined {
+    const reader = this.#reader;
+    if (word === "message") return this.#message(reader.name(), depth);
+    if (word === "enum") return this.#enum();
+    if (word !== "export" && word !== "local") return undefined;
+    if (!reader.isAtDeclaration(["message", "enum"])) return undefined;
+    if (this.#syntax !== "2024") reader.fail(`"${word}" requires edition 2024`);
+    return { ...this.#type(reader.word(), depth)!, visibility: word };
   }
 
   #option(): OptionElement {
@@ -128,15 +154,13 @@ class Parser {
     return option;
   }
 
-  #message(depth: number): MessageElement {
+  #message(name: string, depth: number): MessageElement {
     const reader = this.#reader;
     if (depth > NESTING_MAX) reader.fail(`messages are nested more than ${NESTING_MAX} deep`);
-    const name = reader.name();
     const options: OptionElement[] = [];
     const reserved: Reserved[] = [];
     const fields: FieldElement[] = [];
     const oneofs: OneofElement[] = [];
-    const groups: GroupElement[] = [];
     const extensions: ExtensionsElement[] = [];
     const extend: ExtendElement[] = [];
     const types: TypeElement[] = [];
@@ -144,39 +168,38 @@ class Parser {
       if (word === "option") options.push(this.#option());
       else if (word === "reserved") reserved.push(this.#reserved());
       else if (word === "extensions") extensions.push(this.#extensions());
-      else if (word === "message") types.push(this.#message(depth + 1));
-      else if (word === "enum") types.push(this.#enum());
-      else if (word === "oneof") oneofs.push(this.#oneof());
-      else if (word === "extend") extend.push(this.#extend());
-      else this.#fieldOrGroup(word, start, fields, groups);
+      else if (word === "oneof") oneofs.push(this.#oneof(depth + 1));
+      else if (word === "extend") extend.push(this.#extend(depth + 1));
+      else {
+        const type = this.#type(word, depth + 1);
+        if (type !== undefined) types.push(type);
+        else fields.push(this.#labeledField(word, start, depth + 1));
+      }
     });
+    // An option that may follow the ranges decides what `max` is.
+    const max = rangeMaxOf(options);
     return {
       kind: "message",
       name,
       options,
-      reserved,
+      reserved: resolveReserved(reserved, max),
       fields,
       oneofs,
-      groups,
-      extensions,
+      extensions: extensions.map(({ ranges, options }) => {
+        return { ranges: ranges.map((range) => resolveMax(range, max)), options };
+      }),
       extends: extend,
       types,
     };
   }
 
-  #fieldOrGroup(
-    word: string,
-    start: number,
-    fields: FieldElement[],
-    groups: GroupElement[],
-  ): void {
+  /** `depth` is the nesting depth of the message that a group would declare. */
+  #labeledField(word: string, start: number, depth: number): FieldElement {
     const reader = this.#reader;
-    const label = LABELS.has(word) ? word as Label : undefined;
+    const label = LABELS.find((label) => label === word);
     const type = reader.type(label === undefined ? word : undefined);
-    if (
-      label === undefined && !type.startsWith("map<") &&
-      !/^(?:proto3|2023)$/.test(this.#syntax ?? "")
-    ) {
+    const isProto2 = this.#syntax === undefined || this.#syntax === "proto2";
+    if (label === undefined && !type.startsWith("map<") && isProto2) {
       reader.fail(
         `fields of proto2 begin with required, optional or repeated, not "${word}"`,
         start,
@@ -188,24 +211,28 @@ class Parser {
     if (label !== undefined && type.startsWith("map<")) {
       reader.fail(`a map cannot be ${label}`, start);
     }
-    if (type === "group") groups.push(this.#group(label));
-    else fields.push(this.#field(type, label));
+    const field = this.#field(type, label, depth);
+    if (!isEdition(this.#syntax) || label === undefined || label === "repeated") return field;
+    if (!reader.mode.isStored) {
+      reader.fail(`editions have no "${label}" label: use features.field_presence`, start);
+    }
+    return reader.mode.isLegacy ? field : withoutPresenceLabel(field);
   }
 
-  #field(type: string, label: Label | undefined): FieldElement {
+  #field(type: string, label: Label | undefined, depth: number): FieldElement {
     const reader = this.#reader;
     const name = reader.name();
     reader.expect("=");
     const tag = reader.integer();
     const options = readOptions(reader);
-    reader.expect(";");
+    const group = type === "group" ? this.#message(name, depth) : undefined;
+    if (group === undefined) reader.expect(";");
     const textOf = (name: string) => {
       const value = options.findLast((option) => option.name === name && !option.isCustom)?.value;
       return value !== undefined && "text" in value ? value.text : undefined;
     };
     return {
-      name,
-      type,
+      ...group === undefined ? { name, type } : { name: name.toLowerCase(), type: name, group },
       tag,
       label,
       options: options.filter(({ name, isCustom }) =>
@@ -216,34 +243,19 @@ class Parser {
     };
   }
 
-  #group(label: Label | undefined): GroupElement {
-    const reader = this.#reader;
-    const name = reader.name();
-    reader.expect("=");
-    const tag = reader.integer();
-    const fields: FieldElement[] = [];
-    if (this.#isInGroup) reader.fail("a group within a group is not supported");
-    this.#isInGroup = true;
-    this.#block((word, start) => this.#fieldOrGroup(word, start, fields, []));
-    this.#isInGroup = false;
-    return { name, tag, label, fields };
-  }
-
-  #oneof(): OneofElement {
+  #oneof(depth: number): OneofElement {
     const reader = this.#reader;
     const name = reader.name();
     const fields: FieldElement[] = [];
-    const groups: GroupElement[] = [];
     const options: OptionElement[] = [];
     this.#block((word, start) => {
+      if (word === "option") return void options.push(this.#option());
+      if (LABELS.includes(word as Label)) reader.fail(`fields of a oneof have no "${word}"`, start);
       const type = reader.type(word);
-      if (type === "option") options.push(this.#option());
-      else if (type === "group") groups.push(this.#group(undefined));
-      else if (LABELS.has(type)) reader.fail(`fields of a oneof have no "${type}"`, start);
-      else if (type.startsWith("map<")) reader.fail("a oneof cannot have a map", start);
-      else fields.push(this.#field(type, undefined));
+      if (type.startsWith("map<")) reader.fail("a oneof cannot have a map", start);
+      fields.push(this.#field(type, undefined, depth));
     });
-    return { name, fields, groups, options };
+    return { name, fields, options };
   }
 
   #enum(): EnumElement {
@@ -263,16 +275,21 @@ class Parser {
         reader.expect(";");
       }
     });
-    return { kind: "enum", name, options, reserved, values };
+    return {
+      kind: "enum",
+      name,
+      options,
+      reserved: resolveReserved(reserved, ENUM_VALUE_MAX),
+      values,
+    };
   }
 
   #range(): TagRange {
     const reader = this.#reader;
     const start = reader.integer();
     if (/[,;[]/.test(reader.peek())) return { start, end: start, isRange: false };
-    if (reader.word() !== "to") reader.fail('expected ",", ";" or "to"');
-    const isMax = reader.text.startsWith("max", reader.position);
-    const end = isMax ? (reader.word(), TAG_MAX) : reader.integer();
+    if (!reader.takeKeyword("to")) reader.fail('expected ",", ";" or "to"');
+    const end = reader.takeKeyword("max") ? Infinity : reader.integer();
     return { start, end, isRange: true };
   }
 
@@ -298,15 +315,10 @@ class Parser {
     return { ranges, options };
   }
 
-  #extend(): ExtendElement {
-    const reader = this.#reader;
-    const name = reader.word();
+  #extend(depth: number): ExtendElement {
+    const name = this.#reader.qualifiedName();
     const fields: FieldElement[] = [];
-    this.#block((word, start) => {
-      const groups: GroupElement[] = [];
-      this.#fieldOrGroup(word, start, fields, groups);
-      if (groups.length > 0) reader.fail("a group as an extension is not supported", start);
-    });
+    this.#block((word, start) => fields.push(this.#labeledField(word, start, depth)));
     return { name, fields };
   }
 
@@ -345,13 +357,23 @@ class Parser {
     reader.expect("(");
     const word = reader.word();
     const isStream = word === "stream" && reader.peek() !== ")";
-    const type = isStream ? reader.word() : word;
+    const type = reader.qualifiedName(isStream ? undefined : word);
     reader.expect(")");
     return [isStream, type];
   }
 }
 
+function resolveMax(range: TagRange, max: number): TagRange {
+  return range.end === Infinity ? { ...range, end: max } : range;
+}
+
+function resolveReserved(reserved: readonly Reserved[], max: number): Reserved[] {
+  return reserved.map((values) => {
+    return values.map((value) => typeof value === "string" ? value : resolveMax(value, max));
+  });
+}
+
 /** Throws `InvalidSchemaError`. */
-export function parseProto(text: string): FileElement {
-  return new Parser(text).file();
+export function parseProto(text: string, mode: ReadMode = {}): FileElement {
+  return new Parser(text, mode).file();
 }

@@ -17,11 +17,16 @@ export function readOption(reader: ProtoReader): OptionElement {
   const names = [readNamePart(reader)];
   while (reader.peek() !== "=") names.push(readNamePart(reader));
   reader.expect("=");
-  const [first, ...others] = names;
-  const parts = others.flatMap((part): NamePart[] => {
+  const parts = names.flatMap((part): NamePart[] => {
     if (part.isCustom) return [part];
     return part.name.split(".").filter(Boolean).map((name) => ({ name, isCustom: false }));
   });
+  // The leading parts of a built-in option form one name: `features.enum_type`.
+  const custom = parts.findIndex(({ isCustom }) => isCustom);
+  const leading = parts.splice(0, custom === -1 ? parts.length : Math.max(1, custom));
+  if (leading.length === 0) reader.fail("expected an option name");
+  const name = leading.map(({ name }) => name).join(".");
+  const first = { name: reader.mode.isLegacy ? names[0].name : name, isCustom: custom === 0 };
   // `(a).b = 1` is a value within the value of `(a)`.
   const value = parts.reduceRight<OptionValue>(
     (value, part) => ({ kind: "option", option: { ...part, value } }),
@@ -34,7 +39,7 @@ type NamePart = Omit<OptionElement, "value">;
 
 function readNamePart(reader: ProtoReader): NamePart {
   if (!reader.take("(")) return { name: reader.word(), isCustom: false };
-  const name = reader.word();
+  const name = reader.qualifiedName();
   reader.expect(")");
   return { name, isCustom: true };
 }
@@ -53,7 +58,7 @@ function readValue(reader: ProtoReader, depth: number): OptionValue {
   }
   if (next === '"' || next === "'") return { kind: "string", text: reader.string() };
   const sign = reader.take("+") ? "+" : "";
-  const text = sign + reader.word();
+  const text = sign + reader.signedWord();
   if (/^[-+.\d]/.test(text)) return { kind: "number", text: text + readExponent(reader, text) };
   return { kind: text === "true" || text === "false" ? "boolean" : "enum", text };
 }
@@ -67,28 +72,31 @@ function readExponent(reader: ProtoReader, text: string): string {
 /** The text format of a message. */
 function readMap(reader: ProtoReader, depth: number): OptionValue {
   const end = reader.take("{") ? "}" : (reader.expect("<"), ">");
-  const entries = new Map<string, OptionValue>();
+  const fields: [string, OptionValue][] = [];
   while (!reader.take(end)) {
     const name = reader.take("[") ? readExtensionName(reader) : reader.word();
-    if (!reader.take(":") && !/[{<]/.test(reader.peek())) reader.fail('expected ":"');
+    if (!reader.take(":") && !/[{<[]/.test(reader.peek())) reader.fail('expected ":"');
     const value = readValue(reader, depth + 1);
-    const before = entries.get(name);
-    // What comes again is another value of a list.
-    entries.set(
-      name,
-      before === undefined ? value : { kind: "list", values: [before, value].flatMap(valuesIn) },
-    );
+    fields.push([name, value]);
     if (!reader.take(",")) reader.take(";");
   }
-  return { kind: "map", entries };
+  // A field that occurs several times is a list.
+  const entries = [...Map.groupBy(fields, ([name]) => name)].map(([name, same]) => {
+    const values = same.map(([, value]) => value);
+    const list = { kind: "list", values: values.flatMap(valuesIn) } as const;
+    return [name, values.length === 1 ? values[0] : list] as const;
+  });
+  return { kind: "map", entries: new Map(entries) };
 }
 
+/** The name of an extension, or the type URL of an `Any`: `[type.googleapis.com/a.B]`. */
 function readExtensionName(reader: ProtoReader): string {
-  const name = reader.word();
+  let name = reader.qualifiedName();
+  while (reader.take("/")) name += `/${reader.qualifiedName()}`;
   reader.expect("]");
   return `[${name}]`;
 }
 
-function valuesIn(value: OptionValue): readonly OptionValue[] {
+export function valuesIn(value: OptionValue): readonly OptionValue[] {
   return value.kind === "list" ? value.values : [value];
 }

@@ -155,14 +155,14 @@ Deno.test("Protobuf: proto2, groups and editions are read", () => {
 Deno.test("Protobuf: what is no schema is refused with its line", () => {
   const refused = {
     "": "",
-    'syntax = "proto4";': 'line 1, column 10: "proto4" is none of proto2, proto3',
+    'syntax = "proto4";':
+      'line 1, column 10: unsupported syntax "proto4" (supported: proto2, proto3)',
     "message A {\n  int32 a = 1;\n}": "line 2, column 3: fields of proto2 begin with",
     'syntax = "proto3";\nmessage A { int32 = 1; }': 'line 2, column 19: expected a word, not "="',
     'syntax = "proto3"; message A { int32 a = 1 }': 'expected ";", not "}"',
     "message A {": "the file ends too early",
     'option a = "x': "the string does not end",
-    [`message A { ${"optional group B = 1 { ".repeat(1e5)}`]:
-      "a group within a group is not supported",
+    [`message A { ${"optional group B = 1 { ".repeat(1e5)}`]: "nested more than 32 deep",
     [`message A { ${"map<int32, ".repeat(1e5)}`]: 'expected ">", not "<"',
     [`${"message A { ".repeat(1e5)}`]: "nested more than 32 deep",
     [`option (a) = ${"{ a: ".repeat(1e5)}`]: "nested more than 100 deep",
@@ -172,7 +172,7 @@ Deno.test("Protobuf: what is no schema is refused with its line", () => {
       assertStringIncludes(
         assertThrows(() => parse(text), InvalidSchemaError).message,
         message,
-        text,
+        text.slice(0, 100),
       );
     }
   }

@@ -1,14 +1,20 @@
 /** From a compiled file (`FileDescriptorProto`) to its elements. */
+import { InvalidSchemaError } from "../parsed_schema.ts";
 import type {
+  EnumElement,
   ExtendElement,
   FieldElement,
   FileElement,
   Label,
   MessageElement,
+  OptionElement,
   Syntax,
   TagRange,
-  TypeElement,
+  Visibility,
 } from "./elements.ts";
+import { EDITIONS, isEdition, VISIBILITIES } from "./features.ts";
+import { featureOption, withoutPresenceLabel } from "./legacy.ts";
+import type { CustomOptionReader } from "./read_custom_options.ts";
 import { readDescriptorOptions } from "./read_descriptor_options.ts";
 import {
   type DescriptorProto,
@@ -18,10 +24,10 @@ import {
   FieldDescriptorProto_Type,
   FieldDescriptorProtoSchema,
   type FileDescriptorProto,
-  FileDescriptorProtoSchema,
-  fromBinary,
   isFieldSet,
+  type Message,
 } from "./runtime.ts";
+import { unescapeLiterals } from "./strings.ts";
 
 const LABELS: Readonly<Record<number, Label>> = {
   [FieldDescriptorProto_Label.OPTIONAL]: "optional",
@@ -29,21 +35,25 @@ const LABELS: Readonly<Record<number, Label>> = {
   [FieldDescriptorProto_Label.REPEATED]: "repeated",
 };
 
-function readField(field: FieldDescriptorProto, isProto3: boolean, inOneof: boolean): FieldElement {
-  const label = LABELS[field.label];
-  const isSaid = field.proto3Optional || label === "repeated" || !isProto3;
-  const isSet = (name: "defaultValue" | "jsonName" | "typeName") => {
-    return isFieldSet(field, FieldDescriptorProtoSchema.field[name]);
-  };
-  return {
-    name: field.name,
-    type: isSet("typeName") ? field.typeName : FieldDescriptorProto_Type[field.type].toLowerCase(),
-    tag: field.number,
-    label: inOneof || !isSaid ? undefined : label,
-    options: readDescriptorOptions(field.options),
-    defaultValue: !isProto3 && isSet("defaultValue") ? field.defaultValue : undefined,
-    jsonName: isSet("jsonName") ? field.jsonName : undefined,
-  };
+/** A file or message: its full name, and the messages that no group or map field has absorbed yet. */
+interface Scope {
+  readonly name: string;
+  readonly messages: Set<DescriptorProto>;
+}
+
+const qualify = (scope: string, name: string) => scope === "" ? name : `${scope}.${name}`;
+
+function isSet(
+  field: FieldDescriptorProto,
+  name: "defaultValue" | "jsonName" | "typeName" | "oneofIndex",
+) {
+  return isFieldSet(field, FieldDescriptorProtoSchema.field[name]);
+}
+
+function typeOf(field: FieldDescriptorProto): string {
+  return isSet(field, "typeName")
+    ? field.typeName
+    : FieldDescriptorProto_Type[field.type].toLowerCase();
 }
 
 /** `end` belongs to the range. */
@@ -51,104 +61,208 @@ function range(start: number, end: number): TagRange {
   return { start, end, isRange: start !== end };
 }
 
-function readExtends(fields: readonly FieldDescriptorProto[], isProto3: boolean): ExtendElement[] {
-  const extended = Map.groupBy(fields, ({ extendee }) => extendee);
-  return [...extended].map(([name, fields]) => {
-    return { name, fields: fields.map((field) => readField(field, isProto3, false)) };
-  });
+function keyOf<K extends string>(
+  numbers: Readonly<Record<K, number>>,
+  number: number,
+): K | undefined {
+  return (Object.keys(numbers) as K[]).find((key) => numbers[key] === number);
 }
 
-function readMessage(message: DescriptorProto, isProto3: boolean): MessageElement {
-  const inOneof = (field: FieldDescriptorProto, index?: number) => {
-    const isMember = isFieldSet(field, FieldDescriptorProtoSchema.field.oneofIndex) &&
-      !field.proto3Optional;
-    return isMember && (index === undefined || field.oneofIndex === index);
-  };
-  const read = (fields: readonly FieldDescriptorProto[], inOneof: boolean) => {
-    return fields.map((field) => readField(field, isProto3, inOneof));
-  };
-  return {
-    kind: "message",
-    name: message.name,
-    options: readDescriptorOptions(message.options),
-    reserved: [
-      ...message.reservedRange.map(({ start, end }) => [range(start, end - 1)]),
-      ...message.reservedName.map((name) => [name]),
-    ],
-    fields: read(message.field.filter((field) => !inOneof(field)), false),
-    oneofs: message.oneofDecl.map(({ name, options }, i) => ({
-      name,
-      fields: read(message.field.filter((field) => inOneof(field, i)), true),
-      groups: [],
-      options: readDescriptorOptions(options),
-    })).filter(({ fields }) => fields.length > 0),
-    groups: [],
-    extensions: message.extensionRange.map(({ start, end, options }) => ({
-      ranges: [range(start, end - 1)],
-      options: readDescriptorOptions(options),
-    })),
-    extends: readExtends(message.extension, isProto3),
-    types: readTypes(message.nestedType, message.enumType, isProto3),
-  };
+function syntaxOf({ syntax, edition }: FileDescriptorProto): Syntax | undefined {
+  // Files of proto2 do not say so once they are compiled.
+  if (syntax !== "editions") return (syntax || undefined) as Syntax | undefined;
+  const name = keyOf(EDITIONS, edition);
+  if (name !== undefined) return name;
+  const supported = Object.keys(EDITIONS).join(", ");
+  throw new InvalidSchemaError(`unsupported edition number ${edition} (supported: ${supported})`);
 }
 
-function readTypes(
-  messages: readonly DescriptorProto[],
-  enums: readonly EnumDescriptorProto[],
-  isProto3: boolean,
-): TypeElement[] {
-  return [
-    ...messages.map((message) => readMessage(message, isProto3)),
-    ...enums.map((type) => ({
-      kind: "enum" as const,
+class DescriptorReader {
+  readonly syntax: Syntax | undefined;
+
+  constructor(
+    readonly proto: FileDescriptorProto,
+    readonly isLegacy: boolean,
+    readonly custom: CustomOptionReader | undefined,
+  ) {
+    this.syntax = isLegacy && proto.syntax === "editions" ? "2023" : syntaxOf(proto);
+  }
+
+  options(options: Message | undefined, scope: string): OptionElement[] {
+    return readDescriptorOptions(options, this.custom, scope);
+  }
+
+  visibility(type: DescriptorProto | EnumDescriptorProto): Visibility | undefined {
+    return this.isLegacy ? undefined : keyOf(VISIBILITIES, type.visibility);
+  }
+
+  field(proto: FieldDescriptorProto, scope: Scope, isInOneof = false): FieldElement {
+    const isProto3 = this.syntax === "proto3";
+    const label = LABELS[proto.label];
+    const hasLabel = !isInOneof && (proto.proto3Optional || label === "repeated" || !isProto3);
+    const isEscaped = proto.type === FieldDescriptorProto_Type.BYTES && !this.isLegacy;
+    const defaultValue = isEscaped ? unescapeLiterals([proto.defaultValue]) : proto.defaultValue;
+    const field: FieldElement = {
+      name: proto.name,
+      type: typeOf(proto),
+      tag: proto.number,
+      label: hasLabel ? label : undefined,
+      options: this.options(proto.options, scope.name),
+      defaultValue: !isProto3 && isSet(proto, "defaultValue") ? defaultValue : undefined,
+      jsonName: isSet(proto, "jsonName") ? proto.jsonName : undefined,
+    };
+    if (this.isLegacy) return field;
+    const isGroup = proto.type === FieldDescriptorProto_Type.GROUP;
+    if (!isEdition(this.syntax)) return isGroup ? this.group(field, scope) : field;
+    const delimited = isGroup ? [featureOption("message_encoding", "DELIMITED")] : [];
+    return this.map(
+      withoutPresenceLabel({ ...field, options: [...field.options, ...delimited] }),
+      scope,
+    );
+  }
+
+  sibling(type: string, { name, messages }: Scope): DescriptorProto | undefined {
+    return messages.values().find((each) =>
+      [`.${qualify(name, each.name)}`, each.name].includes(type)
+    );
+  }
+
+  group(field: FieldElement, scope: Scope): FieldElement {
+    const body = this.sibling(field.type, scope);
+    if (body?.name.toLowerCase() !== field.name) {
+      throw new InvalidSchemaError(
+        `group ${field.name} has no message of the same name next to it`,
+      );
+    }
+    scope.messages.delete(body);
+    return { ...field, type: body.name, group: this.message(body, scope.name) };
+  }
+
+  /**
+   * Confluent writes the entries of a map as a message, because clients count it in the message indexes of records.
+   * protoc rejects that form. Editions, which Confluent does not support, get `map<K, V>` if no index changes.
+   */
+  map(field: FieldElement, scope: Scope): FieldElement {
+    const entry = field.label === "repeated" ? this.sibling(field.type, scope) : undefined;
+    if (!entry?.options?.mapEntry || entry.field.length !== 2) return field;
+    const messages = [...scope.messages];
+    if (messages.slice(messages.indexOf(entry)).some(({ options }) => !options?.mapEntry)) {
+      return field;
+    }
+    scope.messages.delete(entry);
+    const [key, value] = entry.field.toSorted((a, b) => a.number - b.number).map(typeOf);
+    return { ...field, label: undefined, type: `map<${key}, ${value}>` };
+  }
+
+  extends(fields: readonly FieldDescriptorProto[], scope: Scope): ExtendElement[] {
+    return [...Map.groupBy(fields, ({ extendee }) => extendee)].map(([name, fields]) => {
+      return { name, fields: fields.map((field) => this.field(field, scope)) };
+    });
+  }
+
+  /** Call this after reading the fields and extensions of the scope. */
+  types({ name, messages }: Scope, enums: readonly EnumDescriptorProto[]) {
+    return [
+      ...[...messages].map((message) => this.message(message, name)),
+      ...enums.map((type) => this.enum(type, name)),
+    ];
+  }
+
+  message(message: DescriptorProto, parent: string): MessageElement {
+    const scope = { name: qualify(parent, message.name), messages: new Set(message.nestedType) };
+    const byOneof = Map.groupBy(message.field, (field) => {
+      return isSet(field, "oneofIndex") && !field.proto3Optional ? field.oneofIndex : null;
+    });
+    for (const index of byOneof.keys()) {
+      if (index === null || index in message.oneofDecl) continue;
+      throw new InvalidSchemaError(`${scope.name}: oneof index ${index} is out of range`);
+    }
+    const fields = (index: number | null) => {
+      return (byOneof.get(index) ?? []).map((field) => this.field(field, scope, index !== null));
+    };
+    return {
+      kind: "message",
+      name: message.name,
+      visibility: this.visibility(message),
+      options: this.options(message.options, parent),
+      reserved: [
+        ...message.reservedRange.map(({ start, end }) => [range(start, end - 1)]),
+        ...message.reservedName.map((name) => [name]),
+      ],
+      fields: fields(null),
+      oneofs: message.oneofDecl.map(({ name, options }, i) => {
+        return { name, fields: fields(i), options: this.options(options, scope.name) };
+      }).filter(({ fields }) => fields.length > 0),
+      extensions: message.extensionRange.map(({ start, end, options }) => ({
+        ranges: [range(start, end - 1)],
+        options: this.options(options, parent),
+      })),
+      extends: this.extends(message.extension, scope),
+      types: this.types(scope, message.enumType),
+    };
+  }
+
+  enum(type: EnumDescriptorProto, scope: string): EnumElement {
+    return {
+      kind: "enum",
       name: type.name,
-      options: readDescriptorOptions(type.options),
+      visibility: this.visibility(type),
+      options: this.options(type.options, scope),
       reserved: [
         ...type.reservedRange.map(({ start, end }) => [range(start, end)]),
         ...type.reservedName.map((name) => [name]),
       ],
       values: type.value.map(({ name, number, options }) => {
-        return { name, tag: number, options: readDescriptorOptions(options) };
+        return { name, tag: number, options: this.options(options, scope) };
       }),
-    })),
-  ];
-}
+    };
+  }
 
-export function readDescriptor(file: FileDescriptorProto): FileElement {
-  const isProto3 = file.syntax === "proto3";
-  const special = new Set([...file.publicDependency, ...file.weakDependency]);
-  const edition = file.syntax === "editions" ? "2023" : undefined;
-  return {
-    // Files of proto2 do not say so once they are compiled.
-    syntax: edition ?? ((file.syntax || undefined) as Syntax | undefined),
-    package: file.package || undefined,
-    imports: file.dependency.filter((_, i) => !special.has(i)),
-    publicImports: file.publicDependency.map((i) => file.dependency[i]),
-    weakImports: file.weakDependency.map((i) => file.dependency[i]),
-    options: readDescriptorOptions(file.options),
-    types: readTypes(file.messageType, file.enumType, isProto3),
-    extends: readExtends(file.extension, isProto3),
-    services: file.service.map(({ name, method, options }) => ({
-      name,
-      options: readDescriptorOptions(options),
-      rpcs: method.map((rpc) => ({
-        name: rpc.name,
-        request: rpc.inputType,
-        response: rpc.outputType,
-        isRequestStream: rpc.clientStreaming,
-        isResponseStream: rpc.serverStreaming,
-        options: readDescriptorOptions(rpc.options),
+  file(): FileElement {
+    const file = this.proto;
+    const scope = { name: file.package, messages: new Set(file.messageType) };
+    const special = new Set([...file.publicDependency, ...file.weakDependency]);
+    for (const index of special) {
+      if (index in file.dependency) continue;
+      throw new InvalidSchemaError(`dependency index ${index} is out of range`);
+    }
+    return {
+      syntax: this.syntax,
+      package: file.package || undefined,
+      imports: file.dependency.filter((_, i) => !special.has(i)),
+      publicImports: file.publicDependency.map((i) => file.dependency[i]),
+      weakImports: file.weakDependency.map((i) => file.dependency[i]),
+      optionImports: this.isLegacy ? [] : file.optionDependency,
+      options: this.options(file.options, scope.name),
+      extends: this.extends(file.extension, scope),
+      types: this.types(scope, file.enumType),
+      services: file.service.map(({ name, method, options }) => ({
+        name,
+        options: this.options(options, scope.name),
+        rpcs: method.map((rpc) => ({
+          name: rpc.name,
+          request: rpc.inputType,
+          response: rpc.outputType,
+          isRequestStream: rpc.clientStreaming,
+          isResponseStream: rpc.serverStreaming,
+          options: this.options(rpc.options, scope.name),
+        })),
       })),
-    })),
-  };
+    };
+  }
 }
 
-/** From the text that some clients register: the descriptor in base64. Null if it is none. */
-export function readSerialized(text: string): FileElement | null {
+/** `isLegacy` reproduces the mistakes of earlier versions (see `ReadMode`). Throws `InvalidSchemaError`. */
+export function readDescriptor(
+  file: FileDescriptorProto,
+  isLegacy = false,
+  custom?: CustomOptionReader,
+): FileElement {
   try {
-    const bytes = Uint8Array.fromBase64(text.trim());
-    return bytes.length === 0 ? null : readDescriptor(fromBinary(FileDescriptorProtoSchema, bytes));
-  } catch {
-    return null; // The text is a file of its own, or a faulty one.
+    return new DescriptorReader(file, isLegacy, custom).file();
+  } catch (error) {
+    if (!(error instanceof Error) || error instanceof InvalidSchemaError) throw error;
+    // The library reports malformed option bytes with plain errors.
+    throw new InvalidSchemaError(`invalid descriptor: ${error.message}`);
   }
 }

@@ -1,5 +1,6 @@
-/** Options of compiled files: the language's own, and Confluent's meta data. */
+/** Options of compiled files: the language's own, Confluent's metadata, and other custom options. */
 import type { OptionElement, OptionScalar, OptionValue } from "./elements.ts";
+import { type CustomOptionReader, mergedContent } from "./read_custom_options.ts";
 import {
   BinaryReader,
   type DescField,
@@ -40,14 +41,33 @@ function readFields(schema: DescMessage, options: Message): OptionElement[] {
   });
 }
 
-export function readDescriptorOptions(options: Message | undefined): OptionElement[] {
+/** Without `custom`, only the built-in options and Confluent's metadata are read. */
+export function readDescriptorOptions(
+  options: Message | undefined,
+  custom: CustomOptionReader | undefined,
+  scope: string,
+): OptionElement[] {
   if (options === undefined) return [];
   const schema = schemaOf(options);
   const target = schema.name.replace("Options", "").replace(/(?!^)[A-Z]/g, "_$&").toLowerCase();
-  const meta = options.$unknown?.filter(({ no }) => no === META).map(({ data }) => {
-    return { name: `confluent.${target}_meta`, isCustom: true, value: readMeta(data) };
-  });
-  return [...readFields(schema, options), ...meta ?? []];
+  const metaName = `confluent.${target}_meta`;
+  const unknown = options.$unknown ?? [];
+  const metas = unknown.filter(({ no }) => no === META);
+  const meta = metas.length === 0
+    ? []
+    : [{ name: metaName, isCustom: true, value: readMeta(mergedContent(metas)) }];
+  // Language-specific features extend the `features` option: `features.(pb.cpp).string_type`.
+  const { features } = options as { features?: Message };
+  const languageFeatures = features &&
+    custom?.read(features.$typeName, features.$unknown ?? [], scope);
+  return [
+    ...readFields(schema, options),
+    ...(languageFeatures ?? []).map((option) => {
+      return { name: "features", isCustom: false, value: { kind: "option", option } as const };
+    }),
+    ...meta,
+    ...custom?.read(schema.typeName, unknown.filter(({ no }) => no !== META), scope) ?? [],
+  ];
 }
 
 function list(values: readonly OptionValue[]): OptionValue {
@@ -67,10 +87,10 @@ function readStrings(reader: BinaryReader): Map<number, Uint8Array[]> {
 
 const RULE_FIELDS = ["name", "doc", "expr", "sql"];
 
-/** `confluent.Meta`, after its length. */
+/** `confluent.Meta`. */
 function readMeta(data: Uint8Array): OptionValue {
   const text = (bytes: Uint8Array | undefined) => scalar(new TextDecoder().decode(bytes));
-  const fields = readStrings(new BinaryReader(new BinaryReader(data).bytes()));
+  const fields = readStrings(new BinaryReader(data));
   const entries = new Map<string, OptionValue>();
   const [doc] = fields.get(1) ?? [];
   if (doc !== undefined) entries.set("doc", text(doc));

@@ -1,24 +1,25 @@
 /** The words, numbers and strings of a `.proto` file, without blanks and comments. */
 import { InvalidSchemaError } from "../parsed_schema.ts";
+import type { ReadMode } from "./legacy.ts";
+import { unescapeLegacy, unescapeLiterals } from "./strings.ts";
 
 const BLANK = /(?:[\s\uFEFF]+|\/\/[^\n]*|\/\*[^]*?\*\/)*/y;
 const WORD = /[\w.-]+/y;
 const QUOTED = /"(?:[^"\\\n]|\\[^])*"|'(?:[^'\\\n]|\\[^])*'/y;
-const ESCAPE = /\\(?:[xX]([0-9a-fA-F]{1,2})|([0-7]{1,3})|u([0-9a-fA-F]{4})|([^]))/g;
-const CONTROLS: Readonly<Record<string, string>> = {
-  a: "\x07",
-  b: "\b",
-  f: "\f",
-  n: "\n",
-  r: "\r",
-  t: "\t",
-  v: "\v",
-};
+const INTEGER = /^(?:0[xX][\da-fA-F]+|0[0-7]*|[1-9]\d*)$/;
+
+/** The value of a decimal, hexadecimal or octal literal; undefined for other text. */
+export function parseInteger(text: string): bigint | undefined {
+  const digits = text.replace(/^[-+]/, "");
+  if (!INTEGER.test(digits)) return undefined;
+  const value = BigInt(digits.replace(/^0(?=\d)/, "0o"));
+  return text.startsWith("-") ? -value : value;
+}
 
 export class ProtoReader {
   #at = 0;
 
-  constructor(readonly text: string) {}
+  constructor(readonly text: string, readonly mode: ReadMode) {}
 
   /** Where the next word is, for messages. */
   get position(): number {
@@ -73,6 +74,36 @@ export class ProtoReader {
     return this.text.slice(start, this.#at);
   }
 
+  /** Reads a keyword if it is next, even if a dot or a minus sign follows without whitespace. */
+  takeKeyword(keyword: string): boolean {
+    const end = this.position + keyword.length;
+    if (!this.text.startsWith(keyword, this.#at) || /\w/.test(this.text[end] ?? "")) return false;
+    this.#at = end;
+    return true;
+  }
+
+  /** Whether the next tokens are one of these keywords, a name and an opening brace. Consumes nothing. */
+  isAtDeclaration(keywords: readonly string[]): boolean {
+    const start = this.position;
+    const isFound = keywords.some((keyword) => this.takeKeyword(keyword)) &&
+      /\w/.test(this.peek()) && this.word() !== "" && this.peek() === "{";
+    this.#at = start;
+    return isFound;
+  }
+
+  /** A dotted name. Whitespace and comments may surround its dots. */
+  qualifiedName(first = this.word()): string {
+    const parts = [first];
+    while (parts.at(-1)!.endsWith(".") || this.text[this.position] === ".") parts.push(this.word());
+    return parts.join("");
+  }
+
+  /** A word, with its minus sign even if whitespace separates the two. */
+  signedWord(): string {
+    const word = this.word();
+    return word === "-" ? word + this.word() : word;
+  }
+
   /** The name of something new. */
   name(): string {
     const start = this.position;
@@ -83,10 +114,8 @@ export class ProtoReader {
 
   integer(): number {
     const start = this.position;
-    const word = this.word();
-    const number = /^-?(0|[1-9]\d*)$|^0[xX][0-9a-fA-F]+$|^0[0-7]+$/.test(word)
-      ? /^0[0-7]+$/.test(word) ? parseInt(word, 8) : Number(word)
-      : NaN;
+    const word = this.signedWord();
+    const number = Number(parseInteger(word));
     if ((number | 0) !== number) this.fail(`"${word}" is no whole number of 32 bits`, start);
     return number;
   }
@@ -94,33 +123,28 @@ export class ProtoReader {
   /** One string, or several in a row. */
   string(): string {
     const start = this.position;
-    let text = "";
+    const literals: string[] = [];
     while (!this.isAtEnd() && /["']/.test(this.peek())) {
       QUOTED.lastIndex = this.#at;
       const found = QUOTED.exec(this.text);
       if (found === null) return this.fail("the string does not end", this.#at);
       this.#at = QUOTED.lastIndex;
-      text += found[0].slice(1, -1).replace(ESCAPE, (_, hex, octal, unicode, other) => {
-        if (other !== undefined) return CONTROLS[other] ?? other;
-        return String.fromCharCode(
-          octal === undefined ? parseInt(hex ?? unicode, 16) : parseInt(octal, 8),
-        );
-      });
+      literals.push(found[0].slice(1, -1));
     }
     if (this.#at === start) this.fail(`expected a string, not ${this.#found()}`);
-    return text;
+    return this.mode.isLegacy ? literals.map(unescapeLegacy).join("") : unescapeLiterals(literals);
   }
 
   /** The name of a type, perhaps a map. Blanks may stand around its dots. */
   type(first = this.word()): string {
     if (first === "map" && this.peek() === "<") {
       this.expect("<");
-      const key = this.word();
+      const key = this.qualifiedName();
       this.expect(",");
-      const value = this.word();
+      const value = this.qualifiedName();
       this.expect(">");
       return `map<${key}, ${value}>`;
     }
-    return first;
+    return this.qualifiedName(first);
   }
 }

@@ -1,13 +1,14 @@
 /** Descriptors and messages of protobuf: the one place of the registry that imports `@bufbuild/protobuf`. */
-import type { DescMessage, Message } from "@bufbuild/protobuf";
+import type { DescFile, DescMessage, Message } from "@bufbuild/protobuf";
 import * as wkt from "@bufbuild/protobuf/wkt";
 
 export {
   create,
   createFileRegistry,
+  createRegistry,
+  type DescExtension,
   type DescField,
   type DescMessage,
-  type FileRegistry,
   fromBinary,
   fromJson,
   fromJsonString,
@@ -17,11 +18,13 @@ export {
   type Message,
   type MessageInitShape,
   type MessageShape,
+  type Registry,
+  ScalarType,
   toBinary,
   toJsonString,
 } from "@bufbuild/protobuf";
 export { reflect } from "@bufbuild/protobuf/reflect";
-export { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+export { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 export {
   type DescriptorProto,
   DescriptorProtoSchema,
@@ -37,14 +40,20 @@ export {
   FieldOptionsSchema,
   type FileDescriptorProto,
   FileDescriptorProtoSchema,
+  FileDescriptorSetSchema,
   FileOptionsSchema,
   MessageOptionsSchema,
   MethodOptionsSchema,
   OneofOptionsSchema,
   ServiceOptionsSchema,
+  ValueSchema,
 } from "@bufbuild/protobuf/wkt";
 
-const FILES = [
+export const BUILT_IN_FILES: readonly DescFile[] = [
+  wkt.file_google_protobuf_compiler_plugin,
+  wkt.file_google_protobuf_cpp_features,
+  wkt.file_google_protobuf_go_features,
+  wkt.file_google_protobuf_java_features,
   wkt.file_google_protobuf_any,
   wkt.file_google_protobuf_api,
   wkt.file_google_protobuf_descriptor,
@@ -60,7 +69,7 @@ const FILES = [
 
 /** The files of protobuf itself, by path. */
 export const PROTOBUF_FILES: ReadonlyMap<string, wkt.FileDescriptorProto> = new Map(
-  FILES.map(({ proto }) => [proto.name, proto]),
+  BUILT_IN_FILES.map(({ proto }) => [proto.name, proto]),
 );
 
 const OPTIONS: readonly DescMessage[] = [

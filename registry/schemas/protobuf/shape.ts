@@ -6,15 +6,16 @@ import {
   objectShape,
   PLAIN_MEMBER,
 } from "../json_shape.ts";
-import type { DescField, DescMessage, FileRegistry } from "./runtime.ts";
+import type { DescField, DescMessage, Registry } from "./runtime.ts";
 
 const ANY = "google.protobuf.Any";
 
 /** These types are rendered as the JSON that they hold, not by their fields. */
-const FREE_FORM = /^google\.protobuf\.(?:Struct|Value|ListValue)$/;
+export const FREE_FORM = /^google\.protobuf\.(?:Struct|Value|ListValue)$/;
 
 /** Inside an `Any`, these types are rendered below the key `value`. */
-const WRAPPED_IN_ANY = /^google\.protobuf\.(?:Any|Struct|Duration|Timestamp|FieldMask|\w*Value)$/;
+export const WRAPPED_IN_ANY =
+  /^google\.protobuf\.(?:Any|Struct|Duration|Timestamp|FieldMask|\w*Value)$/;
 
 function namesOf({ name, jsonName }: Pick<DescField, "name" | "jsonName">): string[] {
   const camelCase = name.replace(/_+(.?)/g, (_, first: string) => first.toUpperCase());
@@ -24,7 +25,7 @@ function namesOf({ name, jsonName }: Pick<DescField, "name" | "jsonName">): stri
 export class ProtobufShapes {
   private readonly shapes = new Map<DescMessage, JsonShape>();
 
-  constructor(private readonly registry: FileRegistry) {}
+  constructor(private readonly registry: Registry) {}
 
   of(message: DescMessage | undefined): JsonShape | null {
     if (message === undefined || FREE_FORM.test(message.typeName)) return null;

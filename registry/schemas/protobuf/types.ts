@@ -2,7 +2,10 @@
 import {
   type EnumElement,
   type FieldElement,
+  fieldsOf,
   type FileElement,
+  groupsOf,
+  isEnabled,
   mapTypes,
   type MessageElement,
   SCALARS,
@@ -19,6 +22,7 @@ export interface TypeInfo {
   /** Whether it is in the schema itself, and not in one that it refers to. */
   readonly isLocal: boolean;
   readonly element: TypeElement;
+  readonly file: FileElement;
   /** `map<...>` if the message stands for the entries of a map, as compiled files have it. */
   readonly mapType: string | undefined;
 }
@@ -26,84 +30,184 @@ export interface TypeInfo {
 export interface ExtensionInfo {
   readonly fullName: string;
   readonly field: FieldElement;
-  readonly package: string;
+  /** The package or message that declares it. */
+  readonly scope: string;
+  readonly extendee: string;
+  readonly file: FileElement;
 }
 
 export function join(...names: readonly (string | undefined)[]): string {
   return names.filter(Boolean).join(".");
 }
 
-/** All types of a file and of those that it may refer to. */
-export class Types {
-  readonly #types = new Map<string, TypeInfo>();
-  readonly #extensions = new Map<string, ExtensionInfo>();
-  readonly #known = new Set<string>();
+/** `some_field` as `someField`, by protoc's rules. */
+export function defaultJsonName(name: string): string {
+  return name.replace(/_+(.?)/g, (_, next: string) => next.toUpperCase());
+}
 
-  constructor(readonly main: FileElement, references: Iterable<FileElement>) {
-    for (const file of references) this.#add(file);
-    this.#add(main);
+/** The name of the message that protoc generates for the entries of a map field. */
+export function mapEntryName(fieldName: string): string {
+  return `${defaultJsonName(`_${fieldName}`)}Entry`;
+}
+
+function parentOf(scope: string): string {
+  return scope.slice(0, Math.max(0, scope.lastIndexOf(".")));
+}
+
+/** The declarations of a schema, its references, and the built-in files that they use. */
+class Symbols {
+  readonly types = new Map<string, TypeInfo>();
+  readonly extensions = new Map<string, ExtensionInfo>();
+  readonly packages = new Set<string>();
+  readonly paths = new Map<FileElement, string>();
+  readonly views = new Map<FileElement, Types>();
+
+  constructor(readonly main: FileElement, readonly references: ReadonlyMap<string, FileElement>) {
+    for (const [path, file] of references) {
+      this.paths.set(file, path);
+      this.#add(file, true);
+    }
+    this.#add(main, true);
   }
 
-  #add(file: FileElement): void {
+  /** A reference or a built-in file by its import path. */
+  file(path: string): FileElement | undefined {
+    return this.references.get(path) ?? this.builtIn(path);
+  }
+
+  builtIn(path: string): FileElement | undefined {
+    const file = knownFile(path);
+    if (file === undefined || this.paths.has(file)) return file;
+    this.paths.set(file, path);
+    this.#add(file, false);
+    return file;
+  }
+
+  #add(file: FileElement, overrides: boolean): void {
     const packageName = file.package ?? "";
-    const isLocal = file === this.main;
-    this.#addTypes(file.types, { package: packageName, isLocal }, "");
-    for (const { fields } of file.extends) this.#addExtensions(fields, packageName, packageName);
-  }
-
-  #addTypes(
-    types: readonly TypeElement[],
-    file: Pick<TypeInfo, "package" | "isLocal">,
-    scope: string,
-  ): void {
-    for (const element of types) {
-      const localName = join(scope, element.name);
-      const fullName = join(file.package, localName);
-      const mapType = element.kind === "message" ? mapTypeOf(element) : undefined;
-      this.#types.set(fullName, { ...file, fullName, localName, element, mapType });
-      if (element.kind !== "message") continue;
-      this.#addTypes(element.types, file, localName);
-      for (const { fields } of element.extends) this.#addExtensions(fields, fullName, file.package);
-    }
-  }
-
-  #addExtensions(fields: readonly FieldElement[], scope: string, packageName: string): void {
-    for (const field of fields) {
-      const fullName = join(scope, field.name);
-      this.#extensions.set(fullName, { fullName, field, package: packageName });
-    }
-  }
-
-  /** The name as it is, or else within ever wider scopes. */
-  #find<T>(found: ReadonlyMap<string, T>, name: string, scope: string): T | undefined {
-    const lookUp = (fullName: string): T | undefined => {
-      const info = found.get(fullName);
-      if (info !== undefined) return info;
-      // Well-known types are there without an import, as for Confluent's registry.
-      const path = homeOf(fullName);
-      if (path === undefined || this.#known.has(path)) return undefined;
-      this.#known.add(path);
-      this.#add(knownFile(path)!);
-      return found.get(fullName);
+    for (let name = packageName; name !== ""; name = parentOf(name)) this.packages.add(name);
+    const common = { package: packageName, isLocal: file === this.main, file };
+    const put = <T extends { fullName: string }>(symbols: Map<string, T>, info: T) => {
+      if (overrides || !symbols.has(info.fullName)) symbols.set(info.fullName, info);
     };
-    if (name.startsWith(".")) return lookUp(name.slice(1));
-    for (
-      let outer = scope;
-      outer !== "";
-      outer = outer.slice(0, Math.max(0, outer.lastIndexOf(".")))
-    ) {
-      const info = lookUp(`${outer}.${name}`);
-      if (info !== undefined) return info;
+    const visit = (parent: FileElement | MessageElement, localScope: string) => {
+      const scope = join(packageName, localScope);
+      for (const element of [...parent.types, ...groupsOf(parent)]) {
+        const localName = join(localScope, element.name);
+        const fullName = join(scope, element.name);
+        const mapType = element.kind === "message" ? mapTypeOf(element) : undefined;
+        put(this.types, { ...common, fullName, localName, element, mapType });
+        if (element.kind === "message") visit(element, localName);
+      }
+      for (const { name: extendee, fields } of parent.extends) {
+        for (const field of fields) {
+          put(this.extensions, { fullName: join(scope, field.name), field, scope, extendee, file });
+        }
+      }
+    };
+    visit(file, "");
+  }
+}
+
+/** Resolves the names that one file uses. */
+export class Types {
+  readonly #symbols: Symbols;
+  /** The file, its imports, and their public imports. */
+  readonly #visible: Set<FileElement>;
+
+  /** `references` are by import path. */
+  static of(main: FileElement, references: ReadonlyMap<string, FileElement>): Types {
+    return new Types(new Symbols(main, references), main);
+  }
+
+  private constructor(symbols: Symbols, readonly file: FileElement) {
+    this.#symbols = symbols;
+    this.#visible = new Set([file]);
+    symbols.views.set(file, this);
+    const paths = new Set(
+      [file.imports, file.publicImports, file.weakImports, file.optionImports].flat(),
+    );
+    for (const path of paths) {
+      const imported = symbols.file(path);
+      if (imported === undefined) continue;
+      this.#visible.add(imported);
+      for (const further of imported.publicImports) paths.add(further);
     }
-    return lookUp(name);
+  }
+
+  /** The resolver for the names in another file of the same schema. */
+  within(file: FileElement): Types {
+    return this.#symbols.views.get(file) ?? new Types(this.#symbols, file);
+  }
+
+  /** A reference or a built-in file by its import path. */
+  imported(path: string): FileElement | undefined {
+    return this.#symbols.file(path);
+  }
+
+  /** The import path of a reference or a built-in file. */
+  pathOf(file: FileElement): string | undefined {
+    return this.#symbols.paths.get(file);
+  }
+
+  isVisible(file: FileElement): boolean {
+    return this.#visible.has(file);
+  }
+
+  /**
+   * Searches from the innermost scope outward. As in Confluent's registry, references and built-in files need no
+   * import, but they never hide an imported declaration, because protoc would not see them.
+   */
+  #find<T extends { readonly file: FileElement }>(
+    symbols: ReadonlyMap<string, T>,
+    name: string,
+    scope: string,
+  ): T | undefined {
+    const isAbsolute = name.startsWith(".");
+    let notImported: T | undefined;
+    for (let outer = isAbsolute ? "" : scope;; outer = parentOf(outer)) {
+      const fullName = isAbsolute ? name.slice(1) : outer === "" ? name : `${outer}.${name}`;
+      const home = symbols.has(fullName) ? undefined : homeOf(fullName);
+      if (home !== undefined) this.#symbols.builtIn(home);
+      const info = symbols.get(fullName);
+      if (info !== undefined && this.#visible.has(info.file)) return info;
+      notImported ??= info;
+      if (outer === "") return notImported;
+    }
   }
 
   type(name: string, scope: string): TypeInfo | undefined {
-    return this.#find(this.#types, name, scope);
+    return this.#find(this.#symbols.types, name, scope);
   }
 
   extension(name: string, scope: string): ExtensionInfo | undefined {
-    return this.#find(this.#extensions, name, scope);
+    return this.#find(this.#symbols.extensions, name, scope);
+  }
+
+  /** The full name of the message that an extension extends. */
+  extendeeOf({ extendee, scope, file }: ExtensionInfo): string | undefined {
+    return this.within(file).type(extendee, scope)?.fullName;
+  }
+
+  /** The extensions that this file can name, and only those. */
+  visibleExtensions(): ExtensionInfo[] {
+    return [...this.#symbols.extensions.values()].filter(({ file }) => this.#visible.has(file));
+  }
+
+  /** Whether protoc would bind the first part of a full name to a declaration in an enclosing scope. */
+  isShadowed(fullName: string, scope: string): boolean {
+    const { types, extensions, packages } = this.#symbols;
+    const [first] = fullName.split(".", 1);
+    for (let outer = scope; outer !== ""; outer = parentOf(outer)) {
+      const name = `${outer}.${first}`;
+      if (types.has(name) || packages.has(name)) return true;
+      if (first !== fullName) continue;
+      // A name without dots also binds to fields.
+      const parent = types.get(outer)?.element;
+      const members = parent?.kind === "message" ? [...fieldsOf(parent), ...parent.oneofs] : [];
+      if (extensions.has(name) || members.some((member) => member.name === first)) return true;
+    }
+    return false;
   }
 
   /** What a field is: the types of a map, a scalar's name, or a message or enum; undefined if unknown. */
@@ -112,7 +216,10 @@ export class Types {
     const found = mapTypes(type) === undefined ? this.type(type, scope) : undefined;
     const map = mapTypes(found?.mapType ?? type);
     if (map !== undefined) {
-      const value = this.describe(map[1], found?.fullName ?? scope);
+      const value = this.within(found?.file ?? this.file).describe(
+        map[1],
+        found?.fullName ?? scope,
+      );
       return value && { kind: "map", key: map[0], value };
     }
     if (found === undefined) return undefined;
@@ -130,9 +237,7 @@ export type FieldType =
   | { readonly kind: "message"; readonly info: TypeInfo; readonly element: MessageElement };
 
 export function mapTypeOf({ options, fields }: MessageElement): string | undefined {
-  const isEntry = options.some(({ name, value }) => {
-    return name === "map_entry" && "text" in value && value.text === "true";
-  });
+  if (!isEnabled(options, "map_entry")) return undefined;
   const [key, value] = ["key", "value"].map((name) => fields.find((field) => field.name === name));
-  return isEntry && key && value ? `map<${key.type}, ${value.type}>` : undefined;
+  return key && value ? `map<${key.type}, ${value.type}>` : undefined;
 }

@@ -3,15 +3,16 @@
  * texts. Messages and enums keep their order, as data names a message by its place.
  */
 import {
+  ENUM_VALUE_MAX,
   type EnumElement,
   type ExtendElement,
   type ExtensionsElement,
   type FieldElement,
   type FileElement,
-  type GroupElement,
   type MessageElement,
   type OneofElement,
   type OptionElement,
+  rangeMaxOf,
   type Reserved,
   type RpcElement,
   type ServiceElement,
@@ -19,6 +20,9 @@ import {
   type TagRange,
   type TypeElement,
 } from "./elements.ts";
+import { isEdition } from "./features.ts";
+import { quote } from "./strings.ts";
+import { join } from "./types.ts";
 import { writeOptionLines, writeOptions } from "./write_options.ts";
 import type { Normalizer } from "./normalize.ts";
 
@@ -40,8 +44,36 @@ function end(lines: readonly string[], last: string): string[] {
   return [...lines.slice(0, -1), lines.at(-1)! + last];
 }
 
+export interface WriteMode {
+  /** Writes the normal form. */
+  readonly normalizer?: Normalizer;
+  /** Omits extensions, and custom options other than Confluent's. */
+  readonly isBare?: boolean;
+  /** Reproduces the mistakes of earlier versions (see `ReadMode`). */
+  readonly isLegacy?: boolean;
+}
+
+const isGroup = ({ group }: FieldElement) => group !== undefined;
+
 class Writer {
-  constructor(readonly normal: Normalizer | undefined, readonly isBare: boolean) {}
+  readonly normal: Normalizer | undefined;
+  readonly isBare: boolean;
+  readonly isLegacy: boolean;
+  readonly isEdition: boolean;
+
+  constructor(file: FileElement, { normalizer, isBare = false, isLegacy = false }: WriteMode) {
+    this.normal = normalizer;
+    this.isBare = isBare;
+    this.isLegacy = isLegacy;
+    this.isEdition = isEdition(file.syntax);
+  }
+
+  /** Confluent does not escape apostrophes in import paths and reserved names. */
+  quoteName(name: string): string {
+    return this.isLegacy
+      ? `"${name}"`
+      : `"${name.split("'").map((part) => quote(part).slice(1, -1)).join("'")}"`;
+  }
 
   /** The options that are to be written. */
   chosen(options: readonly OptionElement[], scope: string): readonly OptionElement[] {
@@ -52,12 +84,13 @@ class Writer {
   }
 
   file(file: FileElement): string {
-    const sorted = (names: readonly string[]) => {
-      return this.normal === undefined ? names : [...new Set(names)].sort();
+    const imports = (keywords: string, paths: readonly string[]) => {
+      const sorted = this.normal === undefined ? paths : [...new Set(paths)].sort();
+      return sorted.map((path) => `${keywords} ${this.quoteName(path)};`);
     };
     const { syntax } = file;
     const scope = file.package ?? "";
-    const head = syntax === "2023" ? `edition = "${syntax}";` : `syntax = "${syntax}";`;
+    const head = this.isEdition ? `edition = "${syntax}";` : `syntax = "${syntax}";`;
     const isSaid = syntax !== undefined && (this.normal === undefined || syntax !== "proto2");
     const sections: Section[] = [
       [
@@ -65,8 +98,10 @@ class Writer {
         ...file.package === undefined ? [] : [`package ${file.package};`],
       ],
       [
-        ...sorted(file.imports).map((name) => `import "${name}";`),
-        ...sorted(file.publicImports).map((name) => `import public "${name}";`),
+        ...imports("import", file.imports),
+        ...imports("import public", file.publicImports),
+        ...imports("import weak", this.isLegacy ? [] : file.weakImports),
+        ...imports("import option", file.optionImports),
       ],
       this.options(file.options, scope),
       this.types(file.types, scope),
@@ -82,7 +117,7 @@ class Writer {
   options(options: readonly OptionElement[], scope: string): string[] {
     const written = this.chosen(options, scope);
     return written.flatMap((option) => {
-      const [first, ...others] = end(writeOptionLines(option), ";");
+      const [first, ...others] = end(writeOptionLines(option, this.isLegacy), ";");
       return [`option ${first}`, ...others];
     });
   }
@@ -90,93 +125,102 @@ class Writer {
   types(types: readonly TypeElement[], scope: string): string[] {
     // The normal form says `map<...>` in place of what stands for its entries.
     const written = types.filter((type) => !this.normal?.isMapEntry(type, scope));
-    const inside = (name: string) => scope === "" ? name : `${scope}.${name}`;
+    const head = ({ visibility, kind, name }: TypeElement) => {
+      return `${visibility === undefined ? "" : `${visibility} `}${kind} ${name}`;
+    };
     return [
       ...written.flatMap((type) => {
-        return type.kind === "message" ? this.message(type, inside(type.name)) : [];
+        return type.kind === "message" ? this.message(head(type), type, scope) : [];
       }),
       ...written.flatMap((type) => {
-        return type.kind === "enum" ? this.enum(type, inside(type.name)) : [];
+        return type.kind === "enum" ? this.enum(head(type), type, join(scope, type.name)) : [];
       }),
     ];
   }
 
-  message(message: MessageElement, scope: string): string[] {
-    const byTag = <T extends { tag: number }>(elements: readonly T[]) => {
-      return this.normal === undefined ? elements : elements.toSorted((a, b) => a.tag - b.tag);
-    };
+  message(head: string, message: MessageElement, parent: string): string[] {
+    const scope = join(parent, message.name);
+    const fields = this.normal === undefined
+      ? message.fields
+      : message.fields.toSorted((a, b) => a.tag - b.tag);
     const oneofs = this.normal?.oneofs(message.oneofs) ?? message.oneofs;
     const extensions = this.normal?.extensions(message.extensions) ?? message.extensions;
+    const max = rangeMaxOf(message.options);
+    // protoc resolves the names in a message's options from the enclosing scope.
+    const optionScope = this.isLegacy ? scope : parent;
     return block(
-      `message ${message.name}`,
-      this.reserved(message.reserved),
-      this.options(message.options, scope),
-      byTag(message.fields).flatMap((field) => this.field(field, scope)),
+      head,
+      this.reserved(message.reserved, max),
+      this.options(message.options, optionScope),
+      fields.flatMap((field) => isGroup(field) ? [] : this.field(field, scope)),
       oneofs.flatMap((oneof) => this.oneof(oneof, scope)),
-      byTag(message.groups).flatMap((group) => this.group(group, scope)),
-      this.isBare ? [] : extensions.flatMap((range) => this.extensionRange(range, scope)),
+      fields.filter(isGroup).flatMap((group) => this.field(group, scope)),
+      this.isBare
+        ? []
+        : extensions.flatMap((range) => this.extensionRange(range, max, optionScope)),
       this.extends(message.extends, scope),
       this.types(message.types, scope),
     );
   }
 
-  range({ start, end, isRange }: TagRange): string {
+  range({ start, end, isRange }: TagRange, max: number): string {
     if (!isRange || this.normal !== undefined && start === end) return String(start);
-    return `${start} to ${end < TAG_MAX ? end : "max"}`;
+    return `${start} to ${end < (this.isLegacy ? TAG_MAX : max) ? end : "max"}`;
   }
 
-  reserved(reserved: readonly Reserved[]): string[] {
+  reserved(reserved: readonly Reserved[], max: number): string[] {
     const written = this.normal?.reserved(reserved) ?? reserved;
     return written.map((values) => {
       const texts = values.map((value) => {
-        return typeof value === "string" ? `"${value}"` : this.range(value);
+        if (typeof value !== "string") return this.range(value, max);
+        const isIdentifier = this.isEdition && !this.isLegacy && /^[A-Za-z_]\w*$/.test(value);
+        return isIdentifier ? value : this.quoteName(value);
       });
       return `reserved ${texts.join(", ")};`;
     });
   }
 
-  extensionRange({ ranges, options }: ExtensionsElement, scope: string): string[] {
-    const text = `extensions ${ranges.map((range) => this.range(range)).join(", ")}`;
+  extensionRange({ ranges, options }: ExtensionsElement, max: number, scope: string): string[] {
+    const text = `extensions ${ranges.map((range) => this.range(range, max)).join(", ")}`;
     return this.withOptions(text, options, scope);
   }
 
   withOptions(text: string, options: readonly OptionElement[], scope: string): string[] {
     const written = this.chosen(options, scope);
     if (written.length === 0) return [`${text};`];
-    const [first, ...others] = end(writeOptions(written), ";");
+    const [first, ...others] = end(writeOptions(written, this.isLegacy), ";");
     return [`${text} ${first}`, ...others];
   }
 
   field(field: FieldElement, scope: string): string[] {
-    const type = this.normal?.fieldType(field.type, scope) ?? field.type;
+    const { group } = field;
+    const type = group ? "group" : this.normal?.fieldType(field.type, scope) ?? field.type;
     const isMap = this.normal !== undefined && type.startsWith("map<");
     const label = field.label === undefined || isMap ? "" : `${field.label} `;
-    const text = `${label}${type} ${field.name} = ${field.tag}`;
+    const text = `${label}${type} ${group?.name ?? field.name} = ${field.tag}`;
     const special = (name: string, text: string | undefined, isString: boolean) => {
       if (text === undefined) return [];
       const kind = isString ? "string" : /^[-+.\d]/.test(text) ? "number" : "enum";
       return [{ name, isCustom: false, value: { kind, text } as const }];
     };
-    return this.withOptions(text, [
+    const isQuoted = type === "string" || type === "bytes" && !this.isLegacy;
+    const lines = this.withOptions(text, [
       ...field.options,
-      ...special("default", field.defaultValue, type === "string"),
+      ...special("default", field.defaultValue, isQuoted),
       ...special("json_name", field.jsonName, true),
     ], scope);
+    if (group === undefined) return lines;
+    // The body of a group replaces the semicolon.
+    return [...lines.slice(0, -1), ...this.message(lines.at(-1)!.slice(0, -1), group, scope)];
   }
 
-  oneof({ name, options, fields, groups }: OneofElement, scope: string): string[] {
+  oneof({ name, options, fields }: OneofElement, scope: string): string[] {
     return block(
       `oneof ${name}`,
       this.options(options, scope),
-      fields.flatMap((field) => this.field(field, scope)),
-      groups.flatMap((group) => this.group(group, scope)),
+      fields.flatMap((field) => isGroup(field) ? [] : this.field(field, scope)),
+      fields.filter(isGroup).flatMap((group) => this.field(group, scope)),
     );
-  }
-
-  group({ label, name, tag, fields }: GroupElement, scope: string): string[] {
-    const sorted = this.normal === undefined ? fields : fields.toSorted((a, b) => a.tag - b.tag);
-    const head = `${label === undefined ? "" : `${label} `}group ${name} = ${tag}`;
-    return block(head, sorted.flatMap((field) => this.field(field, scope)));
   }
 
   extends(elements: readonly ExtendElement[], scope: string): string[] {
@@ -186,13 +230,11 @@ class Writer {
     });
   }
 
-  enum(type: EnumElement, scope: string): string[] {
-    const values = this.normal === undefined
-      ? type.values
-      : type.values.toSorted((a, b) => a.tag - b.tag || (a.name < b.name ? -1 : 1));
+  enum(head: string, type: EnumElement, scope: string): string[] {
+    const values = this.normal?.enumValues(type.values) ?? type.values;
     // Here nothing is set off.
-    return block(`enum ${type.name}`, [
-      ...this.reserved(type.reserved),
+    return block(head, [
+      ...this.reserved(type.reserved, ENUM_VALUE_MAX),
       ...this.options(type.options, scope),
       ...values.flatMap(({ name, tag, options }) => {
         return this.withOptions(`${name} = ${tag}`, options, scope);
@@ -219,10 +261,6 @@ class Writer {
   }
 }
 
-/**
- * The text of a file, in its normal form if there is a normalizer. `isBare` leaves out extensions and custom
- * options but Confluent's own.
- */
-export function writeProto(file: FileElement, normalizer?: Normalizer, isBare = false): string {
-  return new Writer(normalizer, isBare).file(file);
+export function writeProto(file: FileElement, mode: WriteMode = {}): string {
+  return new Writer(file, mode).file(file);
 }

@@ -1,22 +1,6 @@
 /** Options as text. */
 import type { OptionElement, OptionValue } from "./elements.ts";
-
-const ESCAPES: Readonly<Record<string, string>> = {
-  "\x07": "\\a",
-  "\b": "\\b",
-  "\f": "\\f",
-  "\n": "\\n",
-  "\r": "\\r",
-  "\t": "\\t",
-  "\v": "\\v",
-  "\\": "\\\\",
-  "'": "\\'",
-  '"': '\\"',
-};
-
-function quote(text: string): string {
-  return `"${text.replace(/[\p{Cc}\\'"]/gu, (character) => ESCAPES[character] ?? character)}"`;
-}
+import { quote } from "./strings.ts";
 
 const indent = (line: string) => `  ${line}`;
 
@@ -28,15 +12,15 @@ function list(parts: readonly (readonly string[])[]): string[] {
   });
 }
 
-function writeValue(value: OptionValue): string[] {
+function writeValue(value: OptionValue, isLegacy: boolean): string[] {
   switch (value.kind) {
     case "string":
-      return [quote(value.text)];
+      return [quote(value.text, isLegacy)];
     case "option":
-      return writeOptionLines(value.option);
+      return writeOptionLines(value.option, isLegacy);
     case "map": {
       const entries = [...value.entries].map(([name, each]) => {
-        const [first, ...others] = writeValue(each);
+        const [first, ...others] = writeValue(each, isLegacy);
         return [`${name}: ${first}`, ...others];
       });
       return ["{", ...list(entries), "}"];
@@ -44,22 +28,27 @@ function writeValue(value: OptionValue): string[] {
     case "list":
       return value.values.length === 0
         ? ["[", "]"]
-        : ["[", ...list(value.values.map(writeValue)), "]"];
+        : ["[", ...list(value.values.map((each) => writeValue(each, isLegacy))), "]"];
     default:
       return [value.text];
   }
 }
 
 /** `name = value`. */
-export function writeOptionLines({ name, isCustom, value }: OptionElement): string[] {
+export function writeOptionLines(
+  { name, isCustom, value }: OptionElement,
+  isLegacy: boolean,
+): string[] {
   const written = isCustom ? `(${name})` : name;
   if (value.kind === "option") {
     // Only the first part of a name keeps its parentheses.
-    const [first, ...others] = writeOptionLines(value.option);
+    const [first, ...others] = writeOptionLines(value.option, isLegacy);
     return [`${written}.${first}`, ...others];
   }
   const isShort = value.kind === "list" && value.values.length === 1;
-  const [first, ...others] = isShort ? bracket(writeValue(value.values[0])) : writeValue(value);
+  const [first, ...others] = isShort
+    ? bracket(writeValue(value.values[0], isLegacy))
+    : writeValue(value, isLegacy);
   return [`${written} = ${first}`, ...others];
 }
 
@@ -69,7 +58,7 @@ function bracket(lines: readonly string[]): string[] {
 }
 
 /** Options behind a field: in one line if there is only one. */
-export function writeOptions(options: readonly OptionElement[]): string[] {
-  const written = options.map(writeOptionLines);
+export function writeOptions(options: readonly OptionElement[], isLegacy: boolean): string[] {
+  const written = options.map((option) => writeOptionLines(option, isLegacy));
   return written.length === 1 ? bracket(written[0]) : ["[", ...list(written), "]"];
 }
