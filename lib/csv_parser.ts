@@ -9,6 +9,7 @@ export const CELLS_MAX = 16_384;
 
 const QUOTE = 0x22;
 const SPACE = 0x20;
+const TAB = 0x09;
 const CR = 0x0d;
 const LF = 0x0a;
 
@@ -121,8 +122,8 @@ export class CsvParser {
         this.state = "quoted";
         return start + 1;
       }
-      if (code === SPACE) {
-        this.add(" ");
+      if (code === SPACE || code === TAB) {
+        this.add(text[start]);
         return start + 1;
       }
     } else if (this.state === "quote" && code === QUOTE) {
@@ -131,7 +132,7 @@ export class CsvParser {
       return start + 1;
     } else if (this.state !== "unquoted") {
       this.state = "closed";
-      if (code === SPACE) return start + 1;
+      if (code === SPACE || code === TAB) return start + 1;
       this.reportTextAfterQuote();
     }
     this.state = "unquoted";

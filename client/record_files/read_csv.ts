@@ -1,6 +1,6 @@
 /** Reads a CSV file whose layout is known: skips rows that are not data, and checks the shape of the others. */
 import { CsvParser, type CsvRow, CsvSyntaxError } from "../../lib/csv_parser.ts";
-import { REPLACEMENT_CHARACTER } from "./read_content.ts";
+
 import {
   excerpt,
   type FormatReader,
@@ -8,6 +8,7 @@ import {
   RECORD_CHARACTERS_MAX,
   RecordProblem,
 } from "./read_context.ts";
+import { type Padding, paddingOf, warnAboutCells, withoutPadding } from "./read_csv_cells.ts";
 import { columnName, type CsvLayout, isBlank, isSeparatorLine } from "./read_csv_layout.ts";
 import { CsvRecords, recordColumn } from "./read_csv_record.ts";
 import { CsvTable } from "./read_table.ts";
@@ -16,29 +17,15 @@ import { type ReadItem, RecordFileError } from "./types.ts";
 /** A longer cell is not compared with column names. */
 const NAME_CHARACTERS_MAX = 1_000;
 
-/** How a spreadsheet saves a number with more than 11 digits. */
-const ROUNDED_NUMBER = /^\d(?:[.,]\d{1,14})?E\+[1-9]\d$/;
 const NUMBER_OR_DATE = /^-?\d[\d.,:/T Z-]*$/;
-
-/** The spaces that the header has around its separators, which the rows are expected to have too. */
-interface Padding {
-  readonly leading: RegExp;
-  readonly hasTrailing: boolean;
-}
-
-function paddingOf({ cells, quoted }: CsvRow): Padding | null {
-  const later = cells.filter((cell, i) => i > 0 && !quoted[i] && cell.trim() !== "");
-  if (later.length === 0 || !later.every((cell) => cell.startsWith(" "))) return null;
-  const hasTrailing = cells.slice(0, -1).some((cell) => cell.endsWith(" "));
-  const isAligned = hasTrailing || later.some((cell) => cell.startsWith("  "));
-  return { leading: isAligned ? /^ +/ : /^ /, hasTrailing };
-}
 
 export class CsvReader implements FormatReader {
   private readonly parser: CsvParser;
   private readonly padding: Padding | null;
   /** Empty for a column without a name. */
   private names: readonly string[] = [];
+  /** The names and the empty string. */
+  private nameSet: ReadonlySet<string> = new Set();
   private width = 0;
   private rows: CsvRecords | CsvTable | null = null;
   private title: CsvRow | null = null;
@@ -90,7 +77,10 @@ export class CsvReader implements FormatReader {
     this.useColumns(names, row.line);
     if (this.title !== null) {
       const title = excerpt(this.title.cells.filter((cell) => cell !== "").join(" "));
-      context.warn("title", `Skipped ${title} as a title. The header is on line ${row.line}.`);
+      context.warn(
+        "title",
+        `Skipped the title ${title} and anything else above the header on line ${row.line}.`,
+      );
       yield* context.takeWarnings(this.title.line);
     }
     for (const line of this.strayLines) {
@@ -129,6 +119,7 @@ export class CsvReader implements FormatReader {
       seen.add(column);
     }
     this.names = names;
+    this.nameSet = new Set(["", ...names]);
     this.width = names.findLastIndex((name) => name !== "") + 1;
   }
 
@@ -138,6 +129,7 @@ export class CsvReader implements FormatReader {
     const isEmptyValue = this.names.length === 1 && row.quoted[0] && row.cells.length === 1;
     if (isBlank(row) && !isEmptyValue) return [];
     if (this.width > 1 && isSeparatorLine(row)) return [];
+    if (row.cells[0] === "```" && this.title?.cells[0].startsWith("```")) return []; // Markdown.
     if (this.isRepeatedHeader(row)) {
       this.useColumns(row.cells.map(columnName), row.line);
       context.warn("header", "Skipped a repeated header row.");
@@ -146,10 +138,10 @@ export class CsvReader implements FormatReader {
     return context.record(row.line, () => {
       if (row.problem !== null) throw new RecordProblem(row.problem);
       this.checkWidth(row);
-      const cells = this.withoutPadding(row);
+      const unpadded = withoutPadding(row, this.padding, context);
       const isExport = this.rows instanceof CsvRecords && this.rows.isExport;
-      this.checkDamage(cells, isExport);
-      return this.rows!.record(cells);
+      warnAboutCells(unpadded, this.names, isExport, context);
+      return this.rows!.record(unpadded.cells);
     });
   }
 
@@ -157,17 +149,18 @@ export class CsvReader implements FormatReader {
   private isRepeatedHeader({ cells }: CsvRow): boolean {
     if (cells.some((cell) => cell.length > NAME_CHARACTERS_MAX)) return false;
     if (this.rows instanceof CsvTable || this.width === 1) {
-      return cells.length >= this.width &&
-        cells.every((cell, i) => columnName(cell) === (this.names[i] ?? ""));
+      if (!cells.every((cell) => this.nameSet.has(columnName(cell)))) return false;
+      return new Set(["", ...cells.map(columnName)]).size === this.nameSet.size;
     }
     const columns = new Set<string>();
     for (const cell of cells) {
-      if (cell === "") continue;
+      if (cell.trim() === "") continue;
       const column = recordColumn(columnName(cell));
       if (column === undefined || columns.has(column)) return false;
       columns.add(column);
     }
-    return columns.has("value") && columns.has("key");
+    const hasKey = this.names.some((name) => recordColumn(name) === "key");
+    return columns.has("value") && (hasKey ? columns.has("key") : columns.size > 1);
   }
 
   private checkWidth({ cells, isTerminated }: CsvRow): void {
@@ -195,44 +188,5 @@ export class CsvReader implements FormatReader {
         excerpt(this.layout.separator!)
       }, and put double quotes around a cell that contains a line break.`,
     );
-  }
-
-  private withoutPadding({ cells, quoted }: CsvRow): readonly string[] {
-    const { padding } = this;
-    if (padding === null) return cells;
-    const isPadded = (cell: string, i: number) =>
-      i === 0 || quoted[i] || cell === "" || cell.startsWith(" ");
-    if (!cells.every(isPadded)) return cells;
-    const result = cells.map((cell, i) => {
-      if (quoted[i]) return cell;
-      return padding.hasTrailing ? cell.trim() : i === 0 ? cell : cell.replace(padding.leading, "");
-    });
-    if (result.some((cell, i) => cell !== cells[i])) {
-      this.context.warn(
-        "padding",
-        "Spaces next to separators are removed, because the header has them too. Quote a cell to keep them.",
-      );
-    }
-    return result;
-  }
-
-  /** Warns about data that another program may have changed before the import. */
-  private checkDamage(cells: readonly string[], isExport: boolean): void {
-    for (const [i, cell] of cells.entries()) {
-      if (ROUNDED_NUMBER.test(cell) && recordColumn(this.names[i]) !== "timestamp") {
-        this.context.warn(
-          "rounded",
-          `${
-            excerpt(cell)
-          } looks like a long number that a spreadsheet has rounded. It is imported as it is.`,
-        );
-      }
-      if (!isExport && cell.includes(REPLACEMENT_CHARACTER)) {
-        this.context.warn(
-          "replacement",
-          "The row contains U+FFFD, which may have replaced other characters.",
-        );
-      }
-    }
   }
 }

@@ -11,6 +11,8 @@ const SAMPLE_ROWS_MAX = 100;
 /** Excel's way to declare the separator. Saving the file again may quote or pad the line. */
 const SEPARATOR_LINE = /^\ufeff?"?sep=([^\r\n"])"?[,;\t| ]*(?:[\r\n]|$)/i;
 
+const COMMENT = /^\s*(?:# \S|\/\/)/;
+
 export interface Sample {
   readonly text: string;
   /** Whether the file ends here, so that the last row is complete. */
@@ -92,7 +94,8 @@ function headerLine({ rows, index }: Candidate): number {
 
 /** Whether a row is a comment, or a label such as "Exported:" with its value. */
 function isAnnotation({ cells }: CsvRow): boolean {
-  return /^\s*(?:#|\/\/)|[:：]\s*$/.test(cells.find((cell) => cell.trim() !== "") ?? "");
+  const first = cells.find((cell) => cell.trim() !== "") ?? "";
+  return COMMENT.test(first) || /[:：]$/.test(first.trimEnd());
 }
 
 function layoutOf({ separator, rows, index }: Candidate): CsvLayout {
@@ -110,7 +113,7 @@ function layoutOf({ separator, rows, index }: Candidate): CsvLayout {
 /** The first row with a `value` column is the header. Returns null if there is none. */
 export function recordLayout(sample: Sample, context: ReadContext): CsvLayout | null {
   const isHeader = (row: CsvRow) =>
-    row.problem === null && !isAnnotation(row) &&
+    row.problem === null && !COMMENT.test(row.cells[0]) &&
     row.cells.some((cell) => recordColumn(columnName(cell)) === "value");
   const [best] = candidates(sample, context, (rows) => rows.findIndex(isHeader))
     .sort((a, b) =>
@@ -124,13 +127,12 @@ export function recordLayout(sample: Sample, context: ReadContext): CsvLayout | 
 
 /** Skips titles, annotations, and a narrower block of rows that ends with a blank line. */
 function findTableHeader(rows: readonly CsvRow[]): number {
-  const isWide = (row: CsvRow) => filledCount(row) > 1;
   const widest = Math.max(...rows.map(width));
-  const first = rows.findIndex((row, i) =>
-    isWide(row) &&
-    !(isAnnotation(row) && (i + 1 < rows.length && width(row) !== width(rows[i + 1]) ||
-      /^# |^\/\//.test(row.cells[0])))
-  );
+  const usual = rows.map(width).sort((a, b) => a - b)[rows.length >> 1];
+  // Column names can end with a colon too, but a header is as wide as the table.
+  const isTitle = (row: CsvRow) =>
+    filledCount(row) < 2 || COMMENT.test(row.cells[0]) || (isAnnotation(row) && width(row) < usual);
+  const first = rows.findIndex((row) => !isTitle(row));
   if (first < 0) return -1;
   const gap = rows.findIndex((row, i) => i > first && row.line > rows[i - 1].line + 1);
   const isTitleBlock = gap >= 0 && filledCount(rows[gap]) === widest &&

@@ -47,6 +47,7 @@ type Cell = (column: string) => string;
 export class CsvRecords {
   private readonly indexes = new Map<string, number>();
   readonly isExport: boolean;
+  private previousTopic: string | undefined;
 
   /** Throws `RecordFileError`. */
   constructor(names: readonly string[], line: number, private readonly context: ReadContext) {
@@ -67,6 +68,12 @@ export class CsvRecords {
             context.option("columns")
           }.`,
         ["table", "columns"],
+      );
+    }
+    if (this.indexes.has("key_encoding") && !this.indexes.has("key")) {
+      throw new RecordFileError(
+        line,
+        'The table has a "key_encoding" column but no "key" column. Add the keys, or remove both.',
       );
     }
     if (unknown.length > 0) {
@@ -93,7 +100,7 @@ export class CsvRecords {
       const index = this.indexes.get(column);
       return index === undefined ? "" : cells[index] ?? "";
     };
-    return parseTransaction(cell("transaction")) ??
+    const record = parseTransaction(cell("transaction")) ??
       fileRecord(
         this.key(cell),
         this.value(cell),
@@ -101,6 +108,8 @@ export class CsvRecords {
         this.timestamp(cell),
         parsePartition(cell("partition"), this.context),
       );
+    if (cell("topic") !== "") this.previousTopic = cell("topic");
+    return record;
   }
 
   private content(cell: Cell, field: "key" | "value"): DecodedContent {
@@ -146,11 +155,18 @@ export class CsvRecords {
       );
       return new Uint8Array(0);
     }
-    // This is how exports marked a tombstone before they had a column for it.
-    if (!this.indexes.has("tombstone") && cell("offset").trim() !== "") return null;
+    if (this.isOldTombstone(cell)) return null;
     throw new RecordProblem(
       "The value and its encoding are empty. Set value_encoding to null for a tombstone, or to text for an empty value.",
     );
+  }
+
+  /** Before exports had a tombstone column, a tombstone was an exported row without a value or its encoding. */
+  private isOldTombstone(cell: Cell): boolean {
+    if (this.indexes.has("tombstone") || !/^\d/.test(cell("offset").trim())) return false;
+    // A spreadsheet's row of totals has an offset too, but no key, and a label in place of the topic.
+    return cell("key_encoding") !== "" || cell("key") !== "" ||
+      cell("topic") === (this.previousTopic ?? cell("topic"));
   }
 
   private headers(text: string): FileRecord["headers"] {
@@ -172,6 +188,9 @@ export class CsvRecords {
     const timestamp = parseTimestamp(usesTime ? cell("time") : text, context);
     if (looksLikeSeconds(timestamp) && !this.isExport) {
       throw timestampProblem(text, "seems to be in seconds", "Multiply it by 1000", context);
+    }
+    if (cell("time") !== "" && !usesTime && Date.parse(cell("time")) !== timestamp) {
+      context.warn("time", "The time column differs from the timestamp column, and is ignored.");
     }
     const isNone = cell("timestamp_type").trim().toLowerCase() === "none";
     return timestamp ?? (isNone ? NO_TIMESTAMP : undefined);

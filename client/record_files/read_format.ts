@@ -8,6 +8,8 @@ import { type ReadItem, RecordFileError } from "./types.ts";
 /** A fixed size keeps the result independent of chunk boundaries. */
 const SAMPLE_CHARACTERS = 64 * 1024;
 
+const JSON_START_CHARACTERS = 256;
+
 /** JSON that follows more lines than this is assumed to be the content of CSV cells. */
 const JSON_SEARCH_LINES = 5;
 
@@ -40,9 +42,13 @@ export class DetectingReader implements FormatReader {
     if (this.reader !== null) return this.reader.push(text);
     this.held += text;
     if (this.held.length > SAMPLE_CHARACTERS) return this.start(this.detect(false));
+    // The length limit keeps repeated checks of a file that starts with whitespace linear.
+    if (this.mayBeJson && JSON_START.test(this.held.slice(0, JSON_START_CHARACTERS))) {
+      return this.start(new JsonReader(this.context));
+    }
     if (this.isFirstLineChecked || !/[\r\n]/.test(text)) return [];
     this.isFirstLineChecked = true;
-    const reader = this.detectFromFirstLine();
+    const reader = this.detectFromFirstLine(this.held);
     return reader === null ? [] : this.start(reader);
   }
 
@@ -72,11 +78,10 @@ export class DetectingReader implements FormatReader {
     return reader.push(held);
   }
 
-  /** Decides as `detect` would, but early, so that a slow stream is not delayed. */
-  private detectFromFirstLine(): FormatReader | null {
+  /** A header on the first line decides early, so that a slow stream is not delayed. */
+  private detectFromFirstLine(start: string): FormatReader | null {
     const { context } = this;
-    const text = this.held.slice(0, this.held.search(/[\r\n]/) + 1);
-    if (this.mayBeJson && JSON_START.test(text)) return new JsonReader(context);
+    const text = start.slice(0, start.search(/[\r\n]/) + 1);
     if (context.options.table !== undefined || context.options.columns !== undefined) return null;
     if (JSON_LINE.test(text)) return null;
     const layout = recordLayout({ text, isWhole: false }, context);
@@ -95,6 +100,8 @@ export class DetectingReader implements FormatReader {
     if (options.columns !== undefined) {
       return new CsvReader(headerlessLayout(sample, options.columns.length, context), context);
     }
+    const early = this.detectFromFirstLine(sample.text);
+    if (early !== null) return early;
     const records = recordLayout(sample, context);
     if (this.mayBeJson) {
       const jsonLine = firstJsonLine(sample.text);

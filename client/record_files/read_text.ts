@@ -10,7 +10,7 @@ const CHUNK_BYTES_MAX = 64 * 1024;
 /** Enough for the start of a kcat record with the longest topic name. */
 const HEAD_BYTES = 400;
 
-const KCAT_START = /^\{"topic":"[^"]*","partition":\d+,"offset":\d+,"(?:tstype|broker|key)":/;
+const KCAT_START = /^\{"topic":"[\w.-]*","partition":\d+,"offset":\d+,"(?:tstype|broker|key)":/;
 
 /** Files that users mistake for record files, by their first bytes in hex. */
 const BINARY_FILES: readonly (readonly [signature: string, reason: string])[] = [
