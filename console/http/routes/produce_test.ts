@@ -1,9 +1,11 @@
+import { SecuredBroker } from "../../../broker/testing/secured_broker.ts";
 import { createTopic } from "../../../broker/testing/test_broker.ts";
 import { fetchBatches } from "../../../client/fetch.ts";
 import { Producer } from "../../../client/producer.ts";
 import { assertEquals, assertMatch } from "../../../lib/assert.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { registryOf } from "../../../registry/serdes.ts";
+import { CONSOLE } from "../../mount.ts";
 import { storedBatches } from "../../records/stored_records.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
@@ -210,4 +212,32 @@ Deno.test("download: returns the complete key or value as an attachment", async 
   assertEquals((await get("1/value", "read")).status, 403);
   assertEquals((await get("0/value", "view")).status, 403);
   assertEquals((await get("1/key", "admin")).status, 404);
+});
+
+Deno.test("produce: a dry run requires Write; a source and a download require Read", async () => {
+  await using secured = await SecuredBroker.start({}, {
+    httpAddress: "127.0.0.1:0",
+    mounts: [CONSOLE],
+  });
+  await createTopic(secured.admin, "t");
+  await secured.allow({ user: "alice", operation: "READ" }, { user: "bob", operation: "WRITE" });
+  const statusOf = async (user: string, suffix: string, record?: object) => {
+    const response = await fetch(`${secured.node.broker.httpUrl}/api/v1${PATH}${suffix}`, {
+      method: record === undefined ? "GET" : "POST",
+      headers: {
+        authorization: `Basic ${btoa(`${user}:${user}-secret`)}`,
+        "content-type": "application/json",
+      },
+      body: record && JSON.stringify({ records: [record] }),
+    });
+    await response.body?.cancel();
+    return response.status;
+  };
+  const record = { value: { data: "v" } };
+  assertEquals(await statusOf("bob", "", record), 201);
+  assertEquals(await statusOf("bob", "?dryRun=true", record), 201);
+  assertEquals(await statusOf("alice", "?dryRun=true", record), 403);
+  assertEquals(await statusOf("bob", "", { source: source(0) }), 403);
+  assertEquals(await statusOf("bob", "/0/0/value"), 403);
+  assertEquals(await statusOf("alice", "/0/0/value"), 200);
 });

@@ -39,18 +39,19 @@ function SchemaPicker({ state, subjects }: Pick<PartEditorProps, "state" | "subj
   return (
     <>
       <div className="schema-picker">
-        <input
-          className="input mono"
-          aria-label={text.subject}
-          placeholder={text.subject}
-          aria-invalid={isUnknown || undefined}
-          autoComplete="off"
-          spellCheck={false}
-          list={listId}
-          value={schema.subject}
-          onChange={({ target }) =>
-            change({ subject: target.value, version: "latest", message: null })}
-        />
+        <label className="subject-field">
+          <span className="select-label">{text.subject}</span>
+          <input
+            className="input mono"
+            aria-invalid={isUnknown || undefined}
+            autoComplete="off"
+            spellCheck={false}
+            list={listId}
+            value={schema.subject}
+            onChange={({ target }) =>
+              change({ subject: target.value, version: "latest", message: null })}
+          />
+        </label>
         <datalist id={listId}>
           {suggested?.slice(0, SUGGESTIONS_MAX).map((name) => <option key={name} value={name} />)}
         </datalist>
