@@ -1,4 +1,6 @@
 /** The options by which every client command finds its cluster. */
+import type { MonitoredCluster } from "../client/availability.ts";
+import { BrokerMonitor } from "../client/broker_monitor.ts";
 import { ClusterClient } from "../client/cluster.ts";
 import type { Arguments, Options } from "../lib/args.ts";
 import { type ClientConfig, readClientConfig } from "./client_config.ts";
@@ -42,6 +44,16 @@ export async function clusterOpener(
       requestTimeoutMs: config.requestTimeoutMs,
     });
   return { open, config };
+}
+
+/** Like `withCluster`, for commands that must not wait for a dead or hung broker. */
+export async function withMonitoredCluster<T>(
+  args: Arguments,
+  run: (monitored: MonitoredCluster) => Promise<T>,
+): Promise<T> {
+  const { open } = await clusterOpener(args);
+  using cluster = open();
+  return await run({ cluster, monitor: new BrokerMonitor({ open }) });
 }
 
 /** Runs something with a client of `clusterOpener`, which is closed afterwards. */

@@ -1,5 +1,11 @@
 /** `group list|describe|members|delete`; `group reset-offsets` has a file of its own. */
-import type { ClusterClient } from "../client/cluster.ts";
+import {
+  availableOffsets,
+  coordinatorsUnavailableError,
+  type MonitoredCluster,
+  partitionsUnavailableError,
+  readGroup,
+} from "../client/availability.ts";
 import { committedOffsets, comparePartitions, partitionName } from "../client/group_offsets.ts";
 import {
   type Assignment,
@@ -9,11 +15,12 @@ import {
   GROUP_TYPES,
   type GroupDescription,
   type GroupMember,
-  listGroups,
+  listAvailableGroups,
 } from "../client/groups.ts";
-import { endOffsets } from "../client/reader.ts";
+import { LATEST } from "../client/reader.ts";
 import { ArgumentError, type Arguments } from "../lib/args.ts";
 import { KafkaError } from "../protocol/errors.ts";
+import { readNodes } from "./cluster/state.ts";
 import {
   type Command,
   ExitCode,
@@ -22,7 +29,7 @@ import {
   onlyArgument,
   PROGRAM,
 } from "./command.ts";
-import { CONNECT_OPTIONS, withCluster } from "./connect.ts";
+import { CONNECT_OPTIONS, withCluster, withMonitoredCluster } from "./connect.ts";
 import { printable } from "../lib/printable.ts";
 import { complain, printLine } from "./output.ts";
 import { type Cell, table } from "./table.ts";
@@ -40,6 +47,20 @@ function printTable(header: readonly string[], rows: readonly (readonly Cell[])[
   if (rows.length > 0) table(header, rows).forEach(printLine);
 }
 
+/** Reports why the output is incomplete, and returns the exit code. */
+function reportIncomplete(errors: readonly KafkaError[]): number {
+  for (const { errorName, message } of errors) complain(`${PROGRAM}: ${errorName}: ${message}`);
+  return errors.length === 0 ? ExitCode.OK : ExitCode.FAILED;
+}
+
+/** For callers that may not describe the offsets topic: a fenced broker may or may not have been a coordinator. */
+async function warnOfFencedBrokers({ cluster }: MonitoredCluster): Promise<void> {
+  const fenced = (await readNodes(cluster)).nodes.filter(({ isUp }) => !isUp).map(({ id }) => id);
+  if (fenced.length > 0) {
+    complain(`The list may be incomplete: broker ${fenced.join(", ")} is down.`);
+  }
+}
+
 export const groupList: Command = {
   name: "group list",
   summary: "Lists the groups of all coordinators.",
@@ -54,6 +75,7 @@ export const groupList: Command = {
     `STATE: ${GROUP_STATES.slice(0, 4).join(", ")},`,
     `  ${GROUP_STATES.slice(4).join(", ")}.`,
     `TYPE: ${GROUP_TYPES.join(", ")}. Upper and lower case are the same.`,
+    "If a coordinator is unavailable, its groups are missing and the exit code is 1.",
   ].join("\n"),
   run(args) {
     noArguments(args);
@@ -61,13 +83,19 @@ export const groupList: Command = {
       states: wordsFrom(args, "state", GROUP_STATES),
       types: wordsFrom(args, "type", GROUP_TYPES),
     };
-    return withCluster(args, async (cluster) => {
-      const groups = await listGroups(cluster, filter);
+    return withMonitoredCluster(args, async (monitored) => {
+      const { groups, unavailableCoordinators: missing, isVerified } = await listAvailableGroups(
+        monitored.cluster,
+        filter,
+        monitored.monitor,
+      );
+      if (!isVerified) await warnOfFencedBrokers(monitored);
+      const errors = missing.length === 0 ? [] : [coordinatorsUnavailableError(missing)];
       if (args.has("json")) {
         for (const { groupId, type, protocolType, state } of groups) {
           printLine(JSON.stringify({ group: groupId, type, protocolType, state }));
         }
-        return ExitCode.OK;
+        return reportIncomplete(errors);
       }
       printTable(
         ["GROUP", "TYPE", "PROTOCOL", "STATE"],
@@ -78,7 +106,7 @@ export const groupList: Command = {
           state || null,
         ]),
       );
-      return ExitCode.OK;
+      return reportIncomplete(errors);
     });
   },
 };
@@ -98,12 +126,21 @@ interface PartitionRow {
   readonly clientId: string | null;
 }
 
+interface TopicPartitions {
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
+function describe(monitored: MonitoredCluster, groupId: string): Promise<GroupDescription> {
+  return readGroup(monitored, groupId, () => describeGroup(monitored.cluster, groupId));
+}
+
 /** Partitions that are assigned or have a committed offset, in order. */
 async function partitionRows(
-  cluster: ClusterClient,
+  monitored: MonitoredCluster,
   { groupId, members }: GroupDescription,
-): Promise<PartitionRow[]> {
-  const committed = await committedOffsets(cluster, groupId);
+): Promise<{ partitions: PartitionRow[]; unavailablePartitions: TopicPartitions[] }> {
+  const committed = await committedOffsets(monitored.cluster, groupId);
   const readers: { topic: string; partition: number; member: GroupMember | null }[] = [];
   const assigned = new Set<string>();
   for (const member of members) {
@@ -118,13 +155,15 @@ async function partitionRows(
     if (!assigned.has(name)) readers.push({ topic, partition, member: null });
   }
   const ends = new Map<string, number>();
-  for (const [topic, own] of Map.groupBy(readers, ({ topic }) => topic)) {
-    const partitions = [...new Set(own.map(({ partition }) => partition))];
-    for (const [partition, end] of await endOffsets(cluster, topic, partitions)) {
-      ends.set(partitionName(topic, partition), end);
-    }
-  }
-  return readers
+  const unavailablePartitions: TopicPartitions[] = [];
+  await Promise.all(Array.from(Map.groupBy(readers, ({ topic }) => topic), async ([topic, own]) => {
+    const indexes = own.map(({ partition }) => partition);
+    const { offsets, unavailable } = await availableOffsets(monitored, topic, indexes, LATEST);
+    for (const [partition, end] of offsets) ends.set(partitionName(topic, partition), end);
+    if (unavailable.length > 0) unavailablePartitions.push({ topic, partitions: unavailable });
+  }));
+  unavailablePartitions.sort((a, b) => a.topic < b.topic ? -1 : 1);
+  const partitions = readers
     .sort(comparePartitions)
     .map(({ topic, partition, member }) => {
       const name = partitionName(topic, partition);
@@ -143,6 +182,7 @@ async function partitionRows(
         clientId: member?.clientId ?? null,
       };
     });
+  return { partitions, unavailablePartitions };
 }
 
 /** A group in one line. */
@@ -166,16 +206,20 @@ export const groupDescribe: Command = {
   summary: "Shows a group's state, its committed offsets and how far behind they are.",
   usage: "group describe GROUP [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
+  notes: 'If a partition is unavailable, its end offset and lag are "-" and the exit code is 1.',
   run(args) {
     const groupId = onlyArgument(args, "the group's name");
-    return withCluster(args, async (cluster) => {
-      const description = await describeGroup(cluster, groupId);
-      const partitions = await partitionRows(cluster, description);
+    return withMonitoredCluster(args, async (monitored) => {
+      const description = await describe(monitored, groupId);
+      const { partitions, unavailablePartitions } = await partitionRows(monitored, description);
+      const errors = unavailablePartitions.map(({ topic, partitions }) =>
+        partitionsUnavailableError(topic, partitions)
+      );
       if (args.has("json")) {
         const { groupId: group, members, ...facts } = description;
-        const numbers = { members: members.length, partitions };
+        const numbers = { members: members.length, partitions, unavailablePartitions };
         printLine(JSON.stringify({ group, ...facts, ...numbers }));
-        return ExitCode.OK;
+        return reportIncomplete(errors);
       }
       printLine(headline(description));
       printTable(
@@ -200,7 +244,7 @@ export const groupDescribe: Command = {
           row.clientId,
         ]),
       );
-      return ExitCode.OK;
+      return reportIncomplete(errors);
     });
   },
 };
@@ -255,8 +299,8 @@ export const groupMembers: Command = {
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   run(args) {
     const groupId = onlyArgument(args, "the group's name");
-    return withCluster(args, async (cluster) => {
-      const group = await describeGroup(cluster, groupId);
+    return withMonitoredCluster(args, async (monitored) => {
+      const group = await describe(monitored, groupId);
       if (args.has("json")) {
         for (const member of group.members) printLine(memberJson(groupId, member));
       } else printMembers(group);

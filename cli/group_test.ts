@@ -132,6 +132,7 @@ Deno.test("group describe: JSON for programs", async () => {
     groupEpoch: null,
     assignmentEpoch: null,
     members: 2,
+    unavailablePartitions: [],
   });
   assertEquals([audit.memberId, audit.clientHost, audit.lag], [null, null, 3]);
   assertEquals([orders2.committedOffset, orders2.logEndOffset, orders2.lag], [null, 30, null]);

@@ -1,4 +1,5 @@
 /** `group reset-offsets`: plans where a group goes on, shows it and, with `--execute`, commits it. */
+import { type MonitoredCluster, readGroup, requireOffsets } from "../client/availability.ts";
 import type { ClusterClient } from "../client/cluster.ts";
 import {
   commitOffsets,
@@ -8,13 +9,13 @@ import {
   partitionName,
   type PartitionOffset,
 } from "../client/group_offsets.ts";
-import { describeGroup, listGroups } from "../client/groups.ts";
-import { EARLIEST, LATEST, listOffsets } from "../client/reader.ts";
+import { describeGroup, listAvailableGroups } from "../client/groups.ts";
+import { EARLIEST, LATEST } from "../client/reader.ts";
 import { ArgumentError, type Arguments } from "../lib/args.ts";
 import { decodeText } from "../lib/text_encoding.ts";
 import { ErrorCode, errorMessage, errorName, KafkaError } from "../protocol/errors.ts";
 import { type Command, ExitCode, InputError, onlyArgument, PROGRAM, timestamp } from "./command.ts";
-import { CONNECT_OPTIONS, withCluster } from "./connect.ts";
+import { CONNECT_OPTIONS, withMonitoredCluster } from "./connect.ts";
 import { formatOffset, parseOffsets } from "./offset_file.ts";
 import { complain, printLine } from "./output.ts";
 import { table } from "./table.ts";
@@ -113,9 +114,14 @@ async function scopeFrom(args: Arguments, groupId: string): Promise<Scope> {
  * Refuses a group with members: they go on from where they are and commit that. Refuses a group of
  * another type; one that there is not may be given offsets before its first member comes.
  */
-async function requireNoMembers(cluster: ClusterClient, groupId: string): Promise<void> {
+async function requireNoMembers(monitored: MonitoredCluster, groupId: string): Promise<void> {
+  const { cluster, monitor } = monitored;
   try {
-    const { state, members } = await describeGroup(cluster, groupId);
+    const { state, members } = await readGroup(
+      monitored,
+      groupId,
+      () => describeGroup(cluster, groupId),
+    );
     if (state === "Empty") return;
     throw new KafkaError(
       "NON_EMPTY_GROUP",
@@ -124,7 +130,8 @@ async function requireNoMembers(cluster: ClusterClient, groupId: string): Promis
     );
   } catch (error) {
     if (!(error instanceof KafkaError) || error.errorName !== "GROUP_ID_NOT_FOUND") throw error;
-    const groups = await listGroups(cluster, { states: [], types: [] });
+    // Only the coordinator that has just responded can have this group.
+    const { groups } = await listAvailableGroups(cluster, { states: [], types: [] }, monitor);
     if (groups.some((group) => group.groupId === groupId)) throw error;
     complain(`Group ${groupId} does not exist yet; committing offsets makes it.`);
   }
@@ -161,20 +168,15 @@ async function choose(
 
 /** Where the partitions of one topic are to go on, within their logs; says what was held back. */
 async function planTopic(
-  cluster: ClusterClient,
+  monitored: MonitoredCluster,
   topic: string,
   chosen: readonly Chosen[],
   committed: Committed,
   target: Target,
 ): Promise<Move[]> {
   const partitions = chosen.map(({ partition }) => partition);
-  const known = (await cluster.topic(topic)).partitions.map((p) => p.partitionIndex);
-  for (const partition of partitions) {
-    if (known.includes(partition)) continue;
-    const why = `${topic} has no partition ${partition}`;
-    throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", why);
-  }
-  const list = (timestamp: number) => listOffsets(cluster, topic, partitions, timestamp);
+  await monitored.cluster.topic(topic); // Throws if the topic does not exist.
+  const list = (timestamp: number) => requireOffsets(monitored, topic, partitions, timestamp);
   const starts = await list(EARLIEST);
   const ends = await list(LATEST);
   const found = target.kind === "time" ? await list(target.timestamp) : null;
@@ -278,20 +280,22 @@ export const groupResetOffsets: Command = {
     "SCOPE is --topic or --all-topics, TARGET one of --to-earliest, --to-latest, --to-time, --shift,",
     "--to-offset; --from-file is both.",
     "Offsets past either end of a log are drawn to that end. The group must have no members.",
+    "If a selected partition is unavailable, nothing is committed.",
     "`--all-topics --shift 0 --export` writes what is committed now, to be kept.",
   ].join("\n"),
   async run(args) {
     const groupId = onlyArgument(args, "the group's name");
     const target = targetFrom(args);
     const scope = await scopeFrom(args, groupId);
-    return await withCluster(args, async (cluster) => {
-      await requireNoMembers(cluster, groupId);
+    return await withMonitoredCluster(args, async (monitored) => {
+      const { cluster } = monitored;
+      await requireNoMembers(monitored, groupId);
       const committed = await committedOffsets(cluster, groupId);
       const chosen = await choose(cluster, scope, groupId, committed);
       chosen.sort(comparePartitions);
       const moves: Move[] = [];
       for (const [topic, own] of Map.groupBy(chosen, ({ topic }) => topic)) {
-        moves.push(...await planTopic(cluster, topic, own, committed, target));
+        moves.push(...await planTopic(monitored, topic, own, committed, target));
       }
       const asFile = args.has("export");
       if (!args.has("execute")) {

@@ -1,7 +1,14 @@
 /** All groups of consumers, described: some requests to each node, however many groups there are. */
+import { isRetriable } from "../protocol/errors.ts";
 import { DescribeGroups } from "../protocol/messages/15_describe_groups.ts";
 import { ListGroups } from "../protocol/messages/16_list_groups.ts";
 import { ConsumerGroupDescribe } from "../protocol/messages/69_consumer_group_describe.ts";
+import {
+  coordinatorsUnavailableError,
+  ifAvailable,
+  type MonitoredCluster,
+  unavailableCoordinators,
+} from "./availability.ts";
 import { type ClusterClient, type Node, requireNoError } from "./cluster.ts";
 import {
   classicDescription,
@@ -34,21 +41,37 @@ async function groupsOf(cluster: ClusterClient, node: Node): Promise<GroupDescri
   const groups: GroupDescription[] = [];
   for (const groupIds of idsOf("consumer")) {
     const answer = await cluster.askNode(node, ConsumerGroupDescribe, { groupIds });
-    // What is left out is gone since, or not to be seen.
-    const found = answer.groups.filter(({ errorCode }) => errorCode === 0);
+    const found = answer.groups.filter(isDescribed);
     groups.push(...found.map((group) => consumerDescription(group, node)));
   }
   for (const classicIds of idsOf("classic")) {
     const answer = await cluster.askNode(node, DescribeGroups, { groups: classicIds });
-    const found = answer.groups.filter((group) => group.errorCode === 0 && !isNoGroup(group));
+    const found = answer.groups.filter((group) => isDescribed(group) && !isNoGroup(group));
     groups.push(...found.map((group) => classicDescription(group, node)));
   }
   return groups;
 }
 
-/** In the order of their ids. */
-export async function describeAllGroups(cluster: ClusterClient): Promise<GroupDescription[]> {
+/** A group that was deleted or is hidden is omitted, but an unavailable one fails the list. */
+function isDescribed({ errorCode }: { readonly errorCode: number }): boolean {
+  if (isRetriable(errorCode)) requireNoError(errorCode);
+  return errorCode === 0;
+}
+
+/**
+ * In the order of their ids. `offsetsPartitions` are those of the offsets topic, which the caller may not be
+ * allowed to describe. Throws COORDINATOR_NOT_AVAILABLE if some groups are missing.
+ */
+export async function describeAllGroups(
+  { cluster, monitor }: MonitoredCluster,
+  offsetsPartitions: Parameters<typeof unavailableCoordinators>[0],
+): Promise<GroupDescription[]> {
   const nodes = await cluster.nodes();
-  const groups = await Promise.all(nodes.map((node) => groupsOf(cluster, node)));
-  return groups.flat().sort((a, b) => a.groupId < b.groupId ? -1 : 1);
+  const lists = await Promise.all(
+    nodes.map((node) => ifAvailable(monitor.read(node, () => groupsOf(cluster, node)))),
+  );
+  const responded = new Set(nodes.filter((_, i) => lists[i] !== null).map(({ id }) => id));
+  const unavailable = unavailableCoordinators(offsetsPartitions, responded);
+  if (unavailable.length > 0) throw coordinatorsUnavailableError(unavailable);
+  return lists.flatMap((groups) => groups ?? []).sort((a, b) => a.groupId < b.groupId ? -1 : 1);
 }

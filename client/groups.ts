@@ -9,6 +9,13 @@ import { DeleteGroups } from "../protocol/messages/42_delete_groups.ts";
 import { ConsumerGroupDescribe } from "../protocol/messages/69_consumer_group_describe.ts";
 import type { Decoded } from "../protocol/schema/schema.ts";
 import { parseVersions } from "../protocol/schema/versions.ts";
+import {
+  coordinatorsUnavailableError,
+  ifAvailable,
+  OFFSETS_TOPIC,
+  unavailableCoordinators,
+} from "./availability.ts";
+import type { BrokerMonitor } from "./broker_monitor.ts";
 import { type ClusterClient, type Node, requireNoError } from "./cluster.ts";
 
 export const GROUP_TYPES = ["Classic", "Consumer", "Share", "Streams"] as const;
@@ -81,22 +88,60 @@ export interface GroupFilter {
   readonly types: readonly string[];
 }
 
-/** The groups of all coordinators, by id. Throws `KafkaError`. */
-export async function listGroups(
+export interface GroupListing {
+  readonly groups: readonly ListedGroup[];
+  /** Brokers whose groups are missing. */
+  readonly unavailableCoordinators: readonly number[];
+  /** False if the caller may not describe the offsets topic, so that an offline coordinator would go unnoticed. */
+  readonly isVerified: boolean;
+}
+
+/** The groups of all available coordinators, by id. Throws `KafkaError`. */
+export async function listAvailableGroups(
   cluster: ClusterClient,
   { states, types }: GroupFilter,
-): Promise<ListedGroup[]> {
-  const nodes = await cluster.retrying(() => cluster.nodes());
-  const lists = await Promise.all(nodes.map((node) =>
-    cluster.retrying(async () => {
-      const answer = await cluster.askNode(node, ListGroups, {
-        statesFilter: states,
-        typesFilter: types,
+  monitor?: BrokerMonitor,
+): Promise<GroupListing> {
+  const { brokers, topics } = await cluster.retrying(() => cluster.metadata([OFFSETS_TOPIC]));
+  const responded = new Set<number>();
+  const lists = await Promise.all(brokers.map(async ({ nodeId: id, host, port }) => {
+    const node = { id, host, port };
+    const list = () =>
+      cluster.retrying(async () => {
+        const answer = await cluster.askNode(node, ListGroups, {
+          statesFilter: states,
+          typesFilter: types,
+        });
+        requireNoError(answer.errorCode);
+        return answer.groups;
       });
-      requireNoError(answer.errorCode);
-      return answer.groups;
-    })
-  ));
+    const groups = await ifAvailable(monitor?.read(node, list) ?? list());
+    if (groups !== null) responded.add(id);
+    return groups ?? [];
+  }));
+  const offsetsTopic = topics.find(({ errorCode }) => errorCode === ErrorCode.NONE);
+  // If the placement of the coordinators is unknown, any broker may be one.
+  const partitions = offsetsTopic?.partitions
+    .map(({ leaderId: leader, replicaNodes: replicas }) => ({ leader, replicas })) ??
+    brokers.map(({ nodeId }) => ({ leader: nodeId, replicas: [nodeId] }));
+  return {
+    groups: merged(lists),
+    unavailableCoordinators: unavailableCoordinators(partitions, responded),
+    isVerified: !topics.some(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED),
+  };
+}
+
+/** The groups of all coordinators, by id. Throws `KafkaError`: COORDINATOR_NOT_AVAILABLE if some are missing. */
+export async function listGroups(
+  cluster: ClusterClient,
+  filter: GroupFilter,
+): Promise<readonly ListedGroup[]> {
+  const { groups, unavailableCoordinators } = await listAvailableGroups(cluster, filter);
+  if (unavailableCoordinators.length === 0) return groups;
+  throw coordinatorsUnavailableError(unavailableCoordinators);
+}
+
+function merged(lists: readonly Decoded<typeof ListGroups.response>["groups"][]): ListedGroup[] {
   // While a group moves from one coordinator to another, both may tell of it.
   const groups = new Map(lists.flat().map((group) => [group.groupId, group]));
   return [...groups.values()]

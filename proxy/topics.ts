@@ -1,6 +1,5 @@
 /** Topics as both versions of the API tell of them. */
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../client/cluster.ts";
-import { EARLIEST, LATEST, listOffsets } from "../client/reader.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
 
 export type { TopicMetadata };
@@ -37,12 +36,4 @@ export async function listTopics(
 
 export function partitionsOf({ partitions }: TopicMetadata): PartitionMetadata[] {
   return partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex);
-}
-
-/** Where a partition begins and ends. */
-export async function offsetsOf(client: ClusterClient, topic: string, partition: number) {
-  const [earliest, latest] = await Promise.all(
-    [EARLIEST, LATEST].map((end) => listOffsets(client, topic, [partition], end)),
-  );
-  return { earliest: earliest.get(partition)!, latest: latest.get(partition)! };
 }

@@ -70,6 +70,8 @@ Deno.test("dashboards and alerts find all the metrics that they ask for", async 
   await using node = await busyNode();
   const { values } = await Scraped.from(node.broker.httpUrl!);
   const names = new Set([...values.keys()].map((series) => /^\w+/.exec(series)![0]));
+  // This one has series only during an outage; outage_test.ts checks its name.
+  names.add("takhin_consumergroup_lag_unknown_partitions");
   const missing = (wanted: readonly string[]) => wanted.filter((name) => !names.has(name));
   assertEquals(missing(STRIMZI).filter((name) => name !== "process_open_fds"), []);
   for (const path of ["deploy/prometheus/takhin.rules.yml", "deploy/grafana/takhin.json"]) {

@@ -3,10 +3,11 @@
  * have beyond. There may be hundreds of thousands: columns of numbers, and names that are there anyway,
  * leave the garbage collector nothing to do.
  */
+import { NO_LEADER, partitionOf } from "../../cluster/image/metadata_image.ts";
 import type { GroupShard } from "../../coordinator/group/group_shard.ts";
 import type { Steps } from "../../lib/pacer.ts";
 import type { PartitionLog } from "../../storage/log.ts";
-import type { LogManager } from "../../storage/log_manager.ts";
+import type { Services } from "../services.ts";
 import type { EndsByTopic } from "./remote_ends.ts";
 
 /** An end that this node does not know. */
@@ -18,9 +19,13 @@ export class GroupLags {
     readonly states: string[];
     readonly members: number[];
   } = { ids: [], states: [], members: [] };
-  /** What a group has left to read of a topic. */
-  readonly sums: { readonly groups: string[]; readonly topics: string[]; readonly lags: number[] } =
-    { groups: [], topics: [], lags: [] };
+  /** What a group has left to read of a topic, and the number of partitions whose lag is unknown. */
+  readonly sums: {
+    readonly groups: string[];
+    readonly topics: string[];
+    readonly lags: number[];
+    readonly unknown: number[];
+  } = { groups: [], topics: [], lags: [], unknown: [] };
   /** The same by partition, with the offset that was committed; empty where only sums are wanted. */
   readonly partitions: {
     readonly groups: string[];
@@ -31,29 +36,38 @@ export class GroupLags {
   } = { groups: [], topics: [], indexes: [], offsets: [], lags: [] };
 
   addLag(group: string, topic: string, lag: number): void {
-    const { groups, topics, lags } = this.sums;
-    for (let i = groups.length - 1; i >= 0 && groups[i] === group; i--) {
-      if (topics[i] !== topic) continue;
-      lags[i] += lag;
-      return;
+    const { groups, topics, lags, unknown } = this.sums;
+    let i = groups.length - 1;
+    while (i >= 0 && groups[i] === group && topics[i] !== topic) i--;
+    if (i < 0 || groups[i] !== group) {
+      i = groups.push(group) - 1;
+      topics.push(topic);
+      lags.push(0);
+      unknown.push(0);
     }
-    groups.push(group);
-    topics.push(topic);
-    lags.push(lag);
+    if (lag === NO_LAG) unknown[i]++;
+    else lags[i] += lag;
   }
 }
 
-/** The open logs of a node, by topic and partition. */
+/** The open logs of a node whose high watermark is current, by topic and partition. */
 export type LogsByTopic = ReadonlyMap<string, readonly PartitionLog[]>;
 
-export function* logsByTopic(logs: LogManager): Steps<LogsByTopic> {
+export function* logsByTopic(
+  { logs, image, nodeId }: Pick<Services, "logs" | "image" | "nodeId">,
+): Steps<LogsByTopic> {
   const topics = new Map<string, PartitionLog[]>();
   for (const log of logs.all) {
     const { topic, partition } = log.partition;
+    yield;
+    // A replica outside the ISR, or one without a leader, may be arbitrarily far behind.
+    const state = partitionOf(image, topic, partition);
+    if (log.isOffline || !state || state.leader === NO_LEADER || !state.isr.includes(nodeId)) {
+      continue;
+    }
     let known = topics.get(topic);
     if (known === undefined) topics.set(topic, known = []);
     known[partition] = log;
-    yield;
   }
   return topics;
 }
@@ -101,7 +115,7 @@ export function* readLags(shard: GroupShard, options: LagOptions, found: GroupLa
     const end = logs.get(topic)?.[partition]?.highWatermark ??
       remoteEnds.get(topic)?.get(partition);
     const lag = end === undefined ? NO_LAG : Math.max(0, end - offset);
-    if (lag !== NO_LAG) found.addLag(group, topic, lag);
+    found.addLag(group, topic, lag);
     if (!withPartitions) return;
     partitions.groups.push(group);
     partitions.topics.push(topic);

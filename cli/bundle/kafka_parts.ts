@@ -1,7 +1,7 @@
 /** What the cluster tells by Kafka's own requests: topics, groups, producers, the quorum. */
 import type { ClusterClient, Node } from "../../client/cluster.ts";
 import { committedOffsets } from "../../client/group_offsets.ts";
-import { describeGroup, listGroups } from "../../client/groups.ts";
+import { describeGroup, listAvailableGroups } from "../../client/groups.ts";
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { ConfigSource } from "../../config/broker_config.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
@@ -88,7 +88,12 @@ export function kafkaParts(cluster: ClusterClient): Part[] {
       }
     }),
     part("groups", async function* () {
-      for (const { groupId } of await listGroups(cluster, { types: [], states: [] })) {
+      const { groups, unavailableCoordinators } = await listAvailableGroups(cluster, {
+        types: [],
+        states: [],
+      });
+      if (unavailableCoordinators.length > 0) yield line({ unavailableCoordinators });
+      for (const { groupId } of groups) {
         // Whoever commits may write anything beside an offset: that is left out.
         const committed = await committedOffsets(cluster, groupId);
         const offsets = Array.from(

@@ -12,6 +12,7 @@ import {
   QueryFlag,
   Timestamp,
   TopicName,
+  UnavailableCoordinators,
 } from "./common.ts";
 import { TopicPartitions } from "./groups.ts";
 
@@ -68,7 +69,9 @@ export const Transaction = z.object({
   topics: z.array(TopicPartitions),
 }).meta({ id: "Transaction" });
 export type Transaction = z.infer<typeof Transaction>;
-export const Transactions = listOf(Transaction, "Transactions");
+export const Transactions = listOf(Transaction, "Transactions").extend({
+  unavailableCoordinators: UnavailableCoordinators,
+}).meta({ id: "Transactions" });
 export type Transactions = z.infer<typeof Transactions>;
 export const TransactionAborted = z.object({ ...planFields, transaction: Transaction })
   .meta({ id: "TransactionAborted" });

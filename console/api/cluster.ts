@@ -1,6 +1,6 @@
 /** The cluster as a whole: `GET /cluster`, `/me`, `/history`. */
 import { z } from "zod";
-import { Count, MissingNodes, Notice, Timestamp } from "./common.ts";
+import { Count, MissingNodes, Notice, Timestamp, UnavailableCoordinators } from "./common.ts";
 
 export const Role = z.enum(["view", "read", "write", "admin"]).meta({ id: "Role" });
 
@@ -13,7 +13,7 @@ export type Me = z.infer<typeof Me>;
 export const Disk = z.object({
   path: z.string(),
   error: z.string().nullable().meta({ description: "Why it cannot be used" }),
-  bytes: Count.meta({ description: "What logs take of it" }),
+  bytes: Count.nullable().meta({ description: "Size of its logs; null if it is offline" }),
   totalBytes: Count.nullable(),
   usableBytes: Count.nullable(),
 }).meta({ id: "Disk" });
@@ -47,8 +47,13 @@ export const Cluster = z.object({
   nodes: z.array(Node),
   topics: Count,
   partitions: Count,
-  groups: Count,
+  groups: Count.nullable(),
+  unavailableCoordinators: UnavailableCoordinators,
   bytes: Count.nullable().meta({ description: "Of all replicas" }),
+  missingNodes: z.array(z.number().int()).meta({
+    description:
+      "Brokers with replicas of unknown size. If there are any, `bytes` is a lower bound",
+  }),
   partitionsWithoutLeader: Count,
   partitionsUnderReplicated: Count,
   problems: z.array(Notice.extend({
@@ -57,6 +62,19 @@ export const Cluster = z.object({
   })).meta({ description: "Empty where all is well" }),
 }).meta({ id: "Cluster" });
 export type Cluster = z.infer<typeof Cluster>;
+
+export const Availability = z.object({
+  hasController: z.boolean().meta({
+    description: "False if this node knows of no active controller, as after the quorum is lost",
+  }),
+  unavailableBrokers: z.array(z.number().int()).meta({
+    description: "Brokers that are fenced or not responding",
+  }),
+  unavailablePartitionCount: Count.meta({
+    description: "Partitions whose leader is offline or not responding, including internal topics",
+  }),
+}).meta({ id: "Availability" });
+export type Availability = z.infer<typeof Availability>;
 
 /** One point of the charts: per second, over the interval that ends there. */
 export const Sample = z.object({

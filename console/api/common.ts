@@ -133,6 +133,16 @@ export const planFields = {
   warnings: z.array(Notice),
 };
 
+export const UnavailablePartitions = z.array(PartitionIndex).meta({
+  description: "Partitions whose leader is offline or not responding. If there are any, totals " +
+    "are lower bounds, or null if nothing is known",
+});
+
+export const UnavailableCoordinators = z.array(z.number().int()).meta({
+  description: "Brokers whose groups or transactions are missing, because their coordinator is " +
+    "unavailable. If there are any, counts are lower bounds, or null if nothing is known",
+});
+
 /** Of what is gathered from the processes of all brokers. */
 export const MissingNodes = z.array(z.number().int()).meta({
   description: "Brokers that are not in it: they did not answer, or serve nothing by HTTP",

@@ -14,6 +14,7 @@ import {
   queryList,
   Timestamp,
   TopicName,
+  UnavailableCoordinators,
 } from "./common.ts";
 
 export const GROUP_SORTS = ["groupId", "state", "members", "topics", "lag", "lagSeconds"] as const;
@@ -28,6 +29,15 @@ export const GroupsQuery = z.strictObject({
 export const Trend = z.enum(["growing", "steady", "shrinking"]).meta({ id: "Trend" });
 export type Trend = z.infer<typeof Trend>;
 
+export const TopicPartitions = z.object({ topic: z.string(), partitions: z.array(PartitionIndex) })
+  .meta({ id: "TopicPartitions" });
+export type TopicPartitions = z.infer<typeof TopicPartitions>;
+
+const UnavailableGroupPartitions = z.array(TopicPartitions).meta({
+  description: "Partitions with a committed offset whose leader is offline or not responding. " +
+    "If there are any, lag is a lower bound, or null if nothing is known",
+});
+
 export const Group = z.object({
   groupId: z.string(),
   type: z.string().meta({ example: "Consumer" }),
@@ -35,19 +45,19 @@ export const Group = z.object({
   state: z.string().meta({ example: "Stable" }),
   coordinator: z.number().int(),
   members: Count.nullable(),
-  topics: Count.meta({ description: "Topics with committed offsets" }),
-  lag: Count.meta({ description: "Records that are not consumed yet" }),
+  topics: Count.nullable().meta({ description: "Topics with committed offsets" }),
+  lag: Count.nullable().meta({ description: "Records that are not consumed yet" }),
   lagSeconds: z.number().nullable().meta({
     description: "How long the oldest of them has waited",
   }),
   trend: Trend.nullable(),
+  unavailablePartitions: UnavailableGroupPartitions,
 }).meta({ id: "Group" });
 export type Group = z.infer<typeof Group>;
-export const Groups = listOf(Group, "Groups");
+export const Groups = listOf(Group, "Groups").extend({
+  unavailableCoordinators: UnavailableCoordinators,
+}).meta({ id: "Groups" });
 export type Groups = z.infer<typeof Groups>;
-
-export const TopicPartitions = z.object({ topic: z.string(), partitions: z.array(PartitionIndex) })
-  .meta({ id: "TopicPartitions" });
 
 export const GroupMember = z.object({
   memberId: z.string(),
@@ -100,6 +110,9 @@ export const GroupSample = z.object({ timestamp: Timestamp, lag: Count }).meta({
 export const GroupHistory = z.object({
   samples: z.array(GroupSample).meta({
     description: "Of the last hour, oldest first, as far back as the group's commits are known",
+  }),
+  unavailablePartitions: UnavailableGroupPartitions.meta({
+    description: "If there are any, the total lag is unknown and `samples` is empty",
   }),
 }).meta({ id: "GroupHistory" });
 export type GroupHistory = z.infer<typeof GroupHistory>;

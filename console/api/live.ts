@@ -50,6 +50,8 @@ export interface LiveRecords {
   readonly next: { readonly [partition: string]: string };
   /** So many records were passed over: the reader was too slow for them, or they were deleted before. */
   readonly leftOut: number;
+  /** Partitions that cannot be read now. They resume at their offset when their leader is back. */
+  readonly unavailablePartitions: readonly number[];
 }
 
 /** Entries of a list that are new or have changed, whole, and the names of those that are not in it now. */
@@ -60,6 +62,8 @@ export interface LiveList<T> {
   readonly removed: readonly string[];
   /** Entries of all pages together. */
   readonly total: number;
+  /** For `groups`, as in the REST response. */
+  readonly unavailableCoordinators?: readonly number[];
 }
 
 /** The fields of a thing that have changed. */
@@ -76,6 +80,13 @@ export interface LiveError {
   readonly error: { readonly name: string; readonly message: string };
 }
 
+/** The channel's last values are stale. It stays subscribed, and sends all values again once they are known. */
+export interface LiveUnavailable {
+  readonly type: "unavailable";
+  readonly channel: string;
+  readonly error: LiveError["error"];
+}
+
 /** Sent when nothing else was for a while. */
 export interface LiveHeartbeat {
   readonly type: "heartbeat";
@@ -86,4 +97,5 @@ export type LiveMessage<T = unknown> =
   | LiveList<T>
   | LiveChanges<T>
   | LiveError
+  | LiveUnavailable
   | LiveHeartbeat;

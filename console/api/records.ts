@@ -161,6 +161,10 @@ export const Records = z.object({
   }),
   isAtEnd: z.boolean().meta({ description: "Whether there is nothing more at present" }),
   unreadable: z.array(Unreadable).meta({ description: "Offsets whose records cannot be shown" }),
+  unavailablePartitions: z.array(PartitionIndex).meta({
+    description: "Partitions that could not be read. While there are any, `isAtEnd` is false, " +
+      "and `next` keeps their position",
+  }),
 }).meta({ id: "Records" });
 export type Records = z.infer<typeof Records>;
 

@@ -14,6 +14,8 @@ import {
   queryList,
   Timestamp,
   TopicName,
+  UnavailableCoordinators,
+  UnavailablePartitions,
 } from "./common.ts";
 import { Config, ConfigChange, ConfigValues } from "./configs.ts";
 
@@ -38,7 +40,7 @@ export const TopicsQuery = z.strictObject({
 /** The group that is furthest behind in a topic. */
 export const SlowestGroup = z.object({
   groupId: z.string(),
-  lag: Count.meta({ description: "Records that it has not consumed yet" }),
+  lag: Count.nullable().meta({ description: "Records that it has not consumed yet" }),
   lagSeconds: z.number().nullable(),
 }).meta({ id: "SlowestGroup" });
 
@@ -50,16 +52,18 @@ export const Topic = z.object({
   replicationFactor: Count,
   withoutLeader: Count.meta({ description: "Partitions that nobody leads" }),
   underReplicated: Count.meta({ description: "Partitions with replicas that are not in sync" }),
-  records: Count.meta({
+  unavailablePartitions: UnavailablePartitions,
+  unavailableCoordinators: UnavailableCoordinators,
+  records: Count.nullable().meta({
     description: "Offsets from the beginning to the end; after compaction and with " +
       "transactions there are fewer records",
   }),
   bytes: Count.nullable().meta({ description: "On disk, one replica of each partition" }),
   recordsPerSecond: z.number().nullable().meta({
-    description: "Null until it has been seen twice",
+    description: "Null until it has been seen twice, and while a partition is unavailable",
   }),
   groups: Count.nullable().meta({
-    description: "Groups that have committed offsets for it; null only with `quick`",
+    description: "Groups that have committed offsets for it; null if unknown",
   }),
   slowestGroup: SlowestGroup.nullable(),
 }).meta({ id: "Topic" });
@@ -133,11 +137,17 @@ export type TopicChanged = z.infer<typeof TopicChanged>;
 
 /** Who reads and writes a topic, as is shown before it is emptied or deleted. */
 export const TopicUse = z.object({
-  groups: z.array(z.object({ groupId: z.string(), state: z.string(), lag: Count })).meta({
-    description: "Groups with offsets in it, those with members first; 100 at most",
+  groups: z.array(z.object({ groupId: z.string(), state: z.string(), lag: Count.nullable() })).meta(
+    {
+      description: "Groups with offsets in it, those with members first; 100 at most",
+    },
+  ),
+  groupCount: Count.nullable(),
+  activeProducers: Count.nullable().meta({
+    description: "Idempotent producers of the last minutes",
   }),
-  groupCount: Count,
-  activeProducers: Count.meta({ description: "Idempotent producers of the last minutes" }),
+  unavailablePartitions: UnavailablePartitions,
+  unavailableCoordinators: UnavailableCoordinators,
 }).meta({ id: "TopicUse" });
 export type TopicUse = z.infer<typeof TopicUse>;
 
@@ -145,7 +155,8 @@ export const TopicDeleted = z.object({
   ...planFields,
   name: z.string(),
   partitions: Count,
-  records: Count,
+  unavailablePartitions: UnavailablePartitions,
+  records: Count.nullable(),
   bytes: Count.nullable(),
   usedBy: TopicUse,
 }).meta({ id: "TopicDeleted" });
@@ -185,7 +196,9 @@ export const TopicProducer = z.object({
   transactionalId: z.string().nullable(),
 }).meta({ id: "TopicProducer" });
 export type TopicProducer = z.infer<typeof TopicProducer>;
-export const TopicProducers = listOf(TopicProducer, "TopicProducers");
+export const TopicProducers = listOf(TopicProducer, "TopicProducers").extend({
+  unavailablePartitions: UnavailablePartitions,
+}).meta({ id: "TopicProducers" });
 export type TopicProducers = z.infer<typeof TopicProducers>;
 
 /** A change of a topic's settings, as the metadata log has it. */

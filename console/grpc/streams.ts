@@ -126,8 +126,8 @@ export async function* tail(
   context.signal.addEventListener("abort", stop);
   try {
     for await (const message of passing) {
-      const { items, next, leftOut } = message as LiveRecords;
-      const json = { items, next, leftOut } as unknown as JsonValue;
+      const { items, next, leftOut, unavailablePartitions } = message as LiveRecords;
+      const json = { items, next, leftOut, unavailablePartitions } as unknown as JsonValue;
       yield fromJson(TailResponseSchema, json, { ignoreUnknownFields: true });
     }
     if (failure !== null && !context.signal.aborted) throw failure;

@@ -2,6 +2,7 @@
 import { mayPass } from "../../client/cluster.ts";
 import type { Timer } from "../../lib/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
+import { errorBody, problemOf } from "../http/problem.ts";
 import type { Channel, ChannelContext } from "./channel.ts";
 
 /** The shortest time from one look to the next, in milliseconds. */
@@ -23,16 +24,18 @@ export type Answer = { readonly [field: string]: unknown };
 interface ListAnswer extends Answer {
   readonly items: readonly Answer[];
   readonly total: number;
+  readonly unavailableCoordinators?: readonly number[];
 }
 
 /** What has changed of a list whose entries have a name, or of the fields of a thing. */
 export class Changes {
   /** By name, what was told last, as JSON. */
   private known = new Map<string, string>();
-  private total = -1;
+  /** The fields of a list other than its entries, as JSON. */
+  private summary = "";
 
   /** The entries that are others than before, the names of those that are gone; null for no change. */
-  ofList({ items, total }: ListAnswer, nameField: string) {
+  ofList({ items, total, unavailableCoordinators }: ListAnswer, nameField: string) {
     const now = new Map<string, string>();
     const changed: Answer[] = [];
     for (const item of items) {
@@ -41,10 +44,20 @@ export class Changes {
       if (this.known.get(name) !== text) changed.push(item);
     }
     const removed = [...this.known.keys()].filter((name) => !now.has(name));
-    const isSame = changed.length === 0 && removed.length === 0 && total === this.total;
+    const fields = unavailableCoordinators === undefined
+      ? { total }
+      : { total, unavailableCoordinators };
+    const summary = JSON.stringify(fields);
+    const isSame = changed.length === 0 && removed.length === 0 && summary === this.summary;
     this.known = now;
-    this.total = total;
-    return isSame ? null : { items: changed, removed, total };
+    this.summary = summary;
+    return isSame ? null : { items: changed, removed, ...fields };
+  }
+
+  /** Makes all values count as changed. The names stay, so that removals are still reported. */
+  invalidate(): void {
+    for (const name of this.known.keys()) this.known.set(name, "");
+    this.summary = "";
   }
 
   /** The fields that are others than before; null for none. */
@@ -70,6 +83,7 @@ export interface NumbersOptions {
 export class NumbersChannel implements Channel {
   private readonly changes = new Changes();
   private closed = false;
+  private isStale = false;
   private timer: Timer | null = null;
   private wake: (() => void) | null = null;
 
@@ -88,10 +102,12 @@ export class NumbersChannel implements Channel {
       try {
         const answer = await this.options.look();
         unknown = 0;
+        this.isStale = false;
         if (!this.closed) this.tell(answer);
       } catch (error) {
         if (this.closed) return;
         if (!mayPass(error) || (isUnknown(error) && ++unknown >= UNKNOWN_MAX)) throw error;
+        if (!isUnknown(error)) this.reportUnavailable(error);
       }
       const tookMs = clock.monotonic() - beginMs;
       const costMs = Math.min(tookMs, lastMs);
@@ -99,6 +115,14 @@ export class NumbersChannel implements Channel {
       const periodMs = Math.min(PERIOD_MS_MAX, costMs / SHARE_MAX);
       await this.sleep(Math.max(PERIOD_MS - tookMs, periodMs));
     }
+  }
+
+  private reportUnavailable(error: Error): void {
+    if (this.isStale) return;
+    this.isStale = true;
+    this.changes.invalidate();
+    const { channel, outlet } = this.context;
+    outlet.send({ type: "unavailable", channel, error: errorBody(problemOf(error)!).error });
   }
 
   private tell(answer: Answer): void {

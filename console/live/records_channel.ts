@@ -1,5 +1,6 @@
 /** `records:NAME`: the records of a topic as they are written. */
-import type { ClusterClient } from "../../client/cluster.ts";
+import { ascending, partitionsUnavailableError } from "../../client/availability.ts";
+import { type ClusterClient, ConnectionError } from "../../client/cluster.ts";
 import type { Record } from "../api/records.ts";
 import type { Subscribe } from "../api/live.ts";
 import { RecordTail, type TailPiece } from "../records/record_tail.ts";
@@ -9,6 +10,8 @@ import { storedBatches } from "../records/stored_records.ts";
 import { Turns } from "../../lib/turns.ts";
 import { maskingClientOf, masksOf, viewOf } from "../records/view_of.ts";
 import { Matcher } from "../search/matcher.ts";
+import { stateOf } from "../state/cluster_state.ts";
+import { topicOffsets } from "../state/topic_offsets.ts";
 import type { Channel, ChannelContext } from "./channel.ts";
 
 /** A message has about so much, in characters, or a single record. */
@@ -21,6 +24,7 @@ export class RecordsChannel implements Channel {
   private readonly turns: Turns;
   private tail: RecordTail | null = null;
   private closed = false;
+  private unavailable: readonly number[] = [];
 
   /** Throws `ConditionError` for a filter that is none. */
   constructor(
@@ -41,6 +45,14 @@ export class RecordsChannel implements Channel {
     const { clock } = surface;
     const { partitions: given, from = "newest", filter } = this.request;
     const partitions = await partitionsOf(client, topic, given);
+    // A start position can only be resolved by the leader, but a subscriber may resume at its own offsets.
+    const resumed = typeof from === "object" && "offsets" in from ? from.offsets : {};
+    this.unavailable = await this.findUnavailable(partitions);
+    const unresolved = this.unavailable.filter((partition) => resumed[partition] === undefined);
+    if (unresolved.length > 0) {
+      surface.requireAccess(asker, topic);
+      throw partitionsUnavailableError(topic, unresolved);
+    }
     const offsets = await startOffsets(client, topic, partitions, from);
     if (this.closed) return;
     // The first message tells the caller that the subscription has succeeded.
@@ -58,14 +70,48 @@ export class RecordsChannel implements Channel {
       isolation,
       takesNewPartitions,
       take,
+      availability: {
+        check: (partitions) => this.checkAvailability(partitions),
+        fetchFrom: (leader, fetch) => this.fetchFrom(leader, fetch),
+      },
     });
     await this.tail.run();
+  }
+
+  private async findUnavailable(partitions: readonly number[]): Promise<number[]> {
+    const { surface } = this.context;
+    const image = surface.topics.get(this.topic);
+    if (image === undefined) return [];
+    const { ends } = (await topicOffsets(stateOf(surface).nodes, [image])).get(this.topic)!;
+    return ascending(partitions.filter((partition) => ends[partition] === null));
+  }
+
+  private async checkAvailability(partitions: readonly number[]): Promise<readonly number[]> {
+    const unavailable = await this.findUnavailable(partitions);
+    const hasChanged = unavailable.join() !== this.unavailable.join();
+    this.unavailable = unavailable;
+    if (hasChanged && !this.closed) this.tell([], new Map(), 0);
+    return unavailable;
+  }
+
+  private async fetchFrom<T>(leader: number, fetch: () => Promise<T>): Promise<T> {
+    const { nodes } = stateOf(this.context.surface);
+    const node = (await nodes.client.nodes()).find(({ id }) => id === leader);
+    if (node === undefined) throw new ConnectionError(`broker ${leader} is fenced`);
+    return await nodes.monitor.read(node, fetch);
   }
 
   private tell(items: readonly Record[], next: ReadonlyMap<number, number>, leftOut: number): void {
     const { channel, outlet } = this.context;
     const places = Object.fromEntries(Array.from(next, ([key, at]) => [key, String(at)]));
-    outlet.send({ type: "records", channel, items, next: places, leftOut });
+    outlet.send({
+      type: "records",
+      channel,
+      items,
+      next: places,
+      leftOut,
+      unavailablePartitions: this.unavailable,
+    });
   }
 
   private async take({ partition, fetched, offset, leftOut }: TailPiece): Promise<number> {

@@ -6,7 +6,7 @@
 import { type ClusterClient, mayPass } from "../../client/cluster.ts";
 import type { FetchedBatches } from "../../client/fetch.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../client/reader.ts";
-import { type Clock, pause } from "../../lib/clock.ts";
+import { type Clock, pause, type Timer } from "../../lib/clock.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { fetchStored } from "./fetch_stored.ts";
 
@@ -28,6 +28,8 @@ const UNKNOWN_MAX = 3;
 
 /** How often is looked whether there are more partitions, in milliseconds. */
 const PARTITIONS_MS = 30_000;
+/** How often unavailable partitions are checked, in milliseconds. */
+const UNAVAILABLE_MS = 1_000;
 const LOOK_AGAIN = Symbol();
 
 export interface TailPiece {
@@ -39,7 +41,16 @@ export interface TailPiece {
   readonly leftOut: number;
 }
 
+/** Lets a tail continue with the other partitions during an outage. */
+export interface TailAvailability {
+  /** Returns the partitions that cannot be read now, and reports them to the subscriber. */
+  readonly check: (partitions: readonly number[]) => Promise<readonly number[]>;
+  /** Runs a fetch. Throws a retriable error if the leader is dead or hung. */
+  readonly fetchFrom: <T>(leader: number, fetch: () => Promise<T>) => Promise<T>;
+}
+
 export interface RecordTailOptions {
+  readonly availability?: TailAvailability;
   readonly client: ClusterClient;
   readonly clock: Clock;
   readonly topic: string;
@@ -70,15 +81,23 @@ export class RecordTail {
     const { client, clock, topic } = this.options;
     while (!this.closed) {
       this.failure = null;
-      const look = clock.schedule(PARTITIONS_MS, () => this.failure ??= LOOK_AGAIN);
+      let look: Timer | undefined;
       try {
         if (this.options.takesNewPartitions) await this.findNew();
-        const leaders = await client.leaders(topic, [...this.offsets.keys()]);
-        await Promise.all([...leaders.values()].map((led) => this.follow(led)));
+        const all = [...this.offsets.keys()];
+        const unavailable = new Set(await this.options.availability?.check(all));
+        const lookMs = unavailable.size > 0 ? UNAVAILABLE_MS : PARTITIONS_MS;
+        look = clock.schedule(lookMs, () => this.failure ??= LOOK_AGAIN);
+        const leaders = await client.leaders(topic, all.filter((each) => !unavailable.has(each)));
+        await Promise.all(Array.from(leaders, ([leader, led]) => this.follow(leader, led)));
+        if (leaders.size === 0) {
+          await pause(clock, UNAVAILABLE_MS);
+          this.failure = LOOK_AGAIN;
+        }
       } catch (error) {
         this.failure = error;
       }
-      look.cancel();
+      look?.cancel();
       client.forget(topic);
       if (this.closed || this.failure === LOOK_AGAIN) continue;
       const isUnknown = isError(this.failure, "UNKNOWN_TOPIC_OR_PARTITION");
@@ -97,18 +116,17 @@ export class RecordTail {
   }
 
   /** Reads what one node leads, until something fails there or with another one. */
-  private async follow(partitions: readonly number[]): Promise<void> {
-    const { client, topic, isolation } = this.options;
+  private async follow(leader: number, partitions: readonly number[]): Promise<void> {
+    const { client, topic, isolation, availability } = this.options;
     // Whoever was read last comes last.
     const order = new Set(partitions);
     const isOver = () => this.closed || this.failure !== null;
     while (!isOver()) {
       try {
         const wanted = new Map(Array.from(order, (each) => [each, this.offsets.get(each)!]));
-        const fetched = await fetchStored(client, topic, wanted, {
-          isolation,
-          bytesMax: FETCH_BYTES_MAX,
-        });
+        const fetch = () =>
+          fetchStored(client, topic, wanted, { isolation, bytesMax: FETCH_BYTES_MAX });
+        const fetched = await (availability?.fetchFrom(leader, fetch) ?? fetch());
         this.failures = 0;
         for (const [partition, found] of fetched) {
           if (isOver()) return;

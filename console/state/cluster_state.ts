@@ -1,14 +1,9 @@
 /** What the console finds out about the whole cluster, for everybody who looks at it. */
 import type { Surface } from "../../broker/surface.ts";
+import { BrokerMonitor } from "../../client/broker_monitor.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import { ProducerIdentities } from "../../client/producer_identity.ts";
-import {
-  committedBy,
-  type ListedGroup,
-  listedGroups,
-  type Readers,
-  readersOf,
-} from "./group_offsets.ts";
+import { type GroupListing, listedGroups, type Readers, readersOf } from "./group_offsets.ts";
 import { type GroupLags, groupLags } from "./group_rows.ts";
 import { type LogSizes, logSizes } from "./log_sizes.ts";
 import { Nodes } from "./nodes.ts";
@@ -23,7 +18,7 @@ export class ClusterState {
   readonly nodes: Nodes;
   readonly offsets: Survey<ReadonlyMap<string, TopicOffsets>>;
   readonly sizes: Survey<LogSizes>;
-  readonly groups: Survey<ReadonlyMap<string, ListedGroup>>;
+  readonly groups: Survey<GroupListing>;
   readonly readers: Survey<Readers>;
   readonly lags: Survey<GroupLags>;
   readonly times: RecordTimes;
@@ -36,17 +31,45 @@ export class ClusterState {
   constructor(private readonly surface: Surface) {
     const { clock, pacer } = surface;
     this.client = surface.ownClient("console");
-    const nodes = this.nodes = new Nodes(this.client, pacer, clock);
+    const monitor = new BrokerMonitor({
+      open: () => surface.ownClient("console"),
+      clock,
+      localId: surface.nodeId,
+    });
+    const nodes = this.nodes = new Nodes(this.client, monitor, pacer, clock);
     const sizeOf = ({ size }: { readonly size: number }) => size;
-    const offsets = () => topicOffsets(nodes, [...surface.topics.values()]);
-    const groups = () => listedGroups(nodes);
-    const readers = async () =>
-      readersOf(await committedBy(nodes, (await this.groups.get()).values()));
-    this.offsets = new Survey<ReadonlyMap<string, TopicOffsets>>(clock, offsets, sizeOf);
-    this.sizes = new Survey(clock, () => logSizes(nodes), ({ replicas }) => replicas.size);
-    this.groups = new Survey<ReadonlyMap<string, ListedGroup>>(clock, groups, sizeOf);
-    this.readers = new Survey(clock, readers, ({ byGroup }) => byGroup.size);
-    this.lags = new Survey(clock, () => groupLags(surface, this), sizeOf);
+    const hasAllGroups = ({ unavailableCoordinators }: GroupListing | Readers) =>
+      unavailableCoordinators.length === 0;
+    this.offsets = new Survey<ReadonlyMap<string, TopicOffsets>>(
+      clock,
+      () => topicOffsets(nodes, [...surface.topics.values()]),
+      sizeOf,
+      (topics) => topics.values().every(({ unavailable }) => unavailable.length === 0),
+    );
+    this.sizes = new Survey(
+      clock,
+      () => logSizes(nodes, surface.topics),
+      ({ replicas }) => replicas.size,
+      ({ missingNodes }) => missingNodes.length === 0,
+    );
+    this.groups = new Survey<GroupListing>(
+      clock,
+      () => listedGroups(nodes, surface.topics),
+      ({ byId }) => byId.size,
+      hasAllGroups,
+    );
+    this.readers = new Survey<Readers>(
+      clock,
+      async () => await readersOf(nodes, await this.groups.get()),
+      ({ byGroup }) => byGroup.size,
+      hasAllGroups,
+    );
+    this.lags = new Survey<GroupLags>(
+      clock,
+      () => groupLags(surface, this),
+      ({ byGroup }) => byGroup.size,
+      ({ isComplete }) => isComplete,
+    );
     this.times = new RecordTimes(nodes);
     this.trends = new Trends(clock);
     this.rates = new Rates(clock);

@@ -1,4 +1,5 @@
 /** What a group has committed lately: the records of its partition of `__consumer_offsets`, with their times. */
+import { OFFSETS_TOPIC } from "../../client/availability.ts";
 import { LATEST, listOffsets } from "../../client/reader.ts";
 import { partitionName } from "../../client/group_offsets.ts";
 import { hashOf } from "../../lib/java_hash.ts";
@@ -9,8 +10,6 @@ import { storedBatches, type StoredRecord } from "../records/stored_records.ts";
 import { Turns } from "../../lib/turns.ts";
 import type { By } from "./by.ts";
 import { stateOf } from "./cluster_state.ts";
-
-const OFFSETS_TOPIC = "__consumer_offsets";
 
 /** Records that are looked at: all groups of the partition write there. */
 const RECORDS_MAX = 200_000;

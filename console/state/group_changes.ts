@@ -1,5 +1,6 @@
 /** Changes to groups: where they go on, and that they are forgotten. */
-import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import { requireOffsets } from "../../client/availability.ts";
+import { requireNoError } from "../../client/cluster.ts";
 import {
   commitOffsets,
   type CommittedOffset,
@@ -8,21 +9,25 @@ import {
   type NotedOffset,
   partitionName,
 } from "../../client/group_offsets.ts";
-import { deleteGroup, describeGroup } from "../../client/groups.ts";
+import { deleteGroup, describeGroup, type GroupDescription } from "../../client/groups.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { OffsetDelete } from "../../protocol/messages/47_offset_delete.ts";
 import type { Notice } from "../api/common.ts";
 import type { GroupDeleted, OffsetsSet, OffsetTarget } from "../api/groups.ts";
-import { offsetsAt } from "../records/starts.ts";
 import type { By } from "./by.ts";
 import { stateOf } from "./cluster_state.ts";
+import { fromCoordinator } from "./group_reads.ts";
 import { requireTopic } from "./topic_changes.ts";
-import { topicOffsets } from "./topic_offsets.ts";
+import { NO_RECORD, requireAvailable, topicOffsets } from "./topic_offsets.ts";
+
+function describe(by: By, groupId: string): Promise<GroupDescription> {
+  return fromCoordinator(by, groupId, () => describeGroup(by.cluster, groupId));
+}
 
 /** Throws NON_EMPTY_GROUP: members go on from where they are, and commit that. */
-async function requireNoMembers(cluster: ClusterClient, groupId: string): Promise<void> {
+async function requireNoMembers(by: By, groupId: string): Promise<void> {
   try {
-    const { members, state } = await describeGroup(cluster, groupId);
+    const { members, state } = await describe(by, groupId);
     if (members.length === 0) return;
     const message = `The group "${groupId}" is ${state} with ${members.length} members`;
     throw new KafkaError("NON_EMPTY_GROUP", message);
@@ -87,19 +92,18 @@ async function movesOf(
   const atTime = new Map<string, ReadonlyMap<number, number>>();
   if (target.to === "time") {
     for (const [topic, partitions] of chosen) {
-      atTime.set(topic, await offsetsAt(by.cluster, topic, partitions, target.timestamp));
+      const monitored = { cluster: by.cluster, monitor: nodes.monitor };
+      atTime.set(topic, await requireOffsets(monitored, topic, partitions, target.timestamp));
     }
   }
   const offsets = await topicOffsets(nodes, topics);
   const moves: Move[] = [];
   for (const [topic, partitions] of chosen) {
+    requireAvailable(topic, offsets.get(topic)!, partitions);
     const { beginnings, ends } = offsets.get(topic)!;
     for (const partition of partitions) {
       const name = partitionName(topic, partition);
-      const [begin, end] = [beginnings[partition], ends[partition]];
-      if (begin === null || end === null) {
-        throw new KafkaError("LEADER_NOT_AVAILABLE", `${name} has no leader`);
-      }
+      const [begin, end] = [beginnings[partition]!, ends[partition]!];
       const before = committed.get(name)?.offset ?? null;
       if (target.to === "offset" && target.ifCommitted !== undefined) {
         requireUnmoved(name, target.ifCommitted, before);
@@ -125,7 +129,7 @@ function wantedOffset(
     readonly end: number;
     readonly name: string;
   },
-  atTime: number | null | undefined,
+  atTime: number | undefined,
 ): number {
   switch (target.to) {
     case "earliest":
@@ -135,7 +139,7 @@ function wantedOffset(
     case "offset":
       return Number(target.offset);
     case "time":
-      return atTime ?? end;
+      return atTime === NO_RECORD ? end : atTime!;
     case "shift":
       if (before !== null) return before + Number(target.by);
       throw new KafkaError(
@@ -182,7 +186,7 @@ export async function setOffsets(
   dryRun: boolean,
 ): Promise<OffsetsSet> {
   const { cluster } = by;
-  await requireNoMembers(cluster, groupId);
+  await requireNoMembers(by, groupId);
   const committed = await committedOffsets(cluster, groupId);
   const warnings: Notice[] = [];
   const moves = new Map<string, Move>();
@@ -228,12 +232,13 @@ function forgotten(committed: Iterable<CommittedOffset>): GroupDeleted["partitio
 }
 
 export async function removeGroup(
-  { cluster }: By,
+  by: By,
   groupId: string,
   dryRun: boolean,
 ): Promise<GroupDeleted> {
-  await describeGroup(cluster, groupId);
-  await requireNoMembers(cluster, groupId);
+  const { cluster } = by;
+  await describe(by, groupId);
+  await requireNoMembers(by, groupId);
   const committed = await committedOffsets(cluster, groupId);
   if (!dryRun) await deleteGroup(cluster, groupId);
   return { dryRun, warnings: [], groupId, partitions: forgotten(committed.values()) };
@@ -241,12 +246,13 @@ export async function removeGroup(
 
 /** Has a group forget its offsets in a topic, or in some of its partitions. */
 export async function deleteOffsets(
-  { cluster }: By,
+  by: By,
   groupId: string,
   { topic, partitions }: { readonly topic: string; readonly partitions?: readonly number[] },
   dryRun: boolean,
 ): Promise<GroupDeleted> {
-  await describeGroup(cluster, groupId);
+  const { cluster } = by;
+  await describe(by, groupId);
   const own = [...(await committedOffsets(cluster, groupId)).values()].filter((each) =>
     each.topic === topic && partitions?.includes(each.partition) !== false
   );

@@ -13,6 +13,7 @@ import type { GroupDetails, GroupPartition } from "../api/groups.ts";
 import type { By } from "./by.ts";
 import { type ClusterState, stateOf } from "./cluster_state.ts";
 import type { CommittedTopic } from "./group_offsets.ts";
+import { fromCoordinator } from "./group_reads.ts";
 import { rowsFrom } from "./group_rows.ts";
 import { lagAt, secondsSince, waitingAt } from "./lag.ts";
 import { producersOf } from "./producers.ts";
@@ -45,11 +46,11 @@ function ownersOf({ members }: GroupDescription): Map<string, string> {
 
 /** Why readers of committed records get nothing more of a partition. */
 async function openTransaction(
-  { cluster, surface }: By,
+  by: By,
   topic: TopicImage,
   partition: number,
 ): Promise<Notice[]> {
-  const open = (await producersOf(cluster, topic))
+  const open = (await producersOf(by, topic)).producers
     .filter((each) => each.partition === partition && each.transactionStart !== null)
     .sort((a, b) => Number(a.transactionStart) - Number(b.transactionStart))[0];
   if (open === undefined) return [];
@@ -57,7 +58,7 @@ async function openTransaction(
   const whose = transactionalId ?? `producer ${producerId}`;
   const seconds = lastTimestamp === null
     ? 0
-    : Math.max(0, Math.round((surface.clock.now() - lastTimestamp) / 1000));
+    : Math.max(0, Math.round((by.surface.clock.now() - lastTimestamp) / 1000));
   return [{
     code: "openTransaction",
     message: `An open transaction of "${whose}" holds back what comes after it. ` +
@@ -108,8 +109,8 @@ async function hindrances(
   return problems;
 }
 
-function groupProblems({ state, members }: GroupDescription, lag: number): Notice[] {
-  if (members.length > 0 || lag === 0) return [];
+function groupProblems({ state, members }: GroupDescription, lag: number | null): Notice[] {
+  if (members.length > 0 || lag === null || lag === 0) return [];
   return [{
     code: "noMembers",
     message: "The group has no members, so that nobody consumes what waits for it.",
@@ -131,10 +132,11 @@ function byTopic(groupId: string, committed: readonly CommittedOffset[]): Commit
 export async function groupDetails(by: By, groupId: string): Promise<GroupDetails> {
   const { surface, cluster } = by;
   const state = stateOf(surface);
-  const [group, committed] = await Promise.all([
-    describeGroup(cluster, groupId),
-    committedOffsets(cluster, groupId),
-  ]);
+  const [group, committed] = await fromCoordinator(by, groupId, () =>
+    Promise.all([
+      describeGroup(cluster, groupId),
+      committedOffsets(cluster, groupId),
+    ]));
   const owners = ownersOf(group);
   const places = new Map(
     [...committed.values()].map(({ topic, partition }) => [
@@ -168,7 +170,7 @@ export async function groupDetails(by: By, groupId: string): Promise<GroupDetail
         const key = partitionName(name, partition);
         const own = committed.get(key) ?? null;
         const topic = surface.topics.get(name);
-        const ends = offsets.get(name) ?? { beginnings: [], ends: [] };
+        const ends = offsets.get(name) ?? { beginnings: [], ends: [], unavailable: [] };
         const [beginning, end] = [ends.beginnings[partition] ?? null, ends.ends[partition] ?? null];
         const lag = own === null ? null : lagAt(own.offset, ends, partition);
         const waiting = own === null || topic === undefined

@@ -1,4 +1,6 @@
 /** All groups, and what they have committed: many at once, from each coordinator. */
+import type { TopicImage } from "../../broker/surface.ts";
+import { ascending, OFFSETS_TOPIC, unavailableCoordinators } from "../../client/availability.ts";
 import { TOPIC_NAMES_VERSION_MAX } from "../../client/group_offsets.ts";
 import { GROUP_TYPES } from "../../client/groups.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
@@ -28,13 +30,23 @@ export interface CommittedTopic {
   readonly offsets: readonly number[];
 }
 
-/** The groups by id. */
-export async function listedGroups(nodes: Nodes): Promise<Map<string, ListedGroup>> {
+export interface GroupListing {
+  readonly byId: ReadonlyMap<string, ListedGroup>;
+  /** Brokers whose groups are missing. */
+  readonly unavailableCoordinators: readonly number[];
+}
+
+export async function listedGroups(
+  nodes: Nodes,
+  topics: ReadonlyMap<string, TopicImage>,
+): Promise<GroupListing> {
+  const responded = new Set<number>();
   const groups = await nodes.askAll(async (node) => {
     const answer = await nodes.whole(
       () => nodes.client.askNode(node, ListGroups, {}),
       ({ errorCode }) => [errorCode],
     );
+    if (answer.errorCode === ErrorCode.NONE) responded.add(node.id);
     return answer.groups.map(({ groupId, groupType, protocolType, groupState }): ListedGroup => ({
       groupId,
       type: GROUP_TYPES.find((each) => each.toLowerCase() === groupType.toLowerCase()) ?? groupType,
@@ -43,7 +55,13 @@ export async function listedGroups(nodes: Nodes): Promise<Map<string, ListedGrou
       coordinator: node.id,
     }));
   });
-  return new Map(groups.map((group) => [group.groupId, group]));
+  return {
+    byId: new Map(groups.map((group) => [group.groupId, group])),
+    unavailableCoordinators: unavailableCoordinators(
+      topics.get(OFFSETS_TOPIC)?.partitions ?? [],
+      responded,
+    ),
+  };
 }
 
 /** By group. Those whose coordinator does not tell are left out. */
@@ -86,8 +104,19 @@ export async function committedBy(
 export interface Readers {
   readonly byGroup: ReadonlyMap<string, readonly CommittedTopic[]>;
   readonly byTopic: ReadonlyMap<string, readonly CommittedTopic[]>;
+  /** Brokers whose groups or committed offsets are missing. */
+  readonly unavailableCoordinators: readonly number[];
 }
 
-export function readersOf(byGroup: ReadonlyMap<string, readonly CommittedTopic[]>): Readers {
-  return { byGroup, byTopic: Map.groupBy([...byGroup.values()].flat(), ({ topic }) => topic) };
+export async function readersOf(nodes: Nodes, listing: GroupListing): Promise<Readers> {
+  const byGroup = await committedBy(nodes, listing.byId.values());
+  const missing = listing.byId.values().filter(({ groupId }) => !byGroup.has(groupId));
+  return {
+    byGroup,
+    byTopic: Map.groupBy([...byGroup.values()].flat(), ({ topic }) => topic),
+    unavailableCoordinators: ascending([
+      ...listing.unavailableCoordinators,
+      ...missing.map(({ coordinator }) => coordinator),
+    ]),
+  };
 }

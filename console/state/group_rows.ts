@@ -1,16 +1,18 @@
 /** Groups as lists show them. */
 import type { Asker, Surface, TopicImage } from "../../broker/surface.ts";
+import { ascending } from "../../client/availability.ts";
 import type { Steps } from "../../lib/pacer.ts";
 import { DescribeGroups } from "../../protocol/messages/15_describe_groups.ts";
 import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
 import type { SortOrder } from "../api/common.ts";
-import type { Group, GROUP_SORTS, Groups } from "../api/groups.ts";
+import type { Group, GROUP_SORTS, Groups, TopicPartitions } from "../api/groups.ts";
 import { type ClusterState, stateOf } from "./cluster_state.ts";
 import { committedBy, type CommittedTopic, type ListedGroup } from "./group_offsets.ts";
 import { secondsSince, topicLag } from "./lag.ts";
 import { type Entry, pageOf, type SortValue } from "./page.ts";
+import { lowerBound } from "./partial.ts";
 import type { Position } from "./record_times.ts";
-import { type TopicOffsets, topicOffsets } from "./topic_offsets.ts";
+import { type TopicOffsets, topicOffsets, unknownOffsets } from "./topic_offsets.ts";
 
 /** Groups whose members are asked for in one request. */
 const GROUPS_AT_ONCE = 50;
@@ -47,6 +49,7 @@ async function memberCounts(
 interface GroupLag {
   readonly lag: number;
   readonly waiting: readonly Position[];
+  readonly unavailable: TopicPartitions[];
 }
 
 function lagOf(
@@ -56,15 +59,18 @@ function lagOf(
 ): GroupLag {
   let lag = 0;
   const waiting: Position[] = [];
+  const unavailable: TopicPartitions[] = [];
   for (const each of committed) {
     const topic = topics.get(each.topic);
-    const own = offsets.get(each.topic);
-    if (topic === undefined || own === undefined) continue;
-    const behind = topicLag(each, topic, own);
+    if (topic === undefined) continue;
+    const behind = topicLag(each, topic, offsets.get(each.topic) ?? unknownOffsets(topic));
+    if (behind.unavailable.length > 0) {
+      unavailable.push({ topic: topic.name, partitions: ascending(behind.unavailable) });
+    }
     lag += behind.lag;
     waiting.push(...behind.waiting);
   }
-  return { lag, waiting };
+  return { lag, waiting, unavailable };
 }
 
 /** What rows of groups are made of. */
@@ -86,14 +92,16 @@ export async function rowsFrom(
   const lags = groups.map(({ groupId }) => lagOf(committed.get(groupId) ?? [], topics, offsets));
   await state.times.find(lags.flatMap(({ waiting }) => waiting));
   return groups.map((group, i) => {
-    const { lag, waiting } = lags[i];
+    const { lag, waiting, unavailable } = lags[i];
+    const isComplete = committed.has(group.groupId) && unavailable.length === 0;
     return {
       ...group,
       members: members.get(group.groupId) ?? null,
-      topics: committed.get(group.groupId)?.length ?? 0,
-      lag,
-      lagSeconds: secondsSince(state, waiting),
-      trend: state.trends.observe(group.groupId, lag),
+      topics: committed.get(group.groupId)?.length ?? null,
+      lag: lowerBound(lag, isComplete),
+      lagSeconds: lowerBound(secondsSince(state, waiting), isComplete),
+      trend: isComplete ? state.trends.observe(group.groupId, lag) : null,
+      unavailablePartitions: unavailable,
     };
   });
 }
@@ -111,11 +119,16 @@ async function groupRows(surface: Surface, groups: readonly ListedGroup[]): Prom
   return await rowsFrom(surface, groups, { committed, members, offsets });
 }
 
-/** By group. */
-export type GroupLags = ReadonlyMap<
-  string,
-  { readonly lag: number; readonly seconds: number | null }
->;
+/** Both are a `lowerBound`. */
+interface ReportedLag {
+  readonly lag: number | null;
+  readonly seconds: number | null;
+}
+
+export interface GroupLags {
+  readonly byGroup: ReadonlyMap<string, ReportedLag>;
+  readonly isComplete: boolean;
+}
 
 type Sort = typeof GROUP_SORTS[number];
 
@@ -137,27 +150,41 @@ async function sortValues(
   }
   if (sort === "topics") {
     const { byGroup } = await state.readers.get();
-    return ({ groupId }) => byGroup.get(groupId)?.length ?? 0;
+    return ({ groupId }) => byGroup.get(groupId)?.length ?? null;
   }
-  const lags = await state.lags.get();
+  const { byGroup: lags } = await state.lags.get();
   if (sort === "lag") return ({ groupId }) => lags.get(groupId)?.lag ?? null;
   return ({ groupId }) => lags.get(groupId)?.seconds ?? null;
 }
 
 /** How far all groups are behind. */
 export async function groupLags(surface: Surface, state: ClusterState): Promise<GroupLags> {
-  const [{ byGroup }, offsets] = await Promise.all([state.readers.get(), state.offsets.get()]);
+  const [{ byGroup, unavailableCoordinators }, offsets] = await Promise.all([
+    state.readers.get(),
+    state.offsets.get(),
+  ]);
   const { pacer } = surface;
   const lags = await pacer.run(lagsOf(byGroup, surface.topics, offsets));
   await state.times.find([...lags.values()].flatMap(({ waiting }) => waiting));
-  return await pacer.run(secondsOf(state, lags));
+  return {
+    byGroup: await pacer.run(secondsOf(state, lags)),
+    isComplete: unavailableCoordinators.length === 0 &&
+      lags.values().every(({ unavailable }) => unavailable.length === 0),
+  };
 }
 
-function* secondsOf(state: ClusterState, lags: ReadonlyMap<string, GroupLag>): Steps<GroupLags> {
-  const found = new Map<string, { readonly lag: number; readonly seconds: number | null }>();
-  for (const [groupId, { lag, waiting }] of lags) {
+function* secondsOf(
+  state: ClusterState,
+  lags: ReadonlyMap<string, GroupLag>,
+): Steps<Map<string, ReportedLag>> {
+  const found = new Map<string, ReportedLag>();
+  for (const [groupId, { lag, waiting, unavailable }] of lags) {
     yield;
-    found.set(groupId, { lag, seconds: secondsSince(state, waiting) });
+    const isComplete = unavailable.length === 0;
+    found.set(groupId, {
+      lag: lowerBound(lag, isComplete),
+      seconds: lowerBound(secondsSince(state, waiting), isComplete),
+    });
   }
   return found;
 }
@@ -209,10 +236,13 @@ export async function groupsPage(
   const { sort = "groupId", topic, limit, after } = wanted;
   const { pacer } = surface;
   const state = stateOf(surface);
-  const known = await state.groups.get();
+  const listing = await state.groups.get();
+  const known = listing.byId;
+  const unavailable = [...listing.unavailableCoordinators];
   let groups: Iterable<ListedGroup> = known.values();
   if (topic !== undefined) {
-    const { byTopic } = await state.readers.get();
+    const { byTopic, unavailableCoordinators } = await state.readers.get();
+    unavailable.push(...unavailableCoordinators);
     groups = (byTopic.get(topic) ?? []).flatMap(({ groupId }) => known.get(groupId) ?? []);
   }
   const visible = await pacer.run(
@@ -226,5 +256,10 @@ export async function groupsPage(
   };
   const order = wanted.order ?? (sort === "groupId" || sort === "state" ? "asc" : "desc");
   const { items, total, next } = await pacer.run(pageOf(entries(), { order, limit, after }));
-  return { items: await groupRows(surface, items), total, next };
+  return {
+    items: await groupRows(surface, items),
+    total,
+    next,
+    unavailableCoordinators: ascending(unavailable),
+  };
 }

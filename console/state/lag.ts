@@ -2,6 +2,7 @@
 import type { TopicImage } from "../../broker/surface.ts";
 import type { ClusterState } from "./cluster_state.ts";
 import type { CommittedTopic } from "./group_offsets.ts";
+import { lowerBound } from "./partial.ts";
 import type { Position } from "./record_times.ts";
 import type { TopicOffsets } from "./topic_offsets.ts";
 
@@ -38,8 +39,11 @@ export function secondsSince(
 }
 
 export interface TopicLag {
+  /** The sum over the available partitions. */
   readonly lag: number;
   readonly waiting: readonly Position[];
+  /** Partitions with a committed offset whose end offset is unknown. */
+  readonly unavailable: readonly number[];
 }
 
 /** What a group has yet to consume of a topic. */
@@ -50,10 +54,18 @@ export function topicLag(
 ): TopicLag {
   let lag = 0;
   const waiting: Position[] = [];
+  const unavailable: number[] = [];
   for (const [i, partition] of partitions.entries()) {
-    lag += lagAt(committed[i], offsets, partition) ?? 0;
+    const own = lagAt(committed[i], offsets, partition);
+    if (own === null) unavailable.push(partition);
+    else lag += own;
     const position = waitingAt(topic, offsets, partition, committed[i]);
     if (position !== null) waiting.push(position);
   }
-  return { lag, waiting };
+  return { lag, waiting, unavailable };
+}
+
+/** A group's lag in a topic, as a `lowerBound`. */
+export function reportedLag({ lag, unavailable }: TopicLag): number | null {
+  return lowerBound(lag, unavailable.length === 0);
 }

@@ -1,4 +1,6 @@
 /** What partitions take on the disks of all nodes. */
+import type { TopicImage } from "../../broker/surface.ts";
+import { ascending } from "../../client/availability.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts";
 import type { Nodes } from "./nodes.ts";
@@ -17,11 +19,16 @@ export interface LogSizes {
   readonly directories: readonly LogDirectory[];
   /** By `NODE/TOPIC`, the bytes of each partition's replica on that node. */
   readonly replicas: ReadonlyMap<string, ReadonlyMap<number, number>>;
+  /** Brokers that host replicas, and did not respond or have an offline log directory. */
+  readonly missingNodes: readonly number[];
 }
 
 const told = (bytes: number) => bytes < 0 ? null : bytes;
 
-export async function logSizes(nodes: Nodes): Promise<LogSizes> {
+export async function logSizes(
+  nodes: Nodes,
+  topics: ReadonlyMap<string, TopicImage>,
+): Promise<LogSizes> {
   const replicas = new Map<string, Map<number, number>>();
   const directories = await nodes.askAll(async (node) => {
     const { results } = await nodes.client.askNode(node, DescribeLogDirs, { topics: null });
@@ -47,7 +54,17 @@ export async function logSizes(nodes: Nodes): Promise<LogSizes> {
       };
     });
   });
-  return { directories, replicas };
+  const complete = new Set(directories.map(({ nodeId }) => nodeId));
+  for (const { nodeId, errorCode } of directories) {
+    if (errorCode !== ErrorCode.NONE) complete.delete(nodeId);
+  }
+  const missing = new Set<number>();
+  for (const { partitions } of topics.values()) {
+    for (const partition of partitions) {
+      for (const id of partition.replicas) if (!complete.has(id)) missing.add(id);
+    }
+  }
+  return { directories, replicas, missingNodes: ascending(missing) };
 }
 
 /** What a partition's replica takes on a node; null where that is not known. */

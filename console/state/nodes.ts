@@ -1,5 +1,7 @@
 /** Asks all nodes of a cluster about many things at once: never a question for each of them. */
-import { type ClusterClient, mayPass, type Node } from "../../client/cluster.ts";
+import { ifAvailable } from "../../client/availability.ts";
+import type { BrokerMonitor } from "../../client/broker_monitor.ts";
+import { type ClusterClient, type Node } from "../../client/cluster.ts";
 import { type Clock, pause } from "../../lib/clock.ts";
 import type { Pacer } from "../../lib/pacer.ts";
 import { isRetriable } from "../../protocol/errors.ts";
@@ -14,6 +16,7 @@ const RETRY_MS = 100;
 export class Nodes {
   constructor(
     readonly client: ClusterClient,
+    readonly monitor: BrokerMonitor,
     private readonly pacer: Pacer,
     private readonly clock: Clock,
   ) {}
@@ -35,7 +38,7 @@ export class Nodes {
         const found: R[][] = [];
         for (let i = 0; node !== undefined && i < things.length; i += size) {
           if (i > 0) await this.pacer.rest();
-          found.push([...await this.askOne(() => ask(node, things.slice(i, i + size)))]);
+          found.push([...await this.askOne(node, () => ask(node, things.slice(i, i + size)))]);
         }
         return found.flat();
       }),
@@ -46,7 +49,7 @@ export class Nodes {
   /** The same question for all. */
   async askAll<R>(ask: (node: Node) => Promise<readonly R[]>): Promise<R[]> {
     const nodes = await this.client.nodes();
-    return (await Promise.all(nodes.map((node) => this.askOne(() => ask(node))))).flat();
+    return (await Promise.all(nodes.map((node) => this.askOne(node, () => ask(node))))).flat();
   }
 
   /**
@@ -61,12 +64,13 @@ export class Nodes {
     }
   }
 
-  private async askOne<R>(ask: () => Promise<readonly R[]>): Promise<readonly R[]> {
-    try {
-      return await ask();
-    } catch (error) {
-      if (mayPass(error)) return [];
-      throw error;
-    }
+  private async askOne<R>(node: Node, ask: () => Promise<readonly R[]>): Promise<readonly R[]> {
+    return await ifAvailable(this.monitor.read(node, ask)) ?? [];
+  }
+
+  /** Runs a read that depends on one broker. Resolves to null if that broker is unavailable. */
+  async readFrom<T>(nodeId: number, read: () => Promise<T>): Promise<T | null> {
+    const node = (await this.client.nodes()).find(({ id }) => id === nodeId);
+    return node === undefined ? null : await ifAvailable(this.monitor.read(node, read));
   }
 }

@@ -1,7 +1,8 @@
 /** The cluster as a whole: its nodes with their disks, how much there is, and what is wrong. */
 import { type Asker, isInternalTopic, type Surface } from "../../broker/surface.ts";
+import { ifAvailable } from "../../client/availability.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
-import { pause } from "../../lib/clock.ts";
+import { atMost } from "../../lib/clock.ts";
 import type { Steps } from "../../lib/pacer.ts";
 import { VERSION } from "../../lib/version.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
@@ -10,6 +11,7 @@ import { ErrorCode, errorMessage } from "../../protocol/errors.ts";
 import type { Cluster, Disk, Node } from "../api/cluster.ts";
 import { stateOf } from "./cluster_state.ts";
 import type { LogDirectory } from "./log_sizes.ts";
+import { lowerBound } from "./partial.ts";
 
 const METADATA_TOPIC = "__cluster_metadata";
 
@@ -73,7 +75,11 @@ async function quorumOf(cluster: ClusterClient): Promise<Quorum> {
 
 function diskOf({ path, errorCode, bytes, totalBytes, usableBytes }: LogDirectory): Disk {
   const error = errorCode === ErrorCode.NONE ? null : errorMessage(errorCode);
-  return { path, error, bytes, totalBytes, usableBytes };
+  return { path, error, bytes: error === null ? bytes : null, totalBytes, usableBytes };
+}
+
+function bytesIn(directories: readonly LogDirectory[]): number {
+  return directories.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /** When something was first seen to be wrong, by what it is. */
@@ -118,10 +124,8 @@ export async function clusterOverview(
       includeClusterAuthorizedOperations: false,
       includeFencedBrokers: true,
     }),
-    Promise.race([
-      quorumOf(cluster),
-      pause(surface.clock, QUORUM_MS_MAX).then(() => NO_QUORUM),
-    ]),
+    atMost(surface.clock, QUORUM_MS_MAX, ifAvailable(quorumOf(cluster)))
+      .then((quorum) => quorum ?? NO_QUORUM),
     state.sizes.get(),
     state.groups.get(),
     problemsOf(surface, asker),
@@ -150,7 +154,7 @@ export async function clusterOverview(
         : "serving",
       partitionsLed: amounts.led.get(id) ?? 0,
       replicas: amounts.replicas.get(id) ?? 0,
-      bytes: own?.reduce((sum, { bytes }) => sum + bytes, 0) ?? null,
+      bytes: own === undefined ? null : lowerBound(bytesIn(own), !sizes.missingNodes.includes(id)),
       disks: own?.map(diskOf) ?? [],
       metadataLag: quorum.lags.get(id) ?? null,
     };
@@ -163,8 +167,13 @@ export async function clusterOverview(
     nodes,
     topics: amounts.topics,
     partitions: amounts.partitions,
-    groups: [...groups.keys()].filter(sees).length,
-    bytes: sizes.directories.reduce((sum, { bytes }) => sum + bytes, 0),
+    groups: lowerBound(
+      [...groups.byId.keys()].filter(sees).length,
+      groups.unavailableCoordinators.length === 0,
+    ),
+    unavailableCoordinators: [...groups.unavailableCoordinators],
+    bytes: lowerBound(bytesIn(sizes.directories), sizes.missingNodes.length === 0),
+    missingNodes: [...sizes.missingNodes],
     partitionsWithoutLeader: amounts.withoutLeader,
     partitionsUnderReplicated: amounts.underReplicated,
     problems: withTimes(surface, [...absences(nodes), ...problems]),

@@ -1,46 +1,48 @@
 /** Who writes to a topic: what its leaders remember of idempotent and transactional producers. */
 import type { TopicImage } from "../../broker/surface.ts";
-import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import { requireNoError } from "../../client/cluster.ts";
+import { isRetriable } from "../../protocol/errors.ts";
 import { DescribeProducers } from "../../protocol/messages/61_describe_producers.ts";
 import { ListTransactions } from "../../protocol/messages/66_list_transactions.ts";
 import type { TopicProducer } from "../api/topics.ts";
+import type { By } from "./by.ts";
+import { stateOf } from "./cluster_state.ts";
 
-/** The transactional ids of producers, as far as the client may see them. */
-async function transactionalIds(client: ClusterClient): Promise<Map<number, string>> {
-  const nodes = await client.nodes();
-  const lists = await Promise.all(
-    nodes.map((node) => client.askNode(node, ListTransactions, { producerIdFilters: [] })),
+/** The transactional ids of producers, as far as the caller may see them and their coordinators are available. */
+async function transactionalIds({ surface, cluster }: By): Promise<Map<number, string>> {
+  const states = await stateOf(surface).nodes.askAll(async (node) =>
+    (await cluster.askNode(node, ListTransactions, { producerIdFilters: [] })).transactionStates
   );
-  return new Map(
-    lists.flatMap(({ transactionStates }) => transactionStates)
-      .map(({ producerId, transactionalId }) => [producerId, transactionalId]),
-  );
+  return new Map(states.map(({ producerId, transactionalId }) => [producerId, transactionalId]));
 }
 
-export async function producersOf(
-  client: ClusterClient,
-  { name, partitions }: TopicImage,
-): Promise<TopicProducer[]> {
-  const led = partitions.flatMap(({ leader }, partition) =>
-    leader < 0 ? [] : [{ leader, partition }]
-  );
-  const answers = await Promise.all(
-    Array.from(Map.groupBy(led, ({ leader }) => leader).values(), async (own) => {
-      const answer = await client.askLeader(name, own[0].partition, DescribeProducers, {
-        topics: [{ name, partitionIndexes: own.map(({ partition }) => partition) }],
-      });
-      return answer.topics.flatMap(({ partitions }) => partitions);
-    }),
-  );
-  const found = answers.flat().flatMap(({ errorCode, errorMessage, ...told }) => {
-    requireNoError(errorCode, errorMessage);
-    return told.activeProducers.map((producer) => ({
-      ...producer,
-      partition: told.partitionIndex,
-    }));
+export interface Producers {
+  readonly producers: readonly TopicProducer[];
+  /** Partitions whose producers are missing. */
+  readonly unavailable: readonly number[];
+}
+
+export async function producersOf(by: By, { name, partitions }: TopicImage): Promise<Producers> {
+  const byLeader = Map.groupBy(partitions.keys(), (partition) => partitions[partition].leader);
+  const { nodes } = stateOf(by.surface);
+  const responses = await nodes.ask(byLeader, partitions.length, async (node, partitionIndexes) => {
+    const { topics } = await nodes.whole(
+      () => by.cluster.askNode(node, DescribeProducers, { topics: [{ name, partitionIndexes }] }),
+      ({ topics }) => topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)),
+    );
+    return topics.flatMap(({ partitions }) => partitions);
   });
-  const ids = found.length === 0 ? new Map<number, string>() : await transactionalIds(client);
-  return found.map((producer) => ({
+  const unavailable = new Set(partitions.keys());
+  const found = responses.flatMap(
+    ({ errorCode, errorMessage, partitionIndex, activeProducers }) => {
+      if (isRetriable(errorCode)) return [];
+      requireNoError(errorCode, errorMessage);
+      unavailable.delete(partitionIndex);
+      return activeProducers.map((producer) => ({ ...producer, partition: partitionIndex }));
+    },
+  );
+  const ids = found.length === 0 ? new Map<number, string>() : await transactionalIds(by);
+  const producers = found.map((producer) => ({
     partition: producer.partition,
     producerId: String(producer.producerId),
     producerEpoch: producer.producerEpoch,
@@ -51,4 +53,5 @@ export async function producersOf(
       : String(producer.currentTxnStartOffset),
     transactionalId: ids.get(producer.producerId) ?? null,
   }));
+  return { producers, unavailable: [...unavailable] };
 }

@@ -1,10 +1,12 @@
 /** Pages of a topic's records: from a place on, or the newest first. */
 import type { Surface, TopicImage } from "../../broker/surface.ts";
-import type { ClusterClient } from "../../client/cluster.ts";
+import { partitionsUnavailableError } from "../../client/availability.ts";
+import { type ClusterClient, mayPass } from "../../client/cluster.ts";
 import type { Steps } from "../../lib/pacer.ts";
 import type { Unreadable } from "../api/records.ts";
 import { fetchStored } from "../records/fetch_stored.ts";
 import { storedBatches, type StoredRecord } from "../records/stored_records.ts";
+import { stateOf } from "./cluster_state.ts";
 
 /** What one Fetch brings, in bytes: at first little, since a page of small records needs no more. */
 const PIECE_BYTES_MIN = 64 * 1024;
@@ -44,6 +46,8 @@ class PartitionReader {
   private empty = 0;
   private pieceBytes = PIECE_BYTES_MIN;
   readonly unreadable: Unreadable[] = [];
+  /** Set if the leader failed while the page was read. `place` is then still at the first unread record. */
+  isUnavailable = false;
 
   constructor(
     private readonly client: ClusterClient,
@@ -69,7 +73,13 @@ class PartitionReader {
   async peek(): Promise<StoredRecord | null> {
     while (this.at >= this.records.length) {
       if (this.isDone || this.empty >= EMPTY_MAX) return null;
-      await (this.wanted.isForward ? this.readOn() : this.readBack());
+      try {
+        await (this.wanted.isForward ? this.readOn() : this.readBack());
+      } catch (error) {
+        if (!mayPass(error)) throw error;
+        this.isUnavailable = true;
+        return null;
+      }
       this.at = 0;
       if (this.records.length === 0) this.empty++;
     }
@@ -83,13 +93,17 @@ class PartitionReader {
 
   /** Returns where to go on, and the bytes that were read. */
   private async read(from: number, until: number): Promise<[next: number, bytes: number]> {
-    const { topic: { name } } = this.wanted;
-    const fetched = await this.client.retrying(() =>
-      fetchStored(this.client, name, new Map([[this.partition, from]]), {
-        maxWaitMs: 0,
-        bytesMax: this.pieceBytes,
-      })
-    );
+    const { topic: { name, partitions } } = this.wanted;
+    const fetch = () =>
+      this.client.retrying(() =>
+        fetchStored(this.client, name, new Map([[this.partition, from]]), {
+          maxWaitMs: 0,
+          bytesMax: this.pieceBytes,
+        })
+      );
+    const { leader } = partitions[this.partition];
+    const fetched = await stateOf(this.surface).nodes.readFrom(leader, fetch);
+    if (fetched === null) throw partitionsUnavailableError(name, [this.partition]);
     this.pieceBytes = Math.min(PIECE_BYTES_MAX, this.pieceBytes * 2);
     const found = fetched.get(this.partition)!;
     const next = await this.surface.pacer.run(
@@ -159,6 +173,7 @@ export interface RecordsPage {
   readonly places: ReadonlyMap<number, number>;
   readonly isDone: boolean;
   readonly unreadable: readonly Unreadable[];
+  readonly unavailable: readonly number[];
 }
 
 /**
@@ -203,5 +218,6 @@ export async function readPage(
     places: new Map(readers.map(({ partition, place }) => [partition, place])),
     isDone: readers.every(({ isDone }) => isDone),
     unreadable: readers.flatMap(({ unreadable }) => unreadable),
+    unavailable: readers.filter((reader) => reader.isUnavailable).map(({ partition }) => partition),
   };
 }

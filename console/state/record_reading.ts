@@ -1,6 +1,12 @@
 /** Records of a topic, as the API shows them: a page, or one of them whole. */
 import type { z } from "zod";
 import type { TopicImage } from "../../broker/surface.ts";
+import {
+  ascending,
+  availableOffsets,
+  type MonitoredCluster,
+  partitionsUnavailableError,
+} from "../../client/availability.ts";
 import { Turns } from "../../lib/turns.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -14,40 +20,20 @@ import {
 import { Problem } from "../http/problem.ts";
 import { SHOWN_BYTES_MAX } from "../records/content.ts";
 import { fetchStored } from "../records/fetch_stored.ts";
-import { offsetsAt } from "../records/starts.ts";
 import { storedBatches, type StoredRecord } from "../records/stored_records.ts";
 import { maskingClientOf, viewOf } from "../records/view_of.ts";
 import type { By } from "./by.ts";
-import { stateOf } from "./cluster_state.ts";
-import { readPage } from "./record_pages.ts";
+import { type ClusterState, stateOf } from "./cluster_state.ts";
+import {
+  type Cursor,
+  cursorOf,
+  type CursorPosition,
+  cursorText,
+  LOG_END,
+} from "./record_cursor.ts";
+import { readPage, type RecordsWanted } from "./record_pages.ts";
 import { requireTopic } from "./topic_changes.ts";
-import { topicOffsets } from "./topic_offsets.ts";
-
-interface Cursor {
-  readonly isForward: boolean;
-  readonly places: ReadonlyMap<number, number>;
-}
-
-/** Such as `newest~0.120~1.77`. */
-function cursorText({ isForward, places }: Cursor): string {
-  const parts = Array.from(places, ([partition, place]) => `${partition}.${place}`);
-  return [isForward ? "oldest" : "newest", ...parts].join("~");
-}
-
-/** Throws `Problem`. */
-function cursorOf(text: string, { partitions }: TopicImage): Cursor {
-  const [direction, ...parts] = text.split("~");
-  const places = parts.map((part) => /^(\d{1,9})\.(\d{1,16})$/.exec(part));
-  const isKnown = (match: RegExpExecArray | null) => partitions[Number(match?.[1])] !== undefined;
-  if (!/^(?:oldest|newest)$/.test(direction) || parts.length === 0 || !places.every(isKnown)) {
-    const message = "after: This is no place in the topic; take `next` of the page before.";
-    throw new Problem(404, "RESOURCE_NOT_FOUND", message, "after");
-  }
-  return {
-    isForward: direction === "oldest",
-    places: new Map(places.map((match) => [Number(match![1]), Number(match![2])])),
-  };
-}
+import { NO_RECORD, topicOffsets } from "./topic_offsets.ts";
 
 function partitionsOf(
   { name, partitions }: TopicImage,
@@ -59,6 +45,51 @@ function partitionsOf(
   throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `${name} has no partition ${unknown}`);
 }
 
+/** Where the first page starts. This needs no offsets, so it also holds for unavailable partitions. */
+function firstCursor(topic: TopicImage, query: z.output<typeof RecordsQuery>): Cursor {
+  const { from = "newest", offset, time } = query;
+  const isForward = offset !== undefined || time !== undefined || from === "oldest";
+  let start: CursorPosition = isForward ? 0 : LOG_END;
+  if (offset !== undefined) start = Math.min(Number(offset), LOG_END);
+  else if (time !== undefined) start = { time: Math.max(0, time) };
+  const partitions = partitionsOf(topic, query.partition);
+  return { isForward, positions: new Map(partitions.map((partition) => [partition, start])) };
+}
+
+/** The cursor's positions as offsets within the logs, for the partitions that are available. */
+async function resolve(
+  monitored: MonitoredCluster,
+  { nodes }: ClusterState,
+  topic: TopicImage,
+  { positions }: Cursor,
+): Promise<Pick<RecordsWanted, "places" | "beginnings" | "ends">> {
+  const known = (await topicOffsets(nodes, [topic])).get(topic.name)!;
+  const available = [...positions].filter(([partition]) => known.ends[partition] !== null);
+  const places = new Map<number, number>();
+  const beginnings = new Map<number, number>();
+  const ends = new Map<number, number>();
+  const add = (partition: number, offset: number) => {
+    const [begin, end] = [known.beginnings[partition]!, known.ends[partition]!];
+    places.set(partition, Math.min(end, Math.max(begin, offset)));
+    beginnings.set(partition, begin);
+    ends.set(partition, end);
+  };
+  const byTime = new Map<number, number[]>();
+  for (const [partition, at] of available) {
+    if (typeof at === "number") add(partition, at);
+    else if (byTime.has(at.time)) byTime.get(at.time)!.push(partition);
+    else byTime.set(at.time, [partition]);
+  }
+  for (const [time, partitions] of byTime) {
+    const { offsets } = await availableOffsets(monitored, topic.name, partitions, time);
+    for (const partition of partitions) {
+      const offset = offsets.get(partition);
+      if (offset !== undefined) add(partition, offset === NO_RECORD ? LOG_END : offset);
+    }
+  }
+  return { places, beginnings, ends };
+}
+
 export async function recordsPage(
   by: By,
   name: string,
@@ -66,36 +97,15 @@ export async function recordsPage(
 ): Promise<Records> {
   const { surface, asker } = by;
   using cluster = maskingClientOf(surface, asker);
-  const { limit = RECORDS_LIMIT, from = "newest", offset, time, isolation } = query;
+  const { limit = RECORDS_LIMIT, isolation } = query;
   const topic = requireTopic(by, name);
-  const { nodes } = stateOf(surface);
-  const known = (await topicOffsets(nodes, [topic])).get(name)!;
-  const given = query.after === undefined ? null : cursorOf(query.after, topic);
-  // What nobody leads at present cannot be read.
-  const partitions =
-    (given === null ? partitionsOf(topic, query.partition) : [...given.places.keys()])
-      .filter((partition) =>
-        known.beginnings[partition] !== null && known.ends[partition] !== null
-      );
-  const beginnings = new Map(partitions.map((each) => [each, known.beginnings[each]!]));
-  const ends = new Map(partitions.map((each) => [each, known.ends[each]!]));
-  const isForward = given?.isForward ??
-    (offset !== undefined || time !== undefined || from === "oldest");
-  const atTime = given === null && offset === undefined && time !== undefined
-    ? await offsetsAt(cluster, name, partitions, time)
-    : null;
-  const places = new Map(partitions.map((partition) => {
-    const [begin, end] = [beginnings.get(partition)!, ends.get(partition)!];
-    const wanted = given?.places.get(partition) ??
-      (offset !== undefined
-        ? Number(offset)
-        : atTime !== null
-        ? atTime.get(partition)!
-        : isForward
-        ? begin
-        : end);
-    return [partition, Math.min(end, Math.max(begin, wanted))];
-  }));
+  const state = stateOf(surface);
+  const cursor = query.after === undefined
+    ? firstCursor(topic, query)
+    : cursorOf(query.after, topic);
+  const { isForward } = cursor;
+  const monitored = { cluster, monitor: state.nodes.monitor };
+  const { places, beginnings, ends } = await resolve(monitored, state, topic, cursor);
   const isCommitted = ({ control, transaction }: StoredRecord) =>
     control === null && (transaction === null || transaction === "committed");
   const shown = (bytes: Uint8Array | null) => Math.min(bytes?.length ?? 0, SHOWN_BYTES_MAX);
@@ -120,12 +130,16 @@ export async function recordsPage(
     items.push(await view.show(partition, record));
     await turns.next();
   }
+  const unresolved = [...cursor.positions.keys()].filter((partition) => !places.has(partition));
+  const unavailablePartitions = ascending([...unresolved, ...page.unavailable]);
+  const isAtEnd = page.isDone && unavailablePartitions.length === 0;
+  // An unavailable partition keeps its position, so that a later page returns its records.
+  const positions = new Map([...cursor.positions, ...page.places]);
   return {
     items,
-    next: (page.isDone && !isForward) || places.size === 0
-      ? null
-      : cursorText({ isForward, places: page.places }),
-    isAtEnd: page.isDone,
+    next: isAtEnd && !isForward ? null : cursorText({ isForward, positions }),
+    isAtEnd,
+    unavailablePartitions,
     unreadable: [...page.unreadable],
   };
 }
@@ -140,12 +154,15 @@ export async function wholeRecord(
 ): Promise<Record> {
   const { surface, asker } = by;
   using cluster = maskingClientOf(surface, asker);
-  partitionsOf(requireTopic(by, name), [partition]);
+  const topic = requireTopic(by, name);
+  partitionsOf(topic, [partition]);
   try {
-    const fetched = await fetchStored(cluster, name, new Map([[partition, offset]]), {
-      maxWaitMs: 0,
-      bytesMax: 1,
-    });
+    const fetched = await stateOf(surface).nodes.readFrom(
+      topic.partitions[partition].leader,
+      () =>
+        fetchStored(cluster, name, new Map([[partition, offset]]), { maxWaitMs: 0, bytesMax: 1 }),
+    );
+    if (fetched === null) throw partitionsUnavailableError(name, [partition]);
     for (const { records } of storedBatches(fetched.get(partition)!, offset)) {
       const record = records.find((each) => each.offset === offset);
       if (record === undefined) break;

@@ -13,6 +13,9 @@ const WAIT_MS_MAX = 50;
 /** Nobody gets what is older than this. */
 const AGE_MS_MAX = 120_000;
 
+/** A result that lacks unavailable parts is refreshed after this many milliseconds, to notice a recovery. */
+const INCOMPLETE_AGE_MS_MAX = 10_000;
+
 /** Once nobody has asked for so long, it is forgotten. */
 const IDLE_MS_MAX = 10 * 60_000;
 
@@ -28,13 +31,15 @@ export class Survey<T> {
     private readonly clock: Clock,
     private readonly find: () => Promise<T>,
     private readonly countOf: (value: T) => number,
+    private readonly isComplete: (value: T) => boolean = () => true,
   ) {}
 
   async get(): Promise<T> {
     const { known } = this;
     if (known === null || this.countOf(known.value) <= FEW_MAX) return await this.renewed();
     const ageMs = this.clock.monotonic() - known.atMs;
-    if (ageMs <= known.costMs * AGE_PER_COST && ageMs <= AGE_MS_MAX) return known.value;
+    const freshMs = this.isComplete(known.value) ? AGE_MS_MAX : INCOMPLETE_AGE_MS_MAX;
+    if (ageMs <= known.costMs * AGE_PER_COST && ageMs <= freshMs) return known.value;
     const renewed = this.renewed();
     if (known.costMs <= WAIT_MS_MAX || ageMs > AGE_MS_MAX) return await renewed;
     renewed.catch(() => {}); // The next one who waits for it is told.

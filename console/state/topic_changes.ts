@@ -1,5 +1,6 @@
 /** Changes to topics: planned, then done. */
 import type { Surface, TopicImage } from "../../broker/surface.ts";
+import { ascending } from "../../client/availability.ts";
 import { requireNoError } from "../../client/cluster.ts";
 import { pause } from "../../lib/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -20,9 +21,10 @@ import type {
 import type { By } from "./by.ts";
 import { stateOf } from "./cluster_state.ts";
 import { alterConfigs, changeConfigs, configsOf } from "./configs.ts";
-import { topicLag } from "./lag.ts";
-import { producersOf } from "./producers.ts";
-import { topicOffsets } from "./topic_offsets.ts";
+import { reportedLag, topicLag } from "./lag.ts";
+import { lowerBound } from "./partial.ts";
+import { type Producers, producersOf } from "./producers.ts";
+import { requireAvailable, topicOffsets } from "./topic_offsets.ts";
 import { topicRows } from "./topic_rows.ts";
 
 /** How long the controller may take, in milliseconds. */
@@ -137,8 +139,10 @@ export async function changeTopic(
 }
 
 /** Whoever may delete a topic need not be allowed to read it, which it takes to be told of its producers. */
-function noneIfHidden(error: unknown): Awaited<ReturnType<typeof producersOf>> {
-  if (error instanceof KafkaError && error.errorName === "TOPIC_AUTHORIZATION_FAILED") return [];
+function noneIfHidden(error: unknown): Producers {
+  if (error instanceof KafkaError && error.errorName === "TOPIC_AUTHORIZATION_FAILED") {
+    return { producers: [], unavailable: [] };
+  }
   throw error;
 }
 
@@ -147,31 +151,51 @@ function hasMembers({ state }: { readonly state: string }): boolean {
 }
 
 /** Who would miss a topic's records. */
-async function useOf({ surface, asker, cluster }: By, topic: TopicImage): Promise<TopicUse> {
+async function useOf(by: By, topic: TopicImage): Promise<TopicUse> {
+  const { surface, asker } = by;
   const state = stateOf(surface);
-  const [readers, groups, offsets, producers] = await Promise.all([
+  const [readers, groups, offsets, { producers, unavailable }] = await Promise.all([
     state.readers.get(),
     state.groups.get(),
     topicOffsets(state.nodes, [topic]),
-    producersOf(cluster, topic).catch(noneIfHidden),
+    producersOf(by, topic).catch(noneIfHidden),
   ]);
   const sees = surface.sightOf(asker, "GROUP");
   const own = (readers.byTopic.get(topic.name) ?? []).filter(({ groupId }) => sees(groupId));
   const named = own.map((committed) => ({
     groupId: committed.groupId,
-    state: groups.get(committed.groupId)?.state ?? "Empty",
-    lag: topicLag(committed, topic, offsets.get(topic.name)!).lag,
+    state: groups.byId.get(committed.groupId)?.state ?? "Empty",
+    lag: reportedLag(topicLag(committed, topic, offsets.get(topic.name)!)),
   }));
-  named.sort((a, b) => Number(hasMembers(b)) - Number(hasMembers(a)) || b.lag - a.lag);
+  named.sort((a, b) =>
+    Number(hasMembers(b)) - Number(hasMembers(a)) || (b.lag ?? -1) - (a.lag ?? -1)
+  );
+  const unavailablePartitions = ascending([
+    ...unavailable,
+    ...offsets.get(topic.name)!.unavailable,
+  ]);
+  const producerIds = new Set(producers.map(({ producerId }) => producerId));
   return {
     groups: named.slice(0, NAMED_GROUPS_MAX),
-    groupCount: named.length,
-    activeProducers: new Set(producers.map(({ producerId }) => producerId)).size,
+    groupCount: lowerBound(named.length, readers.unavailableCoordinators.length === 0),
+    activeProducers: lowerBound(producerIds.size, unavailablePartitions.length === 0),
+    unavailablePartitions,
+    unavailableCoordinators: [...readers.unavailableCoordinators],
   };
 }
 
-function useWarnings({ groups, activeProducers }: TopicUse): Notice[] {
+function useWarnings(use: TopicUse): Notice[] {
+  const { groups, activeProducers, unavailablePartitions, unavailableCoordinators } = use;
   const warnings: Notice[] = [];
+  if (unavailablePartitions.length > 0 || unavailableCoordinators.length > 0) {
+    warnings.push({
+      code: "incompletePreview",
+      message: "Some brokers are unavailable, so the topic may have more records, consumer " +
+        "groups or producers than shown.",
+      remedy: "Restore the brokers to get a complete preview.",
+      values: {},
+    });
+  }
   const reading = groups.filter(hasMembers).length;
   if (reading > 0) {
     warnings.push({
@@ -183,7 +207,7 @@ function useWarnings({ groups, activeProducers }: TopicUse): Notice[] {
       values: { groups: reading },
     });
   }
-  if (activeProducers > 0) {
+  if (activeProducers !== null && activeProducers > 0) {
     warnings.push({
       code: "isWritten",
       message: activeProducers === 1
@@ -200,7 +224,9 @@ export async function deleteTopic(by: By, name: string, dryRun: boolean): Promis
   const { surface, asker, cluster } = by;
   const topic = requireTopic(by, name);
   const usedBy = await useOf(by, topic);
-  const [{ partitions, records, bytes }] = await topicRows(surface, asker, [topic]);
+  const [{ partitions, unavailablePartitions, records, bytes }] = await topicRows(surface, asker, [
+    topic,
+  ]);
   if (!dryRun) {
     const answer = await cluster.ask(DeleteTopics, {
       topics: [{ name }],
@@ -211,7 +237,16 @@ export async function deleteTopic(by: By, name: string, dryRun: boolean): Promis
     requireNoError(errorCode, errorMessage);
     await settled(surface, () => surface.topics.get(name)?.id !== topic.id);
   }
-  return { dryRun, warnings: useWarnings(usedBy), name, partitions, records, bytes, usedBy };
+  return {
+    dryRun,
+    warnings: useWarnings(usedBy),
+    name,
+    partitions,
+    unavailablePartitions,
+    records,
+    bytes,
+    usedBy,
+  };
 }
 
 export interface Emptying {
@@ -236,14 +271,13 @@ export async function emptyTopic(
         "deleted. Write tombstones, or set cleanup.policy to compact,delete",
     );
   }
-  const { beginnings, ends } = (await topicOffsets(stateOf(surface).nodes, [topic])).get(name)!;
-  const moves = (chosen ?? [...topic.partitions.keys()]).map((partition) => {
-    const [begin, end] = [beginnings[partition], ends[partition]];
+  const offsets = (await topicOffsets(stateOf(surface).nodes, [topic])).get(name)!;
+  const partitions = chosen ?? [...topic.partitions.keys()];
+  requireAvailable(name, offsets, partitions);
+  const moves = partitions.map((partition) => {
+    const [begin, end] = [offsets.beginnings[partition]!, offsets.ends[partition]!];
     if (topic.partitions[partition] === undefined) {
       throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `${name} has no partition ${partition}`);
-    }
-    if (begin === null || end === null) {
-      throw new KafkaError("LEADER_NOT_AVAILABLE", `${name}-${partition} has no leader`);
     }
     return { partition, before: begin, after: Math.max(begin, Math.min(end, until)) };
   });

@@ -10,14 +10,21 @@ import type { SortOrder } from "../api/common.ts";
 import type { Topic, TOPIC_SORTS, Topics } from "../api/topics.ts";
 import { type ClusterState, stateOf } from "./cluster_state.ts";
 import type { CommittedTopic, Readers } from "./group_offsets.ts";
-import { secondsSince, topicLag, waitingAt } from "./lag.ts";
+import { reportedLag, secondsSince, topicLag, waitingAt } from "./lag.ts";
 import { type LogSizes, sizeOf } from "./log_sizes.ts";
 import { type Entry, pageOf, type SortValue } from "./page.ts";
+import { lowerBound } from "./partial.ts";
 import type { Position } from "./record_times.ts";
 import type { Survey } from "./survey.ts";
-import { recordsIn, type TopicOffsets, topicOffsets } from "./topic_offsets.ts";
+import {
+  producedTo,
+  recordsIn,
+  type TopicOffsets,
+  topicOffsets,
+  unknownOffsets,
+} from "./topic_offsets.ts";
 
-const NO_READERS: Readers = { byGroup: new Map(), byTopic: new Map() };
+const NO_READERS: Readers = { byGroup: new Map(), byTopic: new Map(), unavailableCoordinators: [] };
 
 /** Those of a topic's readers that somebody may see. */
 type ReadersOf = (topic: string) => readonly CommittedTopic[];
@@ -61,7 +68,7 @@ function slowestOf(
   for (const { committed, position } of candidates) {
     const lagSeconds = secondsSince(state, [position]);
     if (slowest !== null && (lagSeconds ?? -1) <= (slowest.lagSeconds ?? -1)) continue;
-    const { lag } = topicLag(committed, topic, offsets);
+    const lag = reportedLag(topicLag(committed, topic, offsets));
     slowest = { groupId: committed.groupId, lag, lagSeconds };
   }
   return slowest;
@@ -80,8 +87,6 @@ function bytesOf({ name, partitions }: TopicImage, sizes: LogSizes): number | nu
 
 /** Whoever wants an answer quickly waits so long for what has to be found out, in milliseconds. */
 const QUICK_MS = 100;
-
-const UNKNOWN: TopicOffsets = { beginnings: [], ends: [] };
 
 interface RowsOptions {
   /** The topics' offsets, if somebody asks for them anyway. */
@@ -104,16 +109,16 @@ export async function topicRows(
     wait(state.readers),
   ]);
   const readersOf = visibleReaders(readers ?? NO_READERS, surface.sightOf(asker, "GROUP"));
+  const { unavailableCoordinators } = readers ?? NO_READERS;
   // Thousands of groups may read each of them.
   const rows = await surface.pacer.run(mapInSteps(topics, (topic) => {
-    const own = offsets.get(topic.name) ?? UNKNOWN;
+    const own = offsets.get(topic.name) ?? unknownOffsets(topic);
     const reading = readersOf(topic.name);
     return { topic, own, reading, candidates: stragglers(topic, own, reading) };
   }));
   await state.times.find(rows.flatMap(({ candidates }) => candidates.map((each) => each.position)));
   return await surface.pacer.run(mapInSteps(rows, ({ topic, own, reading, candidates }) => {
     const { name, id, partitions } = topic;
-    const produced = own.ends.reduce<number>((sum, end) => sum + (end ?? 0), 0);
     return {
       name,
       id,
@@ -124,10 +129,14 @@ export async function topicRows(
       underReplicated: partitions.filter(({ replicas, isr }) =>
         isr.length < replicas.length
       ).length,
+      unavailablePartitions: [...own.unavailable],
+      unavailableCoordinators: [...unavailableCoordinators],
       records: recordsIn(own),
       bytes: sizes === null ? null : bytesOf(topic, sizes),
-      recordsPerSecond: state.rates.observe(id, produced),
-      groups: readers === null ? null : reading.length,
+      recordsPerSecond: state.rates.observe(id, producedTo(own)),
+      groups: readers === null
+        ? null
+        : lowerBound(reading.length, unavailableCoordinators.length === 0),
       slowestGroup: slowestOf(state, topic, own, candidates),
     };
   }));
@@ -153,25 +162,28 @@ async function sortValues(
       return (topic) => bytesOf(topic, sizes);
     }
     case "groups": {
-      const readersOf = visibleReaders(await state.readers.get(), surface.sightOf(asker, "GROUP"));
-      return ({ name }) => readersOf(name).length;
+      const readers = await state.readers.get();
+      const readersOf = visibleReaders(readers, surface.sightOf(asker, "GROUP"));
+      const isComplete = readers.unavailableCoordinators.length === 0;
+      return ({ name }) => lowerBound(readersOf(name).length, isComplete);
     }
   }
   const offsets = await state.offsets.get();
-  const own = ({ name }: TopicImage) => offsets.get(name) ?? UNKNOWN;
+  const own = (topic: TopicImage) => offsets.get(topic.name) ?? unknownOffsets(topic);
   if (sort === "records") return (topic) => recordsIn(own(topic));
   if (sort === "recordsPerSecond") {
     // The same offsets, seen again later, would say that nothing is written.
     const { foundMs } = state.offsets;
-    return (topic) => {
-      const produced = own(topic).ends.reduce<number>((sum, end) => sum + (end ?? 0), 0);
-      return state.rates.observe(`all/${topic.id}`, produced, foundMs);
-    };
+    return (topic) => state.rates.observe(`all/${topic.id}`, producedTo(own(topic)), foundMs);
   }
   const readersOf = visibleReaders(await state.readers.get(), surface.sightOf(asker, "GROUP"));
   const positions = await surface.pacer.run(positionsOf(topics, own, readersOf));
   await state.times.find([...positions.values()].flat());
-  return ({ name }) => secondsSince(state, positions.get(name) ?? []);
+  return (topic) =>
+    lowerBound(
+      secondsSince(state, positions.get(topic.name) ?? []),
+      own(topic).unavailable.length === 0,
+    );
 }
 
 function* positionsOf(

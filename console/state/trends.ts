@@ -61,7 +61,8 @@ export class Rates {
   constructor(private readonly clock: Clock) {}
 
   /** Takes what a total had come to at a time. Returns by how much it grows in a second, null until that can be told. */
-  observe(key: string, total: number, atMs = this.clock.monotonic()): number | null {
+  observe(key: string, total: number | null, atMs = this.clock.monotonic()): number | null {
+    if (total === null) return null;
     const before = this.seen.get(key);
     if (before !== undefined && atMs - before.atMs < RATE_MS_MIN) return before.rate;
     const rate = before === undefined

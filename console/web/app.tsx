@@ -2,6 +2,7 @@
 import { Suspense, useEffect, useState } from "react";
 import { AwayBar } from "./away_bar.tsx";
 import { useNeedsLogin } from "./data/me.ts";
+import { OutageBar } from "./outage_bar.tsx";
 import { Palette } from "./palette.tsx";
 import { type Place, placeLink, PLACES } from "./places.ts";
 import { go, linkTo, useRoute } from "./router.ts";
@@ -134,6 +135,7 @@ export function App() {
         <Side current={place} onJump={() => setJumping(true)} />
         <main className="page">
           <AwayBar />
+          <OutageBar />
           <Boundary key={first}>
             <Suspense>
               {place === undefined

@@ -122,6 +122,14 @@ groups:
           summary: "{{ $labels.instance }} omits the metrics of topics and groups, so consumer lag alerts cannot fire."
           action: "Scrape with a valid API key that has DESCRIBE on the cluster: see docs/operations.md."
 
+      - alert: TakhinGroupLagUnknown
+        expr: takhin_consumergroup_lag_unknown_partitions > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The lag of {{ $labels.consumergroup }} in {{ $labels.topic }} is unknown, so its lag alerts cannot fire."
+          action: "Partitions of the topic are unavailable: find them with takhin cluster status."
+
       - alert: TakhinGroupBehind
         expr: >-
           sum by (consumergroup, topic) (kafka_consumergroup_lag_sum)

@@ -2,13 +2,8 @@
 import type { Route } from "../http/app.ts";
 import { partitionNotFound } from "../http/errors.ts";
 import type { Call } from "../http/call.ts";
-import {
-  describeTopic,
-  listTopics,
-  offsetsOf,
-  type PartitionMetadata,
-  partitionsOf,
-} from "../topics.ts";
+import { partitionOffsets } from "../monitored.ts";
+import { describeTopic, listTopics, type PartitionMetadata, partitionsOf } from "../topics.ts";
 import { configsOf } from "../configs.ts";
 import { V2_TYPE } from "./media_types.ts";
 import { BROKERS, ENDS, NAMES, NOTHING, PARTITION, TOPIC } from "./schemas.ts";
@@ -108,7 +103,7 @@ export const TOPIC_ROUTES: readonly Route[] = [
       async run(call) {
         const { partitionIndex } = await findPartition(call);
         const topic = call.part("topic");
-        const { earliest, latest } = await offsetsOf(call.client, topic, partitionIndex);
+        const { earliest, latest } = await partitionOffsets(call, topic, partitionIndex);
         return { beginning_offset: earliest, end_offset: latest };
       },
     },

@@ -1,13 +1,19 @@
 /** Consumer groups, their members, what these have, and how far behind they are. */
 import { describeAllGroups } from "../../client/all_groups.ts";
-import type { ClusterClient } from "../../client/cluster.ts";
+import {
+  availableOffsets,
+  OFFSETS_TOPIC,
+  partitionsUnavailableError,
+  readGroup,
+} from "../../client/availability.ts";
 import { committedOffsets, comparePartitions } from "../../client/group_offsets.ts";
 import { describeGroup, type GroupDescription, type GroupMember } from "../../client/groups.ts";
-import { endOffsets } from "../../client/reader.ts";
+import { LATEST } from "../../client/reader.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { Route } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { notFound } from "../http/errors.ts";
+import { monitoredOf } from "../monitored.ts";
 import { CLUSTER, collection, JSON_ONLY, related, requireCluster, resource } from "./resources.ts";
 import {
   ASSIGNMENT,
@@ -36,7 +42,7 @@ async function findGroup(call: Call, message: string): Promise<GroupDescription>
   const id = call.part("group");
   requireCluster(call, `Cluster ${call.part("cluster")} could not be found.`);
   try {
-    return await describeGroup(call.client, id);
+    return await readGroup(monitoredOf(call), id, () => describeGroup(call.client, id));
   } catch (error) {
     if (error instanceof KafkaError && UNSEEN.includes(error.errorName)) throw notFound(message);
     throw error;
@@ -125,19 +131,34 @@ interface Lag extends Assigned {
   readonly member: GroupMember | undefined;
 }
 
-/** How far the group is behind in each partition that it has committed an offset for; the worst first. */
-async function lagsOf(client: ClusterClient, group: GroupDescription): Promise<Lag[]> {
-  const committed = [...(await committedOffsets(client, group.groupId)).values()];
+/**
+ * How far the group is behind in each partition that it has committed an offset for; the worst first. The API
+ * cannot express an unknown lag, so this throws LEADER_NOT_AVAILABLE if a wanted partition is unavailable.
+ */
+async function lagsOf(
+  call: Call,
+  group: GroupDescription,
+  isWanted: (partition: Assigned) => boolean,
+): Promise<Lag[]> {
+  const committed = [...(await committedOffsets(call.client, group.groupId)).values()];
   if (committed.length === 0) throw notFound("Consumer group offsets could not be found.");
-  const byTopic = Map.groupBy(committed, ({ topic }) => topic);
+  const byTopic = Map.groupBy(committed.filter(isWanted), ({ topic }) => topic);
   const ends = new Map(
     await Promise.all([...byTopic].map(async ([topic, own]) => {
       const partitions = own.map(({ partition }) => partition);
-      return [topic, await endOffsets(client, topic, partitions, "committed")] as const;
+      const { offsets, unavailable } = await availableOffsets(
+        monitoredOf(call),
+        topic,
+        partitions,
+        LATEST,
+        "committed",
+      );
+      if (unavailable.length > 0) throw partitionsUnavailableError(topic, unavailable);
+      return [topic, offsets] as const;
     })),
   );
   return committed.flatMap(({ topic, partition, offset: current }) => {
-    const end = ends.get(topic)!.get(partition);
+    const end = ends.get(topic)?.get(partition);
     if (end === undefined) return [];
     const member = group.members.find(({ assignment }) =>
       assignment?.get(topic)?.includes(partition)
@@ -146,9 +167,12 @@ async function lagsOf(client: ClusterClient, group: GroupDescription): Promise<L
   }).sort((a, b) => b.lag - a.lag || comparePartitions(a, b));
 }
 
-async function findLags(call: Call): Promise<Lag[]> {
+async function findLags(
+  call: Call,
+  isWanted: (partition: Assigned) => boolean = () => true,
+): Promise<Lag[]> {
   const message = `Consumer Group ${call.part("group")} could not be found.`;
-  return await lagsOf(call.client, await findGroup(call, message));
+  return await lagsOf(call, await findGroup(call, message), isWanted);
 }
 
 function lagData(call: Call, { topic, partition, current, end, lag, member }: Lag) {
@@ -203,7 +227,8 @@ export const GROUP_ROUTES: readonly Route[] = [
       gives: GROUPS,
       async run(call) {
         requireCluster(call, `Cluster ${call.part("cluster")} could not be found.`);
-        const groups = await describeAllGroups(call.client);
+        const partitions = call.surface.topics.get(OFFSETS_TOPIC)?.partitions ?? [];
+        const groups = await describeAllGroups(monitoredOf(call), partitions);
         const data = groups.map((group) => groupData(call, group));
         return collection(call, "KafkaConsumerGroupList", ["consumer-groups"], data);
       },
@@ -299,8 +324,9 @@ export const GROUP_ROUTES: readonly Route[] = [
       gives: LAG,
       async run(call) {
         const id = call.number("partition");
-        const lag = (await findLags(call)).find(({ topic, partition }) =>
-          topic === call.part("topic") && partition === id
+        const [lag] = await findLags(
+          call,
+          ({ topic, partition }) => topic === call.part("topic") && partition === id,
         );
         if (lag === undefined) throw notFound();
         return lagData(call, lag);

@@ -8,9 +8,9 @@ import type { Route } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { badRequest, HttpError, notFound, partitionNotFound } from "../http/errors.ts";
 import { oneOf } from "../http/schemas.ts";
+import { partitionOffsets } from "../monitored.ts";
 import {
   describeTopic,
-  offsetsOf,
   type PartitionMetadata,
   partitionsOf,
   type TopicMetadata,
@@ -107,7 +107,7 @@ async function offsetData(call: Call) {
   const { partitionIndex } = await requirePartition(call, partitionNotFound);
   const topic = call.part("topic");
   const { path, names, fields } = placeOf(topic, partitionIndex);
-  const { earliest, latest } = await offsetsOf(call.client, topic, partitionIndex);
+  const { earliest, latest } = await partitionOffsets(call, topic, partitionIndex);
   return resource(call, "KafkaPartitionWithOffsets", [...path, "offset"], [
     ...names,
     ["offset_type", type],

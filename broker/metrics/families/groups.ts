@@ -1,7 +1,7 @@
 /** Consumer groups: how many there are, and how far they are (as kafka_exporter names it). */
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
 import type { Steps } from "../../../lib/pacer.ts";
-import { type Family, indexed, labels, single } from "../../../metrics/family.ts";
+import { type Family, indexed, labels, rows, single } from "../../../metrics/family.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { findRemote, GroupLags, logsByTopic, NO_LAG, readLags } from "../group_lags.ts";
 import type { NodeView } from "../node_view.ts";
@@ -35,7 +35,7 @@ async function readGroups(
     // If there are more, there is no room for their families.
     const withPartitions = showsNames &&
       (isDetail || partitionCount <= config.number("takhin.metrics.series.max"));
-    const logs = await pacer.run(logsByTopic(services.logs));
+    const logs = await pacer.run(logsByTopic(services));
     const remote = new Map<string, Set<number>>();
     if (showsNames && image.brokers.size > 1) {
       await groups.readAll((shard) => findRemote(shard, { logs, group, topic }, remote));
@@ -96,7 +96,19 @@ export async function groupFamilies(
         gauge("lag_sum", "Records of a topic that a group has yet to commit."),
         sums.lags.length,
         (i) => labels({ consumergroup: sums.groups[i], topic: sums.topics[i] }),
-        (i) => sums.lags[i],
+        // A partial sum would look like a group that has caught up.
+        (i) => sums.unknown[i] > 0 ? null : sums.lags[i],
+      ),
+      rows(
+        {
+          name: "takhin_consumergroup_lag_unknown_partitions",
+          type: "gauge",
+          help:
+            "Partitions of a topic for which a group's lag is unknown; omitted if there are none.",
+        },
+        [...sums.unknown.keys().filter((i) => sums.unknown[i] > 0)],
+        (i) => labels({ consumergroup: sums.groups[i], topic: sums.topics[i] }),
+        (i) => sums.unknown[i],
       ),
     ],
     partitions: [

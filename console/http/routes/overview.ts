@@ -1,8 +1,10 @@
 /** What goes on in the cluster, and who takes part. */
-import type { ClientReport } from "../../../broker/surface.ts";
+import type { ClientReport, Surface } from "../../../broker/surface.ts";
+import { ascending } from "../../../client/availability.ts";
 import { type Client, Clients, ClientsQuery } from "../../api/activity.ts";
-import { Cluster, History } from "../../api/cluster.ts";
+import { Availability, Cluster, History } from "../../api/cluster.ts";
 import { PAGE_LIMIT } from "../../api/common.ts";
+import { availabilityOf, fencedBrokers } from "../../state/availability.ts";
 import { listPage } from "../../state/list_page.ts";
 import { clusterOverview } from "../../state/overview.ts";
 import { operation } from "../operation.ts";
@@ -17,6 +19,21 @@ const cluster = operation({
   run: (_, { surface, asker, cluster }) => clusterOverview(surface, asker, cluster),
 });
 
+const availability = operation({
+  method: "get",
+  path: "/availability",
+  tag: "Cluster",
+  summary: "Report unavailable brokers and partitions",
+  role: "view",
+  answer: Availability,
+  run: (_, { surface, asker }) => availabilityOf(surface, asker),
+});
+
+/** Reports are only requested from unfenced brokers, but those of fenced brokers are missing too. */
+async function withFenced(surface: Surface, missingNodes: readonly number[]): Promise<number[]> {
+  return ascending([...missingNodes, ...await fencedBrokers(surface)]);
+}
+
 const history = operation({
   method: "get",
   path: "/history",
@@ -24,7 +41,10 @@ const history = operation({
   summary: "What went through all brokers in the last hour",
   role: "view",
   answer: History,
-  run: (_, { surface, asker }) => surface.reports.history(asker),
+  run: async (_, { surface, asker }) => {
+    const report = await surface.reports.history(asker);
+    return { ...report, missingNodes: await withFenced(surface, report.missingNodes) };
+  },
 });
 
 const SORTED_BY_NUMBER = ["connections", "produced", "fetched", "throttledMs"];
@@ -65,8 +85,8 @@ const clients = operation({
       nameOf,
       valueOf,
     });
-    return { ...page, missingNodes };
+    return { ...page, missingNodes: await withFenced(surface, missingNodes) };
   },
 });
 
-export const OVERVIEW_OPERATIONS = [cluster, history, clients];
+export const OVERVIEW_OPERATIONS = [cluster, availability, history, clients];

@@ -127,12 +127,14 @@ const producers = operation({
   async run({ params, query: { limit = PAGE_LIMIT, order = "asc", q = "", after } }, context) {
     const topic = requireTopic(context, params.topic);
     const text = q.toLowerCase();
-    const entries = (await producersOf(context.cluster, topic))
+    const { producers, unavailable } = await producersOf(context, topic);
+    const entries = producers
       .filter(({ producerId, transactionalId }) =>
         producerId.includes(text) || transactionalId?.toLowerCase().includes(text) === true
       )
       .map((item) => ({ item, value: item.partition, name: item.producerId }));
-    return await context.surface.pacer.run(pageOf(entries, { limit, order, after }));
+    const page = await context.surface.pacer.run(pageOf(entries, { limit, order, after }));
+    return { ...page, unavailablePartitions: [...unavailable] };
   },
 });
 

@@ -10,7 +10,14 @@ import { request, RequestError, type RequestOptions } from "./request.ts";
 const FIRST_PAGE = 100;
 const PAGE = 500;
 
+/** How list responses name the brokers whose entries are missing. */
+interface Incomplete {
+  readonly unavailableCoordinators?: readonly number[];
+  readonly missingNodes?: readonly number[];
+}
+
 interface Pages<T> {
+  readonly missingBrokers: readonly number[];
   /** What they answer. */
   readonly key: string;
   readonly items: readonly T[];
@@ -24,6 +31,8 @@ export interface LongList<T> {
   readonly items: readonly T[];
   /** Undefined until the first page is there. */
   readonly total: number | undefined;
+  /** Brokers whose entries are missing from the list. */
+  readonly missingBrokers: readonly number[];
   readonly error: RequestError | null;
   /** Tells which entries are in view, so that they are loaded and kept up to date. */
   readonly look: (first: number, last: number) => void;
@@ -65,7 +74,7 @@ export function useList<T>(
     let isLoading = false;
 
     const ask = (after: string | null, limit: number) =>
-      request<List<T>>(path, {
+      request<List<T> & Incomplete>(path, {
         query: { ...query, limit, after: after ?? undefined },
         signal: abort.signal,
       });
@@ -79,7 +88,10 @@ export function useList<T>(
     const loadPage = async (index: number) => {
       const before = known.current?.key === key ? known.current : null;
       const cursor = index === 0 ? null : before!.cursors[index] ?? before!.next;
-      const { items, total, next } = await ask(cursor, sizeOf(index));
+      const { items, total, next, unavailableCoordinators, missingNodes } = await ask(
+        cursor,
+        sizeOf(index),
+      );
       const start = startOf(index);
       const kept = before?.items ?? [];
       const isLast = before === null || index >= before.cursors.length - 1;
@@ -92,6 +104,7 @@ export function useList<T>(
           ...(isLast ? [] : kept.slice(start + sizeOf(index))),
         ],
         total,
+        missingBrokers: unavailableCoordinators ?? missingNodes ?? [],
         cursors: before === null
           ? [null]
           : isLast
@@ -148,6 +161,7 @@ export function useList<T>(
   return useMemo(() => ({
     items: pages?.items ?? [],
     total: pages?.total,
+    missingBrokers: pages?.missingBrokers ?? [],
     error,
     look,
     reload,

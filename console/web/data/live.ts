@@ -105,7 +105,7 @@ export function useChanges(
       channel,
       request: () => ({}),
       onMessage: (message) => {
-        if (message.type === "error") setLive(false);
+        if (message.type === "error" || message.type === "unavailable") setLive(false);
         if (message.type !== "changes") return;
         setLive(true);
         onChanges(message.changes);

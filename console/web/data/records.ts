@@ -21,6 +21,8 @@ const SHOWN_MS = 250;
 export interface RecordsRead {
   readonly items: readonly Record[];
   readonly unreadable: Records["unreadable"];
+  /** Partitions whose records are missing from `items`. */
+  readonly unavailablePartitions: readonly number[];
   /** Whether the first page is there. */
   readonly isKnown: boolean;
   readonly isFull: boolean;
@@ -34,6 +36,7 @@ interface State {
   readonly key: string;
   readonly items: readonly Record[];
   readonly unreadable: Records["unreadable"];
+  readonly unavailablePartitions: readonly number[];
   readonly next: string | null;
   readonly isAtEnd: boolean;
 }
@@ -76,7 +79,10 @@ export function useRecords(topic: string, filter: RecordsFilter | null): Records
           items: known === null ? found.items : known.items.concat(found.items),
           unreadable: [...(known?.unreadable ?? []), ...found.unreadable],
           next: found.next,
-          isAtEnd: found.isAtEnd,
+          unavailablePartitions: found.unavailablePartitions,
+          // Without this, the same cursor would be requested in a loop until the outage ends.
+          isAtEnd: found.isAtEnd ||
+            (found.items.length === 0 && found.unavailablePartitions.length > 0),
         };
         if (performance.now() - shownAt > SHOWN_MS || !wantsAll.current || !canGoOn(known)) {
           setState(known);
@@ -107,6 +113,7 @@ export function useRecords(topic: string, filter: RecordsFilter | null): Records
   return {
     items: state?.items ?? [],
     unreadable: state?.unreadable ?? [],
+    unavailablePartitions: state?.unavailablePartitions ?? [],
     isKnown: state !== null,
     isFull: (state?.items.length ?? 0) >= RECORDS_MAX,
     error,

@@ -15,11 +15,13 @@ export interface Tail {
   readonly count: number;
   /** How many came too fast to be sent here. */
   readonly leftOut: number;
+  /** Partitions that cannot be read now. Null until the server has reported them. */
+  readonly unavailablePartitions: readonly number[] | null;
   /** Why there will be no more. */
   readonly error: string | null;
 }
 
-const NOTHING: Tail = { items: [], count: 0, leftOut: 0, error: null };
+const NOTHING: Tail = { items: [], count: 0, leftOut: 0, unavailablePartitions: null, error: null };
 
 export interface TailStart {
   readonly topic: string;
@@ -39,6 +41,7 @@ export function useTail(start: TailStart | null): Tail {
     let offsets = start.offsets();
     let waiting: Record[] = [];
     let leftOut = 0;
+    let unavailable: string | null = null;
     let timer = 0;
     const show = () => {
       timer = 0;
@@ -64,6 +67,11 @@ export function useTail(start: TailStart | null): Tail {
         }
         if (message.type !== "records") return;
         offsets = { ...offsets, ...message.next };
+        const { unavailablePartitions } = message;
+        if (unavailablePartitions.join() !== unavailable) {
+          unavailable = unavailablePartitions.join();
+          setTail((tail) => ({ ...tail, unavailablePartitions }));
+        }
         for (const item of message.items) waiting.push(item);
         leftOut += message.leftOut;
         if (waiting.length > 0 || leftOut > 0) timer ||= setTimeout(show, SHOWN_MS);

@@ -3,9 +3,10 @@ import type { ReactNode } from "react";
 import { type LongList, useList } from "../data/list.ts";
 import type { RequestOptions } from "../data/request.ts";
 import { changeQuery, useRoute } from "../router.ts";
+import { useTotal, useUnavailableText } from "../text/unavailable.ts";
 import { Filter } from "../ui/field.tsx";
 import { type Column, Grid, type GridProps } from "../ui/grid.tsx";
-import { PageProblem } from "../ui/notice.tsx";
+import { Notice, PageProblem } from "../ui/notice.tsx";
 
 type ListGridProps<T> = Omit<GridProps<T>, "rows" | "total" | "onLook"> & {
   readonly list: LongList<T>;
@@ -15,14 +16,32 @@ type ListGridProps<T> = Omit<GridProps<T>, "rows" | "total" | "onLook"> & {
 
 /** The entries of a long list, below what has failed. */
 export function ListGrid<T>({ list, empty, ...grid }: ListGridProps<T>) {
+  const text = useUnavailableText();
+  const isComplete = list.missingBrokers.length === 0;
   return (
     <>
       {list.error && <PageProblem error={list.error} onRetry={list.reload} />}
+      {!isComplete && (
+        <div className="problems">
+          <Notice>{text.list(list.missingBrokers)}</Notice>
+        </div>
+      )}
       {list.total === 0
-        ? empty
+        ? isComplete && empty
         : <Grid {...grid} rows={list.items} total={list.total ?? 0} onLook={list.look} />}
     </>
   );
+}
+
+interface ListCountProps {
+  readonly list: Pick<LongList<unknown>, "total" | "missingBrokers">;
+  readonly format: (total: number) => string;
+}
+
+export function ListCount({ list: { total, missingBrokers }, format }: ListCountProps) {
+  const formatTotal = useTotal();
+  if (total === undefined || (total === 0 && missingBrokers.length > 0)) return null;
+  return <span className="bar-facts">{formatTotal(total, missingBrokers, format)}</span>;
 }
 
 interface ListViewProps<T> {
@@ -56,7 +75,7 @@ export function ListView<T>(props: ListViewProps<T>) {
     <>
       <div className="bar">
         <Filter value={q} onChange={(q) => changeQuery({ q })} placeholder={filter} />
-        {list.total !== undefined && <span className="bar-facts">{count(list.total)}</span>}
+        <ListCount list={list} format={count} />
         {actions?.(list)}
       </div>
       <ListGrid

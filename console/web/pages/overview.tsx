@@ -3,6 +3,7 @@ import type { Cluster, History } from "../../api/cluster.ts";
 import { useResource } from "../data/resource.ts";
 import { bytes, count, rate } from "../format.ts";
 import { texts } from "../text.ts";
+import { useTotal } from "../text/unavailable.ts";
 import { useTime } from "../time.ts";
 import { Chart } from "../ui/chart.tsx";
 import { Icon } from "../ui/icon.tsx";
@@ -18,7 +19,7 @@ const useText = texts({
   good: "All is well",
   problems: (n: number) => n === 1 ? "One thing needs attention" : `${n} things need attention`,
   since: (time: string) => `since ${time}`,
-  node: (id: number) => `Node ${id}:`,
+  node: (id: number) => `Node ${id}: `,
   without: (ids: string) => `Traffic is shown without node ${ids}, which does not report it.`,
   version: (version: string) => `Takhin ${version}`,
   cluster: (id: string) => `cluster ${id}`,
@@ -62,7 +63,7 @@ const EVERY_MS = 10_000;
 const THINGS_PER_PERIOD = 2_500;
 
 const topsEveryMs = ({ partitions, groups }: Cluster) =>
-  EVERY_MS * Math.min(12, 1 + Math.floor((partitions + groups) / THINGS_PER_PERIOD));
+  EVERY_MS * Math.min(12, 1 + Math.floor((partitions + (groups ?? 0)) / THINGS_PER_PERIOD));
 
 function Health({ cluster }: { readonly cluster: Cluster }) {
   const text = useText();
@@ -90,14 +91,23 @@ function Health({ cluster }: { readonly cluster: Cluster }) {
 
 function Figures({ cluster, history }: { readonly cluster: Cluster; readonly history?: History }) {
   const text = useText();
+  const total = useTotal();
   const last = history?.samples.at(-1);
+  const missing = history?.missingNodes ?? [];
+  const recordsIn = last === undefined || (last.recordsIn === 0 && missing.length > 0)
+    ? null
+    : last.recordsIn;
   return (
     <section className="figures">
-      <Figure value={last === undefined ? "–" : rate(last.recordsIn)} name={text.records} />
+      <Figure value={total(recordsIn, missing, rate)} name={text.records} />
       <Figure value={count(cluster.topics)} name={text.topics(cluster.topics)} link="#/topics" />
       <Figure value={count(cluster.partitions)} name={text.partitions(cluster.partitions)} />
-      <Figure value={count(cluster.groups)} name={text.groups(cluster.groups)} link="#/groups" />
-      <Figure value={cluster.bytes === null ? "–" : bytes(cluster.bytes)} name={text.stored} />
+      <Figure
+        value={total(cluster.groups, cluster.unavailableCoordinators)}
+        name={text.groups(cluster.groups ?? 0)}
+        link="#/groups"
+      />
+      <Figure value={total(cluster.bytes, cluster.missingNodes, bytes)} name={text.stored} />
     </section>
   );
 }

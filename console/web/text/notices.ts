@@ -71,6 +71,10 @@ const CHINESE: Readonly<Record<string, Words>> = {
     message: `分区数变为 ${after}，同一个键的新记录可能写入其他分区。`,
     remedy: "如果同键记录的顺序很重要，请先让消费者读完。",
   }),
+  incompletePreview: () => ({
+    message: "部分 Broker 不可用，该主题的记录、消费组或生产者可能多于此处显示的数量。",
+    remedy: "请恢复相关 Broker 以获得完整的预览。",
+  }),
   isRead: ({ groups }) => ({
     message: `有 ${groups} 个带成员的消费组正在读取。`,
     remedy: "如需继续使用，请先停止它们。",

@@ -95,6 +95,12 @@ TakhinMetricsRestricted:
   fires: { 'takhin_metrics_restricted{instance="a"}': "0 1x10" }
   rests: { 'takhin_metrics_restricted{instance="a"}': "0 1x3 0x20" }
 
+TakhinGroupLagUnknown:
+  fires:
+    'takhin_consumergroup_lag_unknown_partitions{instance="a",consumergroup="g",topic="t"}': "1x20"
+  rests:
+    'takhin_consumergroup_lag_unknown_partitions{instance="a",consumergroup="g",topic="t"}': "1x2"
+
 TakhinGroupBehind:
   fires:
     'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="t"}': "0+6000x40"

@@ -2,17 +2,18 @@
 import { type ReactNode, useState } from "react";
 import type { Group } from "../../../api/groups.ts";
 import type { RequestOptions } from "../../data/request.ts";
-import { useList } from "../../data/list.ts";
-import { count } from "../../format.ts";
+import { type LongList, useList } from "../../data/list.ts";
+import { count, duration } from "../../format.ts";
 import { go, linkTo } from "../../router.ts";
 import { useGroupsText } from "../../text/groups.ts";
+import { type FormatTotal, useTotal } from "../../text/unavailable.ts";
 import type { Column, Sort } from "../../ui/grid.tsx";
 import { ListGrid } from "../list_view.tsx";
 import { Behind, GroupState } from "./state.tsx";
 
 const EVERY_MS = 5_000;
 
-function columnsOf(text: ReturnType<typeof useGroupsText>): Column<Group>[] {
+function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): Column<Group>[] {
   return [
     {
       id: "groupId",
@@ -47,7 +48,7 @@ function columnsOf(text: ReturnType<typeof useGroupsText>): Column<Group>[] {
       isNumber: true,
       sort: "topics",
       from: 820,
-      cell: ({ topics }) => count(topics),
+      cell: ({ topics }) => topics === null ? "–" : count(topics),
     },
     {
       id: "lag",
@@ -55,7 +56,7 @@ function columnsOf(text: ReturnType<typeof useGroupsText>): Column<Group>[] {
       width: "minmax(112px, 1fr)",
       isNumber: true,
       sort: "lag",
-      cell: ({ lag }) => count(lag),
+      cell: ({ lag, unavailablePartitions }) => total(lag, unavailablePartitions),
     },
     {
       id: "lagSeconds",
@@ -64,7 +65,10 @@ function columnsOf(text: ReturnType<typeof useGroupsText>): Column<Group>[] {
       isNumber: true,
       sort: "lagSeconds",
       from: 360,
-      cell: ({ lagSeconds, trend }) => <Behind seconds={lagSeconds} trend={trend} />,
+      cell: ({ lagSeconds, trend, unavailablePartitions }) =>
+        unavailablePartitions.length > 0
+          ? total(lagSeconds, unavailablePartitions, duration)
+          : <Behind seconds={lagSeconds} trend={trend} />,
     },
   ];
 }
@@ -75,21 +79,22 @@ interface GroupGridProps {
   readonly sort?: Sort;
   readonly onSort?: (sort: Sort) => void;
   readonly empty: ReactNode;
-  readonly bar?: (total: number | undefined) => ReactNode;
+  readonly bar?: (list: LongList<Group>) => ReactNode;
 }
 
 export function GroupGrid({ query, sort, onSort, empty, bar }: GroupGridProps) {
   const text = useGroupsText();
+  const total = useTotal();
   const [own, setOwn] = useState<Sort>({ by: "lagSeconds", order: "desc" });
   const { by, order } = sort ?? own;
   const list = useList<Group>("groups", { ...query, sort: by, order }, EVERY_MS);
   return (
     <>
-      {bar?.(list.total)}
+      {bar?.(list)}
       <ListGrid
         list={list}
         label={text.groups}
-        columns={columnsOf(text)}
+        columns={columnsOf(text, total)}
         keyOf={({ groupId }) => groupId}
         sort={{ by, order }}
         onSort={onSort ?? setOwn}

@@ -9,9 +9,10 @@ import { count, duration } from "../../format.ts";
 import { go, linkTo } from "../../router.ts";
 import { counted, texts } from "../../text.ts";
 import { useGroupsText } from "../../text/groups.ts";
+import { useTotal, useUnavailableText } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
 import { type Column, Grid } from "../../ui/grid.tsx";
-import { Empty, NodeNotice, PageProblem } from "../../ui/notice.tsx";
+import { Empty, NodeNotice, Notice as InlineNotice, PageProblem } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
 import { Tip } from "../../ui/tip.tsx";
 import { DeleteGroup } from "./delete.tsx";
@@ -158,6 +159,8 @@ function problemsOf({ problems, partitions }: GroupDetails): Told[] {
 export function GroupPage({ id }: { readonly id: string }) {
   const text = useText();
   const common = useGroupsText();
+  const outage = useUnavailableText();
+  const total = useTotal();
   const canWrite = useCan("write");
   const canDelete = useCan("admin");
   const [opened, setOpened] = useState<"offsets" | "delete" | null>(null);
@@ -176,6 +179,9 @@ export function GroupPage({ id }: { readonly id: string }) {
   }
   const members = new Map(group?.memberDetails.map((member) => [member.memberId, member]));
   const problems = group === undefined ? [] : problemsOf(group);
+  const unavailable = (group?.unavailablePartitions ?? []).flatMap(({ topic, partitions }) =>
+    partitions.map((partition) => `${topic}-${partition}`)
+  );
   return (
     <Page
       title={id}
@@ -185,11 +191,17 @@ export function GroupPage({ id }: { readonly id: string }) {
           <>
             <GroupState state={group.state} />
             <span>{text.members(group.memberDetails.length)}</span>
-            <span className="number">{text.behind(count(group.lag))}</span>
+            <span className="number">
+              {group.lag === null
+                ? outage.lagUnknown
+                : text.behind(total(group.lag, group.unavailablePartitions))}
+            </span>
             {group.lagSeconds !== null && group.lagSeconds > 0 && (
-              <span className="number">{text.time(duration(group.lagSeconds))}</span>
+              <span className="number">
+                {text.time(total(group.lagSeconds, group.unavailablePartitions, duration))}
+              </span>
             )}
-            {group.trend !== null && group.lag > 0 && <span>{common[group.trend]}</span>}
+            {group.trend !== null && (group.lag ?? 0) > 0 && <span>{common[group.trend]}</span>}
           </>
         )
         : <span></span>}
@@ -208,8 +220,9 @@ export function GroupPage({ id }: { readonly id: string }) {
       )}
     >
       {error && <PageProblem error={error} onRetry={reload} />}
-      {problems.length > 0 && (
+      {problems.length + unavailable.length > 0 && (
         <div className="problems">
+          {unavailable.length > 0 && <InlineNotice>{outage.lag(unavailable)}</InlineNotice>}
           {problems.map(({ notice, partitions }) => (
             <NodeNotice key={notice.message} notice={notice}>
               {partitions.length > 0 && (
@@ -222,7 +235,7 @@ export function GroupPage({ id }: { readonly id: string }) {
       {group && group.partitions.length === 0 && (
         <Empty icon="groups" title={text.noOffsets}>{text.noOffsetsWhy}</Empty>
       )}
-      {group && <LagChart group={group} />}
+      {group && <LagChart group={group} isStale={error !== null} />}
       {group && group.partitions.length > 0 && (
         <Grid
           label={id}

@@ -16,8 +16,12 @@ const SPAN_MS = 60 * 60 * 1000;
 const SEEN_MAX = SPAN_MS / EVERY_MS;
 
 /** What the node knew, and then what the page has seen since, by the node's clock. */
-function useSamples({ groupId, lag }: GroupDetails): Samples {
-  const { data } = useResource<GroupHistory>(path("groups", groupId, "history"));
+function useSamples(
+  { groupId, lag, unavailablePartitions }: GroupDetails,
+  isStale: boolean,
+): Samples {
+  const isKnown = !isStale && unavailablePartitions.length === 0;
+  const { data } = useResource<GroupHistory>(isKnown ? path("groups", groupId, "history") : null);
   const [seen, setSeen] = useState<Samples>([]);
   const present = useRef(lag);
   present.current = lag;
@@ -27,6 +31,7 @@ function useSamples({ groupId, lag }: GroupDetails): Samples {
     if (last === undefined) return;
     const beganAt = performance.now();
     const timer = setInterval(() => {
+      if (present.current === null) return;
       const timestamp = last.timestamp + Math.round(performance.now() - beganAt);
       const sample = { timestamp, lag: present.current };
       setSeen((seen) => [...seen, sample].slice(-SEEN_MAX));
@@ -40,9 +45,16 @@ function useSamples({ groupId, lag }: GroupDetails): Samples {
   }, [data, seen]);
 }
 
-export function LagChart({ group }: { readonly group: GroupDetails }) {
+interface LagChartProps {
+  readonly group: GroupDetails;
+  /** Whether the latest request for the group failed. */
+  readonly isStale: boolean;
+}
+
+/** Hidden while the total lag is unknown: a partial sum would look like progress. */
+export function LagChart({ group, isStale }: LagChartProps) {
   const text = useGroupsText();
-  const samples = useSamples(group);
+  const samples = useSamples(group, isStale);
   const plot = useMemo(() => ({
     timestamps: samples.map(({ timestamp }) => timestamp),
     series: [{ label: "", values: samples.map(({ lag }) => lag) }],

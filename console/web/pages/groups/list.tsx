@@ -3,6 +3,7 @@ import { useGroupsText } from "../../text/groups.ts";
 import { Filter } from "../../ui/field.tsx";
 import { Empty } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
+import { ListCount } from "../list_view.tsx";
 import { orderOf } from "../topics/list.tsx";
 import { GroupGrid } from "./grid.tsx";
 
@@ -17,10 +18,10 @@ export function GroupList() {
         query={{ q }}
         sort={{ by, order: orderOf(by, query.get("order")) }}
         onSort={({ by, order }) => changeQuery({ sort: by, order })}
-        bar={(total) => (
+        bar={(list) => (
           <div className="bar">
             <Filter value={q} onChange={(q) => changeQuery({ q })} placeholder={text.filter} />
-            {total !== undefined && <span className="bar-facts">{text.count(total)}</span>}
+            <ListCount list={list} format={text.count} />
           </div>
         )}
         empty={

@@ -1,5 +1,5 @@
 /** The messages of a topic: a list, and the one that is open beside it. */
-import { useCallback, useMemo, useState } from "react";
+import { useCallback, useEffect, useMemo, useState } from "react";
 import type { Record } from "../../../api/records.ts";
 import type { SearchRequest } from "../../../api/searches.ts";
 import type { TopicDetails } from "../../../api/topics.ts";
@@ -13,6 +13,7 @@ import { count } from "../../format.ts";
 import { changeQuery, useRoute } from "../../router.ts";
 import { useSettings } from "../../settings.ts";
 import { useMessagesText } from "../../text/messages.ts";
+import { useUnavailableText } from "../../text/unavailable.ts";
 import { formatTime, zoneLabel } from "../../time.ts";
 import { Button } from "../../ui/button.tsx";
 import { type Column, Grid } from "../../ui/grid.tsx";
@@ -107,6 +108,7 @@ function searchOf(find: string, filter: RecordsFilter | null): SearchRequest | n
 
 export function Messages({ topic, details }: MessagesProps) {
   const text = useMessagesText();
+  const outage = useUnavailableText();
   const { zone } = useSettings();
   const { query } = useRoute();
   const canWrite = useCan("write");
@@ -144,11 +146,24 @@ export function Messages({ topic, details }: MessagesProps) {
   const isKnown = search === null ? records.isKnown : found.search !== null;
   const isFiltered = written.start !== "newest" || written.partitions !== "" || find !== "";
   const isEmpty = isKnown && items.length === 0 && found.search?.state !== "running";
+  const unavailable = search !== null ? [] : [
+    ...new Set([...records.unavailablePartitions, ...tail.unavailablePartitions ?? []]),
+  ].sort((a, b) => a - b);
+  const isUnreadable = isEmpty &&
+    (unavailable.length > 0 || (search !== null && found.search?.state === "failed"));
+  // A list with rows is not reloaded automatically, because the user may be reading it.
+  const hasRecovered = isUnreadable && details !== undefined &&
+    records.unavailablePartitions.some((each) => !details.unavailablePartitions.includes(each));
+  useEffect(() => {
+    if (hasRecovered) records.reload();
+  }, [hasRecovered]);
   return (
     <>
       <FilterBar written={written}>
         <FindField value={find} />
-        <span className="bar-facts">{isKnown && search === null && text.count(items.length)}</span>
+        <span className="bar-facts">
+          {isKnown && !isUnreadable && search === null && text.count(items.length)}
+        </span>
         <Button
           icon="live"
           aria-pressed={isLive}
@@ -164,8 +179,14 @@ export function Messages({ topic, details }: MessagesProps) {
         )}
       </FilterBar>
       {search !== null && <Progress found={found} />}
-      <Told records={records} tail={tail} />
-      {isEmpty
+      <Told records={records} tail={tail} unavailable={unavailable} />
+      {isUnreadable
+        ? (
+          <Empty icon="warning" title={outage.noMessages}>
+            {unavailable.length > 0 && outage.noMessagesWhy}
+          </Empty>
+        )
+        : isEmpty
         ? (
           <Empty
             icon={isLive ? "live" : "inbox"}
@@ -179,7 +200,11 @@ export function Messages({ topic, details }: MessagesProps) {
                 </Button>
               )
               : canWrite && (
-                <Button kind="main" icon="write" onClick={() => setDraft(EMPTY_DRAFT)}>
+                <Button
+                  kind="main"
+                  icon="write"
+                  onClick={() => setDraft(EMPTY_DRAFT)}
+                >
                   {text.write}
                 </Button>
               )}
@@ -229,8 +254,15 @@ export function Messages({ topic, details }: MessagesProps) {
   );
 }
 
+interface ToldProps {
+  readonly records: RecordsRead;
+  readonly tail: Tail;
+  readonly unavailable: readonly number[];
+}
+
 /** What is wrong, or missing, above the list. */
-function Told({ records, tail }: { readonly records: RecordsRead; readonly tail: Tail }) {
+function Told({ records, tail, unavailable }: ToldProps) {
+  const outage = useUnavailableText();
   const text = useMessagesText();
   const notices = [
     ...records.unreadable.map(({ partition, offset, lastOffset, reason }) =>
@@ -240,10 +272,15 @@ function Told({ records, tail }: { readonly records: RecordsRead; readonly tail:
     ...(tail.leftOut > 0 ? [text.leftOut(tail.leftOut)] : []),
     ...(tail.error === null ? [] : [tail.error]),
   ];
-  if (notices.length === 0 && records.error === null) return null;
+  if (notices.length === 0 && unavailable.length === 0 && records.error === null) return null;
   return (
     <div className="problems">
       {records.error && <Problem error={records.error} onRetry={records.reload} />}
+      {unavailable.length > 0 && (
+        <Notice action={<Button small onClick={records.reload}>{outage.reload}</Button>}>
+          {outage.partitions(unavailable)}
+        </Notice>
+      )}
       {notices.map((notice) => <Notice key={notice}>{notice}</Notice>)}
     </div>
   );

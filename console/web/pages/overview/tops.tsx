@@ -1,11 +1,13 @@
 /** What is busiest, and who is furthest behind: the ways into both lists. */
 import { useEffect, useState } from "react";
+import type { Availability } from "../../../api/cluster.ts";
 import type { Groups } from "../../../api/groups.ts";
-import type { Topics } from "../../../api/topics.ts";
+import type { Topic, Topics } from "../../../api/topics.ts";
 import { useResource } from "../../data/resource.ts";
-import { count, duration, rate } from "../../format.ts";
+import { duration, rate } from "../../format.ts";
 import { linkTo } from "../../router.ts";
 import { counted, texts } from "../../text.ts";
+import { useTotal, useUnavailableText } from "../../text/unavailable.ts";
 
 const useText = texts({
   busy: "Busiest topics",
@@ -40,7 +42,9 @@ export function BusyTopics({ everyMs }: TopProps) {
     everyMs: lacksRates ? SECOND_LOOK_MS : everyMs,
   });
   useEffect(() => {
-    setLacksRates(data?.items.some((topic) => topic.recordsPerSecond === null) ?? false);
+    const isPending = ({ recordsPerSecond, unavailablePartitions }: Topic) =>
+      recordsPerSecond === null && unavailablePartitions.length === 0;
+    setLacksRates(data?.items.some(isPending) ?? false);
   }, [data]);
   return (
     <section className="card">
@@ -66,7 +70,13 @@ export function BusyTopics({ everyMs }: TopProps) {
 export function SlowGroups({ everyMs }: TopProps) {
   const text = useText();
   const { data } = useResource<Groups>("groups?sort=lagSeconds&limit=5", { everyMs });
-  const behind = data?.items.filter(({ lag }) => lag > 0);
+  const outage = useUnavailableText();
+  const total = useTotal();
+  // A group whose lag is unknown may be the one that is furthest behind.
+  const behind = data?.items.filter(({ lag }) => lag !== 0);
+  const { data: availability } = useResource<Availability>("availability");
+  const isComplete = data?.unavailableCoordinators.length === 0 &&
+    (data.next === null || !availability?.unavailablePartitionCount);
   return (
     <section className="card">
       <div className="card-head">
@@ -74,16 +84,17 @@ export function SlowGroups({ everyMs }: TopProps) {
         <a href={linkTo(["groups"], { sort: "lagSeconds" })}>{text.all}</a>
       </div>
       <ul className="rows rows-five">
-        {behind?.map(({ groupId, lag, lagSeconds }) => (
+        {behind?.map(({ groupId, lag, lagSeconds, unavailablePartitions }) => (
           <li key={groupId}>
             <a className="clipped" href={linkTo(["groups", groupId])}>{groupId}</a>
             <span className="number muted">
-              {lagSeconds !== null && `${duration(lagSeconds)}, `}
-              {text.behind(count(lag))}
+              {lagSeconds !== null && `${total(lagSeconds, unavailablePartitions, duration)}, `}
+              {lag === null ? outage.lagUnknown : text.behind(total(lag, unavailablePartitions))}
             </span>
           </li>
         ))}
-        {behind?.length === 0 && <li className="muted">{text.none}</li>}
+        {behind?.length === 0 && isComplete && <li className="muted">{text.none}</li>}
+        {data && !isComplete && <li className="muted">{outage.someLagUnknown}</li>}
       </ul>
     </section>
   );

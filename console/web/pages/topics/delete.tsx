@@ -1,8 +1,9 @@
 import type { TopicDeleted } from "../../../api/topics.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
-import { bytes, count } from "../../format.ts";
+import { bytes } from "../../format.ts";
 import { counted, texts } from "../../text.ts";
+import { useTotal } from "../../text/unavailable.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { say } from "../../ui/said.tsx";
 import { UsedBy } from "./use.tsx";
@@ -34,6 +35,7 @@ export interface TopicsDialogProps {
 
 export function DeleteTopics({ names, onClose, onDone }: TopicsDialogProps) {
   const text = useText();
+  const total = useTotal();
   const changes = names.map((name): Change => ({ method: "DELETE", path: path("topics", name) }));
   const plan = usePlan<TopicDeleted>(changes);
   return (
@@ -52,12 +54,15 @@ export function DeleteTopics({ names, onClose, onDone }: TopicsDialogProps) {
     >
       {(topics) => (
         <ul className="rows scrolls">
-          {topics.map(({ name, records, bytes: size, usedBy }) => (
+          {topics.map(({ name, records, unavailablePartitions, bytes: size, usedBy }) => (
             <li key={name} className="told">
               <div>
                 <strong>{name}</strong>{" "}
                 <span className="muted number">
-                  {text.records(count(records), size === null ? "–" : bytes(size))}
+                  {text.records(
+                    total(records, unavailablePartitions),
+                    size === null ? "–" : bytes(size),
+                  )}
                 </span>
               </div>
               <UsedBy use={usedBy} />

@@ -7,6 +7,7 @@ import { refresh } from "../../data/resource.ts";
 import { bytes, count, duration, rate } from "../../format.ts";
 import { changeQuery, go, linkTo, useRoute } from "../../router.ts";
 import { useTopicsText } from "../../text/topics.ts";
+import { type FormatTotal, useTotal, useUnavailableText } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
 import { Check, Filter } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
@@ -25,19 +26,22 @@ const UNKNOWN_EVERY_MS = 500;
 
 type Text = ReturnType<typeof useTopicsText>;
 
-function columnsOf(text: Text): Column<Topic>[] {
+function columnsOf(text: Text, total: FormatTotal, unavailable: string): Column<Topic>[] {
   return [
     {
       id: "name",
       title: text.name,
-      width: "minmax(180px, 3fr)",
+      width: "minmax(150px, 3fr)",
       sort: "name",
-      cell: ({ name, isInternal, withoutLeader, underReplicated }) => (
+      cell: ({ name, isInternal, withoutLeader, underReplicated, unavailablePartitions }) => (
         <>
           <a href={linkTo(["topics", name])} tabIndex={-1} title={name}>{name}</a>{" "}
           {isInternal && <span className="tag">{text.internal}</span>}
           {withoutLeader > 0 && <span className="tag" data-kind="bad">{text.noLeader}</span>}
-          {withoutLeader === 0 && underReplicated > 0 && (
+          {withoutLeader === 0 && unavailablePartitions.length > 0 && (
+            <span className="tag" data-kind="bad">{unavailable}</span>
+          )}
+          {unavailablePartitions.length === 0 && underReplicated > 0 && (
             <span className="tag" data-kind="warn">{text.notInSync}</span>
           )}
         </>
@@ -55,10 +59,10 @@ function columnsOf(text: Text): Column<Topic>[] {
     {
       id: "records",
       title: text.records,
-      width: "minmax(96px, 1fr)",
+      width: "minmax(112px, 1fr)",
       isNumber: true,
       sort: "records",
-      cell: ({ records }) => count(records),
+      cell: ({ records, unavailablePartitions }) => total(records, unavailablePartitions),
     },
     {
       id: "bytes",
@@ -81,11 +85,11 @@ function columnsOf(text: Text): Column<Topic>[] {
     {
       id: "groups",
       title: text.groups,
-      width: "80px",
+      width: "90px",
       isNumber: true,
       sort: "groups",
       from: 820,
-      cell: ({ groups }) => groups === null ? "–" : count(groups),
+      cell: ({ groups, unavailableCoordinators }) => total(groups, unavailableCoordinators),
     },
     {
       id: "lagSeconds",
@@ -93,10 +97,16 @@ function columnsOf(text: Text): Column<Topic>[] {
       width: "minmax(170px, 1.6fr)",
       sort: "lagSeconds",
       from: 960,
-      cell: ({ slowestGroup }) =>
+      cell: ({ slowestGroup, unavailablePartitions, unavailableCoordinators }) =>
         slowestGroup === null || slowestGroup.lag === 0 ? <span className="muted">–</span> : (
           <>
-            {slowestGroup.lagSeconds !== null && `${duration(slowestGroup.lagSeconds)} · `}
+            {slowestGroup.lagSeconds !== null &&
+              `${
+                total(slowestGroup.lagSeconds, [
+                  ...unavailablePartitions,
+                  ...unavailableCoordinators,
+                ], duration)
+              } · `}
             <a href={linkTo(["groups", slowestGroup.groupId])} tabIndex={-1}>
               {slowestGroup.groupId}
             </a>
@@ -113,13 +123,17 @@ export function orderOf(by: string, given: string | null): SortOrder {
 }
 
 function pauseAfter(topics: readonly Topic[]): number {
-  return topics.some(({ groups }) => groups === null) ? UNKNOWN_EVERY_MS : EVERY_MS;
+  const isPending = ({ groups, unavailableCoordinators }: Topic) =>
+    groups === null && unavailableCoordinators.length === 0;
+  return topics.some(isPending) ? UNKNOWN_EVERY_MS : EVERY_MS;
 }
 
 type Opened = "create" | "change" | "empty" | "delete" | null;
 
 export function TopicList() {
   const text = useTopicsText();
+  const total = useTotal();
+  const { unavailable } = useUnavailableText();
   const { query } = useRoute();
   const canChange = useCan("admin");
   const [opened, setOpened] = useState<Opened>(null);
@@ -168,7 +182,7 @@ export function TopicList() {
       <ListGrid
         list={list}
         label={text.topics}
-        columns={columnsOf(text)}
+        columns={columnsOf(text, total, unavailable)}
         keyOf={({ name }) => name}
         sort={sort}
         onSort={({ by, order }) => changeQuery({ sort: by, order })}

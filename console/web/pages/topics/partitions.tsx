@@ -2,6 +2,7 @@ import type { Partition, TopicDetails } from "../../../api/topics.ts";
 import { bytes, count } from "../../format.ts";
 import { go, linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
+import { useUnavailableText } from "../../text/unavailable.ts";
 import { type Column, Grid } from "../../ui/grid.tsx";
 
 const useText = texts({
@@ -36,6 +37,7 @@ export function Partitions(
   { topic: { name, partitionDetails } }: { readonly topic: TopicDetails },
 ) {
   const text = useText();
+  const { unavailable } = useUnavailableText();
   const columns: Column<Partition>[] = [
     {
       id: "partition",
@@ -95,7 +97,10 @@ export function Partitions(
       title: text.records,
       width: "minmax(90px, 1fr)",
       isNumber: true,
-      cell: recordsOf,
+      cell: (partition) =>
+        partition.end === null
+          ? <span className="tag" data-kind="bad">{unavailable}</span>
+          : recordsOf(partition),
     },
     {
       id: "bytes",

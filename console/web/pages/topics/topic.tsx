@@ -5,9 +5,10 @@ import { useCan } from "../../data/me.ts";
 import { path, RequestError } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { type Format, saveTopic } from "../../data/transfer.ts";
-import { bytes, count, rate } from "../../format.ts";
+import { bytes, rate } from "../../format.ts";
 import { go, linkTo } from "../../router.ts";
 import { counted, texts } from "../../text.ts";
+import { useTotal } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
 import { Menu, type MenuItem } from "../../ui/menu.tsx";
 import { Empty, PageProblem } from "../../ui/notice.tsx";
@@ -29,7 +30,7 @@ const useText = texts({
   settings: "Settings",
   groups: "Groups",
   partitionCount: (n: number) => counted(n, "partition"),
-  records: (n: number) => counted(n, "record"),
+  records: (n: string) => counted(n, "record"),
   perSecond: (n: string) => `${n}/s`,
   more: "More",
   saveJson: "Export all as JSON lines",
@@ -48,7 +49,7 @@ const useText = texts({
   settings: "设置",
   groups: "消费组",
   partitionCount: (n: number) => `${n} 个分区`,
-  records: (n: number) => `${count(n)} 条记录`,
+  records: (n: string) => `${n} 条记录`,
   perSecond: (n: string) => `${n} 条/秒`,
   more: "更多",
   saveJson: "全部导出为 JSON Lines",
@@ -71,6 +72,7 @@ type Opened = "import" | "resend" | "add" | "empty" | "delete" | null;
 
 export function TopicPage({ name, tab }: { readonly name: string; readonly tab?: string }) {
   const text = useText();
+  const total = useTotal();
   const canRead = useCan("read");
   const canWrite = useCan("write");
   const canChange = useCan("admin");
@@ -130,7 +132,11 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab?:
       facts={
         <>
           <span>{topic ? text.partitionCount(topic.partitions) : " "}</span>
-          {topic && <span className="number">{text.records(topic.records)}</span>}
+          {topic && (
+            <span className="number">
+              {text.records(total(topic.records, topic.unavailablePartitions))}
+            </span>
+          )}
           {topic && topic.bytes !== null && <span className="number">{bytes(topic.bytes)}</span>}
           {topic && topic.recordsPerSecond !== null && (
             <span className="number">{text.perSecond(rate(topic.recordsPerSecond))}</span>

@@ -2,6 +2,7 @@
 import type { TopicUse } from "../../../api/topics.ts";
 import { linkTo } from "../../router.ts";
 import { counted, texts } from "../../text.ts";
+import { useUnavailableText } from "../../text/unavailable.ts";
 
 const useText = texts({
   unused: "Nobody reads it, and no producer was seen lately.",
@@ -18,8 +19,11 @@ const NAMED_MAX = 5;
 
 export function UsedBy({ use }: { readonly use: TopicUse }) {
   const text = useText();
-  const { groups, groupCount, activeProducers } = use;
-  if (groupCount === 0 && activeProducers === 0) return <span>{text.unused}</span>;
+  const outage = useUnavailableText();
+  const { groups, unavailablePartitions, unavailableCoordinators } = use;
+  const [groupCount, activeProducers] = [use.groupCount ?? 0, use.activeProducers ?? 0];
+  const isComplete = unavailablePartitions.length === 0 && unavailableCoordinators.length === 0;
+  if (isComplete && groupCount === 0 && activeProducers === 0) return <span>{text.unused}</span>;
   return (
     <span>
       {groupCount > 0 && text.groups(groupCount)}
@@ -32,6 +36,7 @@ export function UsedBy({ use }: { readonly use: TopicUse }) {
       {groupCount > NAMED_MAX && "…"}
       {groupCount > 0 && ". "}
       {activeProducers > 0 && text.producers(activeProducers)}
+      {!isComplete && ` ${outage.usage}`}
     </span>
   );
 }

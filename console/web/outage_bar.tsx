@@ -1,0 +1,29 @@
+import type { Availability } from "../api/cluster.ts";
+import { useReachable } from "./data/reachable.ts";
+import { useResource } from "./data/resource.ts";
+import { useUnavailableText } from "./text/unavailable.ts";
+import { Icon } from "./ui/icon.tsx";
+
+/** The polling interval, in milliseconds. */
+const EVERY_MS = 5_000;
+
+/** The banner on every page while partitions are unavailable or there is no controller. */
+export function OutageBar() {
+  const text = useUnavailableText();
+  const isReachable = useReachable();
+  const { data } = useResource<Availability>("availability", { everyMs: EVERY_MS });
+  if (data === undefined || !isReachable) return null;
+  const { hasController, unavailableBrokers, unavailablePartitionCount } = data;
+  if (hasController && unavailablePartitionCount === 0) return null;
+  const sentences = [
+    ...(unavailableBrokers.length > 0 ? [text.brokersDown(unavailableBrokers)] : []),
+    ...(hasController ? [] : [text.noController]),
+    ...(unavailablePartitionCount > 0 ? [text.partitionCount(unavailablePartitionCount)] : []),
+  ];
+  return (
+    <div className="away" role="status">
+      <Icon name="warning" />
+      {sentences.join(" ")}
+    </div>
+  );
+}
