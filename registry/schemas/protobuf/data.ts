@@ -12,7 +12,7 @@ import {
   fromBinary,
   type Registry,
   toBinary,
-  toJsonString,
+  toJson,
 } from "./runtime.ts";
 import { ProtobufShapes } from "./shape.ts";
 import { join, mapTypeOf, type Types } from "./types.ts";
@@ -115,7 +115,8 @@ export class ProtobufData {
       const { message, start } = this.#begin(payload);
       const data = fromBinary(message, payload.subarray(start));
       const options = { registry: this.#registry, alwaysEmitImplicit: true };
-      return toJsonString(message, data, options);
+      const replacer = mayContainNegativeZero(payload) ? keepNegativeZero : undefined;
+      return JSON.stringify(toJson(message, data, options), replacer);
     });
   }
 
@@ -147,6 +148,21 @@ export class ProtobufData {
       return writer.raw(data).finish();
     });
   }
+}
+
+/** As a float or a double, -0 ends with the bytes 00 00 00 80. */
+function mayContainNegativeZero(bytes: Uint8Array): boolean {
+  for (let at = bytes.indexOf(0x80, 3); at !== -1; at = bytes.indexOf(0x80, at + 1)) {
+    if ((bytes[at - 1] | bytes[at - 2] | bytes[at - 3]) === 0) return true;
+  }
+  return false;
+}
+
+/** `JSON.stringify` writes -0 as 0, which is a different value on the wire. */
+function keepNegativeZero(_key: string, value: unknown): unknown {
+  return Object.is(value, -0)
+    ? (JSON as JSON & { rawJSON(text: string): unknown }).rawJSON("-0.0")
+    : value;
 }
 
 /** The library's errors are about the data, and of no class of their own. */

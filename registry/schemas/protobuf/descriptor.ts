@@ -92,7 +92,9 @@ class Compiler {
     const scope = file.package ?? "";
     const messages = this.messages(file, scope);
     const extension = this.extensions(file.extends, scope);
-    const services = file.services.map((service) => this.service(service, scope));
+    const services = (this.isForData ? [] : file.services).map((service) =>
+      this.service(service, scope)
+    );
     const [plain, open, weak, optionDependency] = [
       file.imports,
       file.publicImports,

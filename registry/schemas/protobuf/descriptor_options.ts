@@ -8,7 +8,7 @@ import {
   type OptionValue,
   SCALARS,
 } from "./elements.ts";
-import { findMember, isDelimited, type Member, typeOf } from "./option_members.ts";
+import { findMember, isDelimited, type Member, typeOf, withoutCleared } from "./option_members.ts";
 import { valuesIn } from "./parse_options.ts";
 import { parseInteger } from "./reader.ts";
 import {
@@ -109,8 +109,11 @@ class OptionEncoder {
       if (key.includes("/")) this.any(writer, key.slice(1, -1), value);
       const member = findMember(this.types, type, key, this.scope);
       return member === undefined || !this.belongsTo(member, type) ? [] : [{ member, value }];
-    }).sort((a, b) => a.member.field.tag - b.member.field.tag);
-    for (const same of Map.groupBy(assignments, ({ member }) => member.field).values()) {
+    });
+    const sorted = withoutCleared(assignments, ({ member }) => member).sort((a, b) =>
+      a.member.field.tag - b.member.field.tag
+    );
+    for (const same of Map.groupBy(sorted, ({ member }) => member.field).values()) {
       const [{ member }] = same;
       const values = same.flatMap(({ value }) => valuesIn(value));
       const isStrict = isBuiltIn && member.extension === undefined;

@@ -14,7 +14,7 @@ import {
   type TagRange,
   type TypeElement,
 } from "./elements.ts";
-import { findMember, type Member, memberOf, messageOf } from "./option_members.ts";
+import { findMember, type Member, memberOf, messageOf, withoutCleared } from "./option_members.ts";
 import { valuesIn } from "./parse_options.ts";
 import { parseInteger } from "./reader.ts";
 import { join, type TypeInfo, type Types } from "./types.ts";
@@ -158,7 +158,11 @@ export class Normalizer {
     const entries = new Map<string, OptionValue>();
     const keys = new Map<unknown, string>();
     const all = [before, after].flatMap((map) => this.#entries(map, type, scope));
-    for (const [name, value, member] of all) {
+    for (
+      const [name, value, member] of this.isLegacy
+        ? all
+        : withoutCleared(all, ([, , member]) => member)
+    ) {
       // A group has two names, that of its field and that of its message.
       const key = keys.get(member?.field ?? name) ?? name;
       keys.set(member?.field ?? name, key);

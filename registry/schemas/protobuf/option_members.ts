@@ -8,6 +8,7 @@ export interface Member extends Pick<ExtensionInfo, "field" | "scope" | "file"> 
   /** The full name, if it is an extension. */
   readonly extension?: string;
   readonly isRepeated: boolean;
+  readonly oneof?: string;
 }
 
 export function memberOf({ fullName, field, scope, file }: ExtensionInfo): Member {
@@ -18,7 +19,20 @@ export function membersOf({ element, fullName: scope, file }: TypeInfo): Member[
   if (element.kind !== "message") return [];
   return fieldsOf(element).map((field) => {
     const isRepeated = field.label === "repeated" || mapTypes(field.type) !== undefined;
-    return { field, scope, file, isRepeated };
+    const oneof = element.oneofs.find(({ fields }) => fields.includes(field))?.name;
+    return { field, scope, file, isRepeated, oneof };
+  });
+}
+
+/** Setting a field of a oneof clears the other fields of that oneof. */
+export function withoutCleared<T>(
+  assignments: readonly T[],
+  memberOf: (assignment: T) => Member | undefined,
+): T[] {
+  const last = new Map(assignments.map(memberOf).map((member) => [member?.oneof, member?.field]));
+  return assignments.filter((assignment) => {
+    const member = memberOf(assignment);
+    return member?.oneof === undefined || last.get(member.oneof) === member.field;
   });
 }
 
@@ -41,7 +55,11 @@ export function findMember(
   const candidates = [types.extension(name, scope), type && types.extension(name, type.fullName)];
   const found = candidates.find((each) => each && types.extendeeOf(each) === type?.fullName) ??
     candidates[0];
-  return found && memberOf(found);
+  if (found !== undefined) return memberOf(found);
+  // protoc also accepts the qualified name of a regular field: `(google.protobuf.FileOptions.deprecated)`.
+  const dot = name.lastIndexOf(".");
+  const isField = dot > 0 && types.type(name.slice(0, dot), scope)?.fullName === type?.fullName;
+  return isField ? findMember(types, type, name.slice(dot + 1), scope) : undefined;
 }
 
 /** A field without a label or options. */

@@ -25,14 +25,15 @@ import { readOption, readOptions } from "./parse_options.ts";
 import { ProtoReader } from "./reader.ts";
 
 const LABELS: readonly Label[] = ["required", "optional", "repeated"];
-/** Keywords that a fully qualified name may follow without whitespace: `repeated.a.B`. */
-const BEFORE_TYPES = [...LABELS, "extend"];
+/** Keywords that a dot or a minus sign may follow without whitespace: `repeated.a.B`, `reserved-1`. */
+const TIGHT_KEYWORD = /^(?:(?:required|optional|repeated|extend)(?=\.)|reserved(?=-))/;
 /** As protoc has it. */
 const NESTING_MAX = 32;
 
 class Parser {
   readonly #reader: ProtoReader;
   #syntax: Syntax | undefined;
+  #mayUseStreamPackage = false;
 
   constructor(text: string, mode: ReadMode) {
     this.#reader = new ProtoReader(text, mode);
@@ -51,7 +52,7 @@ class Parser {
     for (let isFirst = true; !reader.isAtEnd(); isFirst = false) {
       if (reader.take(";")) continue;
       const start = reader.position;
-      const word = this.#firstWord();
+      const word = reader.word(TIGHT_KEYWORD);
       switch (word) {
         case "syntax":
         case "edition":
@@ -85,6 +86,10 @@ class Parser {
           extend.push(this.#extend(0));
           break;
         case "service":
+          this.#mayUseStreamPackage = reader.mode.isLegacy ||
+            [packageName ?? "", ...imports, ...publicImports].some((name) =>
+              /\bstream\b/.test(name)
+            );
           services.push(this.#service());
           break;
         default:
@@ -128,13 +133,8 @@ class Parser {
     while (!reader.take("}")) {
       if (reader.take(";")) continue;
       const start = reader.position;
-      read(this.#firstWord(), start);
+      read(reader.word(TIGHT_KEYWORD), start);
     }
-  }
-
-  #firstWord(): string {
-    const reader = this.#reader;
-    return BEFORE_TYPES.find((keyword) => reader.takeKeyword(keyword)) ?? reader.word();
   }
 
   /** The message or enum that starts with this word; undefined if the word starts something else. */
@@ -355,7 +355,8 @@ class Parser {
   #rpcType(): readonly [isStream: boolean, type: string] {
     const reader = this.#reader;
     reader.expect("(");
-    const word = reader.word();
+    // protoc reads `stream.a.B` as a stream, but Confluent accepts it as a name in a package called `stream`.
+    const word = reader.word(this.#mayUseStreamPackage ? undefined : /^stream(?=\.)/);
     const isStream = word === "stream" && reader.peek() !== ")";
     const type = reader.qualifiedName(isStream ? undefined : word);
     reader.expect(")");

@@ -7,7 +7,7 @@ import {
   type OptionValue,
   SCALARS,
 } from "./elements.ts";
-import { type Member, memberOf, membersOf, typeOf } from "./option_members.ts";
+import { type Member, memberOf, membersOf, typeOf, withoutCleared } from "./option_members.ts";
 import { BinaryReader, BinaryWriter, type Message, WireType } from "./runtime.ts";
 import { bytesToString } from "./strings.ts";
 import type { TypeInfo, Types } from "./types.ts";
@@ -127,12 +127,14 @@ export class CustomOptionReader {
     const members = membersOf(type);
     const entries = new Map<string, OptionValue>();
     const isMessageSet = isEnabled(type.element.options, "message_set_wire_format");
-    const sorted = wireFields(bytes).map((field) => isMessageSet ? fromSetItem(field) : field).sort(
-      (a, b) => a.no - b.no,
-    );
-    for (const [no, same] of Map.groupBy(sorted, ({ no }) => no)) {
-      const member = members.find(({ field }) => field.tag === no) ??
+    const fields = wireFields(bytes).map((field) => isMessageSet ? fromSetItem(field) : field);
+    const memberAt = (no: number) => {
+      return members.find(({ field }) => field.tag === no) ??
         this.#extensions.get(`${type.fullName} ${no}`);
+    };
+    const sorted = withoutCleared(fields, ({ no }) => memberAt(no)).sort((a, b) => a.no - b.no);
+    for (const [no, same] of Map.groupBy(sorted, ({ no }) => no)) {
+      const member = memberAt(no);
       if (member === undefined) continue;
       const { field, extension, isRepeated } = member;
       const values = this.#values(member, same, depth);

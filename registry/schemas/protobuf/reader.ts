@@ -67,11 +67,14 @@ export class ProtoReader {
     }
   }
 
-  word(): string {
+  /** If `prefix` matches the start of the word, only that part is read. */
+  word(prefix?: RegExp): string {
     const start = WORD.lastIndex = this.position;
     if (!WORD.test(this.text)) this.fail(`expected a word, not ${this.#found()}`);
-    this.#at = WORD.lastIndex;
-    return this.text.slice(start, this.#at);
+    const whole = this.text.slice(start, WORD.lastIndex);
+    const word = prefix?.exec(whole)?.[0] ?? whole;
+    this.#at = start + word.length;
+    return word;
   }
 
   /** Reads a keyword if it is next, even if a dot or a minus sign follows without whitespace. */

@@ -19,7 +19,8 @@ const oneLine = (text: string) => text.replace(/\s+/g, " ");
 
 const OPTIONS = `package p; import "google/protobuf/descriptor.proto";
   message R { repeated int32 n = 1; optional double d = 2; repeated R r = 3;
-    optional google.protobuf.Any any = 4; map<string, int32> m = 5; extensions 100 to 199; }
+    optional google.protobuf.Any any = 4; map<string, int32> m = 5; extensions 100 to 199;
+    oneof o { int32 x = 6; int32 y = 7; } }
   extend R { optional bool secret = 100; }
   extend google.protobuf.FieldOptions { optional R r = 50001; }`;
 const withOption = (option: string) => `${OPTIONS} message A { optional int32 a = 1 [${option}]; }`;
@@ -32,6 +33,8 @@ const CANONICAL: readonly (readonly [source: string, expected: string])[] = [
   ["package a . b; message A { optional a.b\n  .A a = 1; }", "optional a.b.A a = 1;"],
   ["message A { map<string, . /* c */ A> a = 1; repeated.A b = 2; }", ".A> a = 1; repeated .A b"],
   ["package a; message A {} service S { rpc M(stream a\n.A) returns (a. A); }", "(stream a.A)"],
+  ["message A {} service S { rpc M(stream.A) returns (A); }", "(stream .A)"],
+  ["enum E { A = 0; reserved-2 to-1; }", "reserved -2 to -1;"],
   [withDefault("bytes", '""'), '[default = ""]'],
   [withDefault("bytes", String.raw`"\0\xff\"\303" "\251"`), String.raw`"\000\377\"é"`],
   [withDefault("string", String.raw`"\303\251\U0001F600\ud83d\ude00"`), '"é😀😀"'],
@@ -71,6 +74,7 @@ Deno.test("Protobuf: the canonical text keeps the meaning of the source, and is 
 Deno.test("Protobuf: a schema survives the conversion to a descriptor and back", () => {
   const sources = [
     ...CANONICAL.map(([source]) => source),
+    withOption("(r).y = 1, (r).x = 2"),
     withOption('(r) = { d: -0.0 n: [1, 1] [p.secret]: true m { key: "k" value: 1 } }'),
     'syntax = "proto3"; extend google.protobuf.FileOptions { optional int32 x = 50000; }',
   ];
@@ -102,6 +106,7 @@ Deno.test("Protobuf: normalization keeps the meaning of options and enums", () =
   const cases = [
     [withOption("(r).(secret) = true"), "(p.r) = { [p.secret]: true }"],
     [withOption("(r).n = 1, (r).n = 1"), "n: [ 1, 1 ]"],
+    [withOption("(r).y = 1, (r).x = 2"), "(p.r) = { x: 2 }"],
     [withOption("(r).d = -0.0"), "d: -0.0"],
     [withOption("(r) = { any { [type.googleapis.com/p.R] { n: 1 } } }"), ".com/p.R]: { n: 1 }"],
     [`${OPTIONS} message A { message p {} optional int32 a = 1 [(r).n = 1]; }`, "[(.p.r) = {"],

@@ -21,7 +21,7 @@ export {
   type Registry,
   ScalarType,
   toBinary,
-  toJsonString,
+  toJson,
 } from "@bufbuild/protobuf";
 export { reflect } from "@bufbuild/protobuf/reflect";
 export { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
