@@ -158,3 +158,15 @@ Deno.test("grpc: streams end with the node", async () => {
   assertEquals(first.done, false);
   await api[Symbol.asyncDispose]();
 });
+
+Deno.test("grpc: a JSON request that is not UTF-8 is rejected", async () => {
+  await using api = await start();
+  await createClient(TopicService, api.transports.connect).createTopic({ name: "t" });
+  const json = '{"topic":"t","records":[{"value":{"data":"Zo\xeb"}}]}';
+  const response = await fetch(`${api.node.broker.httpUrl}/${RecordService.typeName}/Produce`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: Uint8Array.from(json, (c) => c.charCodeAt(0)),
+  });
+  assertEquals((await response.json()).code, "invalid_argument");
+});

@@ -24,7 +24,15 @@ export class GrpcHandlers {
   private readonly ending = new AbortController();
 
   constructor(surface: Surface, operations: readonly Operation[]) {
-    const options = { readMaxBytes: READ_BYTES_MAX, shutdownSignal: this.ending.signal };
+    const options = {
+      readMaxBytes: READ_BYTES_MAX,
+      shutdownSignal: this.ending.signal,
+      // The default decoder would replace invalid bytes in record data with U+FFFD.
+      jsonOptions: {
+        ignoreUnknownFields: true,
+        textDecoder: new TextDecoder("utf-8", { fatal: true }),
+      },
+    };
     const router = createConnectRouter({ ...options, grpc: false });
     addServices(router, surface, operations);
     this.byPath = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));

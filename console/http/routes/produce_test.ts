@@ -97,6 +97,7 @@ Deno.test("produce: invalid text is rejected, not replaced", async () => {
   await assertRejected(api, { value: { data: "a\ud83d" } }, "value", /lone surrogate U\+D83D/);
   const avro = { encoding: "schema", schemaId, data: '"\udc00"' };
   await assertRejected(api, { value: avro }, "value", /lone surrogate/);
+  await assertRejected(api, { value: { ...avro, data: '"\\udc00"' } }, "value", /lone surrogate/);
   const headers = [{ name: "\udc00", value }];
   await assertRejected(api, { value, headers }, "headers.0.name", /lone surrogate/);
   const response = await fetch(`${api.node.broker.httpUrl}/api/v1${PATH}`, {
