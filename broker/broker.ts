@@ -180,13 +180,14 @@ export class Broker {
     this.applyConfigs(loader.image);
     warnIfMinIsrOverridden(this.config, this.world.logger);
     this.quotas.applyImage(loader.image);
+    const { isBroker, isController } = membershipOf(this.config, this.nodeId);
     loader.onImage((image, changes) => {
       this.quotas.applyImage(image);
       if (concernNode(changes.configs, this.nodeId)) this.applyConfigs(image);
       this.control.internalTopics.check();
+      if (changes.brokers) this.peers.onImage(image);
     });
     this.control.internalTopics.check();
-    const { isBroker, isController } = membershipOf(this.config, this.nodeId);
     if (isController) await this.control.lifecycle.registerController(this.endpoints("controller"));
     if (isBroker) await this.serveClients(signal);
     this.security.rights.audit.topic?.begin(this.surface.ownClient("audit"));
@@ -210,9 +211,7 @@ export class Broker {
       lifecycle.requireRegistered(image);
       this.replicas.applyImage(image, changes);
       this.coordinators.onImage(image, changes);
-      if (!changes.brokers) return;
-      this.peers.onImage(image);
-      if (image.brokers.get(this.nodeId)?.fenced) lifecycle.beatNow();
+      if (changes.brokers && image.brokers.get(this.nodeId)?.fenced) lifecycle.beatNow();
     });
     await this.logs.start();
     this.encryption.start();
@@ -380,6 +379,7 @@ export class Broker {
   /** Lets go of everything at once, as a crash would: for tests, and after a failed start. */
   abandon(): void {
     this.closing ??= Promise.resolve();
+    this.surface.close();
     this.server.stopListening();
     this.security.stop();
     this.server.closeAll();

@@ -4,10 +4,11 @@ import { brokerSilenceMsMax } from "../cluster/replication/replication.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { toAnyAddress } from "../peers/any_address.ts";
 import { ClientConnection } from "../peers/connection.ts";
-import { PeerConnections } from "../peers/peer_connections.ts";
+import { type PeerConnection, PeerConnections } from "../peers/peer_connections.ts";
 import { interBrokerListener } from "./network/listeners.ts";
 import { nodeClientId } from "./node_client_id.ts";
 import type { NodeSecurity } from "./node_security.ts";
+import { BrokerConnections } from "./surface/broker_connections.ts";
 import { IdleConnections } from "./surface/idle_connections.ts";
 import type { World } from "./world.ts";
 
@@ -40,8 +41,7 @@ export class NodePeers {
   private readonly brokerAddress: (id: number) => Address | undefined;
   /** Those that were opened so and wait for somebody. */
   readonly idle = new IdleConnections();
-  /** Opens a further connection to a broker, for whoever must not keep others waiting. */
-  readonly openBroker: (address: Address) => Promise<ClientConnection>;
+  private readonly clientConnections: BrokerConnections;
 
   constructor(private readonly options: NodePeersOptions) {
     const { nodeId, config, world, image, security, controllerAddress } = options;
@@ -88,7 +88,13 @@ export class NodePeers {
     this.brokerAddress = (id) =>
       image().brokers.get(id)?.endpoints.find(({ name }) => name === listener);
     this.brokers = connections("brokers", requestMs, this.brokerAddress, silenceMs);
-    this.openBroker = opener("brokers", requestMs);
+    const connect = opener("brokers", requestMs);
+    this.clientConnections = new BrokerConnections({ connect, image, listener });
+  }
+
+  /** Opens a further connection to a broker, for whoever must not keep others waiting. */
+  openBroker(address: Address): Promise<PeerConnection> {
+    return this.clientConnections.open(address);
   }
 
   /** Whether the machine of a broker says that nobody listens at its address. */
@@ -116,6 +122,7 @@ export class NodePeers {
   /** Follows a change of the brokers: nobody goes on waiting for one that the controller has fenced. */
   onImage({ brokers }: MetadataImage): void {
     this.idle.clear(); // Who is gone does not always say so.
+    this.clientConnections.closeFenced();
     this.brokers.leave((id) => brokers.get(id)?.fenced !== false);
   }
 

@@ -13,6 +13,9 @@ import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/sc
 import { parseVersions } from "../protocol/schema/versions.ts";
 import { ClientConnection, ConnectionError } from "../peers/connection.ts";
 import type { PeerConnection } from "../peers/peer_connections.ts";
+import { type Address, keyOf, type Node, parseAddress } from "./address.ts";
+import { CONNECT_HEDGE_MS, hedge } from "./hedge.ts";
+import { STALL_MS, StallWatch } from "./stall_watch.ts";
 
 /** How often something that may pass is tried again, and how long in between, in milliseconds. */
 const ATTEMPTS_MAX = 20;
@@ -31,7 +34,10 @@ export interface ClusterOptions {
   readonly clock?: Clock;
   /** How connections are made; over the machine's own network unless given. */
   readonly connect?: Connect;
-  /** The same for whoever needs no socket, such as a client within the broker's own process. */
+  /**
+   * Opens connections for a client inside a broker's process. They must fail by themselves once the
+   * other broker is fenced, because such a client does not poll the metadata to find that out.
+   */
   readonly open?: (address: Address) => Promise<PeerConnection>;
 }
 
@@ -41,28 +47,6 @@ export type TopicMetadata = DecodedMetadata["topics"][number];
 interface Broker {
   readonly connection: PeerConnection;
   readonly versions: ReadonlyMap<number, { readonly min: number; readonly max: number }>;
-}
-
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-}
-
-/** A broker by its id, and where it is reached. */
-export interface Node extends Address {
-  readonly id: number;
-}
-
-/** An address that is none. */
-export class AddressError extends Error {
-  override name = "AddressError";
-}
-
-/** Parses `host:port`. Throws `AddressError`. */
-export function parseAddress(text: string): Address {
-  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d+)$/.exec(text.trim());
-  if (match === null) throw new AddressError(`"${text}" is not of the form host:port`);
-  return { host: match[1] ?? match[2], port: Number(match[3]) };
 }
 
 /** Throws the error that a code stands for; nothing for 0. An empty message is as good as none. */
@@ -83,12 +67,25 @@ export class ClusterClient {
   private readonly addresses = new Map<number, Address>();
   private readonly topics = new Map<string, TopicMetadata>();
   private readonly coordinators = new Map<string, Node>();
+  /** Connections whose first response is outstanding. */
+  private readonly handshakes = new Set<PeerConnection>();
+  /** The broker that last responded to a request that any broker can serve. */
+  private preferred: Address | null = null;
+  private readonly clock: Clock;
+  private readonly stalls: StallWatch | null;
 
-  constructor(private readonly options: ClusterOptions) {}
+  constructor(private readonly options: ClusterOptions) {
+    this.clock = options.clock ?? systemClock;
+    this.stalls = options.open !== undefined ? null : new StallWatch({
+      clock: this.clock,
+      liveBrokers: (except) => this.liveBrokers(except),
+      disconnect: (key) => this.brokers.get(key)?.connection.close(),
+    });
+  }
 
   /** The broker at an address; whoever asks for it at the same time gets the same connection. */
   private broker(address: Address): Promise<Broker> {
-    const key = `${address.host}:${address.port}`;
+    const key = keyOf(address);
     const known = this.brokers.get(key);
     if (known !== undefined && !known.connection.isClosed) return Promise.resolve(known);
     const opening = this.opening.get(key) ?? this.open(address)
@@ -109,7 +106,9 @@ export class ClusterClient {
 
   private async open(address: Address): Promise<Broker> {
     const connection = await this.connect(address);
+    this.handshakes.add(connection);
     try {
+      if (this.closed) throw new ConnectionError("the client is closed");
       const answer = await connection.request(ApiVersions, API_VERSIONS_VERSION, {
         clientSoftwareName: "takhin",
         clientSoftwareVersion: "1",
@@ -126,23 +125,82 @@ export class ClusterClient {
     } catch (error) {
       connection.close();
       throw error;
+    } finally {
+      this.handshakes.delete(connection);
     }
   }
 
-  /** Any broker that can be reached, one that is connected already before others. */
-  private async anyBroker(): Promise<Broker> {
-    for (const broker of this.brokers.values()) if (!broker.connection.isClosed) return broker;
+  /** Every known address, starting with those that have an open connection. */
+  private candidates(): Address[] {
     const bootstrap = this.options.bootstrapServers.split(",").map(parseAddress);
-    let failure: unknown;
-    for (const address of [...this.addresses.values(), ...bootstrap]) {
-      try {
-        return await this.broker(address);
-      } catch (error) {
-        if (!(error instanceof ConnectionError)) throw error;
-        failure = error;
-      }
+    const all = [
+      ...this.preferred ? [this.preferred] : [],
+      ...this.addresses.values(),
+      ...bootstrap,
+    ];
+    const unique = [...new Map(all.map((address) => [keyOf(address), address])).values()];
+    return unique.sort((a, b) => Number(this.isOpen(b)) - Number(this.isOpen(a)));
+  }
+
+  private isOpen(address: Address): boolean {
+    return this.brokers.get(keyOf(address))?.connection.isClosed === false;
+  }
+
+  /** Runs a repeatable operation on the first of the brokers that responds, and prefers it from now on. */
+  private async onAny<T>(
+    candidates: readonly Address[],
+    run: (broker: Broker) => T | Promise<T>,
+  ): Promise<{ address: Address; result: T }> {
+    const attempt = async (address: Address) => ({
+      address,
+      result: await run(await this.broker(address)),
+    });
+    const delayMs = candidates.some((each) => this.isOpen(each)) ? STALL_MS : CONNECT_HEDGE_MS;
+    const first = await hedge(candidates, attempt, this.clock, this.stalls ? delayMs : Infinity);
+    this.preferred = first.address;
+    return first;
+  }
+
+  private async liveBrokers(except: string): Promise<string[]> {
+    // A bootstrap address comes last, because it may be another name of the stalled broker.
+    const others = this.candidates().filter((address) => keyOf(address) !== except)
+      .sort((a, b) => Number(this.isAdvertised(b)) - Number(this.isAdvertised(a)));
+    const { result } = await this.onAny(
+      others,
+      (broker) => this.send(broker, Metadata, { topics: [] }),
+    );
+    return result.brokers.map(keyOf);
+  }
+
+  private isAdvertised(address: Address): boolean {
+    return this.addresses.values().some((each) => keyOf(each) === keyOf(address));
+  }
+
+  /** Sends a request to a broker's advertised address. Throws `ConnectionError` if it hangs and is fenced. */
+  private async sendTo<Q extends Fields, S extends Fields>(
+    address: Address,
+    api: Api<Q, S>,
+    body: Draft<Message<Q>>,
+    versionMax?: number,
+  ): Promise<Decoded<Message<S>>> {
+    let isAbandoned = false;
+    const response = this.broker(address).then((broker) => {
+      if (isAbandoned) throw new ConnectionError("the request was abandoned while connecting");
+      return this.send(broker, api, body, versionMax);
+    });
+    const { maxWaitMs = 0 } = body as { maxWaitMs?: number };
+    try {
+      return await (this.stalls?.watch(keyOf(address), maxWaitMs, response) ?? response);
+    } catch (error) {
+      isAbandoned = true;
+      if (error instanceof ConnectionError) this.forgetRoutes();
+      throw error;
     }
-    throw failure;
+  }
+
+  /** Checks now, instead of when they are overdue, whether pending requests wait for a fenced broker. */
+  checkPendingRequests(): void {
+    this.stalls?.checkAll();
   }
 
   private async send<Q extends Fields, S extends Fields>(
@@ -171,7 +229,14 @@ export class ClusterClient {
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
-    return this.send(await this.anyBroker(), api, body);
+    if (api.key === Metadata.key || api.key === FindCoordinator.key) {
+      return (await this.onAny(this.candidates(), (broker) => this.send(broker, api, body))).result;
+    }
+    // Other requests may change something, so only the connection attempts are hedged.
+    const { address, result: broker } = await this.onAny(this.candidates(), (broker) => broker);
+    return this.isAdvertised(address)
+      ? this.sendTo(address, api, body)
+      : this.send(broker, api, body);
   }
 
   /** Asks the leader of a partition. Throws a retriable `KafkaError` where there is none. */
@@ -182,17 +247,17 @@ export class ClusterClient {
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
     const [leader] = (await this.leaders(topic, [partition])).keys();
-    return this.send(await this.broker(this.addresses.get(leader)!), api, body);
+    return this.sendTo(this.addresses.get(leader)!, api, body);
   }
 
   /** Asks a certain broker, in no newer version than `versionMax`. */
-  async askNode<Q extends Fields, S extends Fields>(
+  askNode<Q extends Fields, S extends Fields>(
     node: Node,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
     versionMax?: number,
   ): Promise<Decoded<Message<S>>> {
-    return this.send(await this.broker(node), api, body, versionMax);
+    return this.sendTo(node, api, body, versionMax);
   }
 
   /**
@@ -206,7 +271,7 @@ export class ClusterClient {
     versionMax?: number,
   ): Promise<Decoded<Message<S>>> {
     const node = await this.coordinator(groupId);
-    return this.send(await this.broker(node), api, body, versionMax);
+    return this.sendTo(node, api, body, versionMax);
   }
 
   /** Who coordinates a group, as last told. Throws as `askCoordinator` does. */
@@ -280,22 +345,26 @@ export class ClusterClient {
    * coordinators is asked for anew.
    */
   async retrying<T>(run: () => Promise<T>): Promise<T> {
-    const { clock = systemClock } = this.options;
     for (let attempt = 1;; attempt++) {
       try {
         return await run();
       } catch (error) {
         if (!mayPass(error) || attempt === ATTEMPTS_MAX) throw error;
-        this.topics.clear();
-        this.coordinators.clear();
-        await pause(clock, RETRY_MS);
+        this.forgetRoutes();
+        await pause(this.clock, RETRY_MS);
       }
     }
+  }
+
+  private forgetRoutes(): void {
+    this.topics.clear();
+    this.coordinators.clear();
   }
 
   close(): void {
     this.closed = true;
     for (const { connection } of this.brokers.values()) connection.close();
+    for (const connection of this.handshakes) connection.close();
     this.brokers.clear();
   }
 
@@ -304,5 +373,6 @@ export class ClusterClient {
   }
 }
 
+export { type Address, AddressError, type Node, parseAddress } from "./address.ts";
 export { ConnectionError };
 export type { MetadataResponse };

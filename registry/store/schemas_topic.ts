@@ -6,8 +6,9 @@
 import { type ClusterClient, mayPass, requireNoError } from "../../client/cluster.ts";
 import { fetchBatches } from "../../client/fetch.ts";
 import { EARLIEST, LATEST, listOffset } from "../../client/reader.ts";
+import { RECHECK_MS } from "../../client/stall_watch.ts";
 import { CLEANUP_POLICY, SCHEMAS, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
-import { type Clock, pause } from "../../lib/clock.ts";
+import { type Clock, every, pause } from "../../lib/clock.ts";
 import type { LogOutput } from "../../lib/log_output.ts";
 import type { Pacer, Steps } from "../../lib/pacer.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -155,9 +156,16 @@ export class SchemasTopic {
       this.waiters = this.waiters.filter((each) => each !== waiter);
       reject(new KafkaError("REQUEST_TIMED_OUT", `${SCHEMAS_TOPIC} could not be read in time`));
     });
+    // The records exist, so the reader's long poll should have returned: its broker may hang.
+    const checks = every(
+      this.options.clock,
+      RECHECK_MS,
+      () => this.readerCluster.checkPendingRequests(),
+    );
     try {
       await promise;
     } finally {
+      checks.cancel();
       timer.cancel();
     }
   }

@@ -1,0 +1,68 @@
+/**
+ * Opens the connections of in-process clients to other brokers, and fails them as soon as this node's
+ * metadata shows that the broker is fenced. A hung broker would never close them.
+ */
+import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
+import type { Address } from "../../client/cluster.ts";
+import { hostPort } from "../../lib/ip_address.ts";
+import { ConnectionError } from "../../peers/connection.ts";
+import type { PeerConnection } from "../../peers/peer_connections.ts";
+
+export interface BrokerConnectionsOptions {
+  readonly connect: (address: Address) => Promise<PeerConnection>;
+  readonly image: () => MetadataImage;
+  /** The name of the inter-broker listener. */
+  readonly listener: string;
+}
+
+interface Link {
+  readonly address: Address;
+  /** Rejects the attempt to connect, unless it has ended. */
+  readonly abort: (error: Error) => void;
+  connection: PeerConnection | null;
+}
+
+export class BrokerConnections {
+  private readonly links = new Set<Link>();
+
+  constructor(private readonly options: BrokerConnectionsOptions) {}
+
+  /** Rejects with `ConnectionError`, also if the broker is fenced or becomes so meanwhile. */
+  open(address: Address): Promise<PeerConnection> {
+    if (!this.isUnfenced(address)) return Promise.reject(fencedError(address));
+    for (const link of this.links) if (link.connection?.isClosed) this.links.delete(link);
+    const { promise, resolve, reject } = Promise.withResolvers<PeerConnection>();
+    const link: Link = { address, abort: reject, connection: null };
+    this.links.add(link);
+    this.options.connect(address).then((connection) => {
+      if (!this.links.has(link)) return connection.close();
+      resolve(link.connection = connection);
+    }, (error) => {
+      this.links.delete(link);
+      reject(error);
+    });
+    return promise;
+  }
+
+  /** Call it after each change of the brokers. */
+  closeFenced(): void {
+    for (const link of this.links) {
+      if (this.isUnfenced(link.address)) continue;
+      this.links.delete(link);
+      link.abort(fencedError(link.address));
+      link.connection?.close();
+    }
+  }
+
+  private isUnfenced({ host, port }: Address): boolean {
+    const { image, listener } = this.options;
+    return image().brokers.values().some(({ fenced, endpoints }) =>
+      !fenced &&
+      endpoints.some((each) => each.name === listener && each.host === host && each.port === port)
+    );
+  }
+}
+
+function fencedError({ host, port }: Address): ConnectionError {
+  return new ConnectionError(`the broker at ${hostPort(host, port)} is fenced`);
+}

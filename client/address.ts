@@ -1,0 +1,25 @@
+/** The addresses of brokers. */
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** A broker by its id, and where it is reached. */
+export interface Node extends Address {
+  readonly id: number;
+}
+
+/** An address that is none. */
+export class AddressError extends Error {
+  override name = "AddressError";
+}
+
+/** Parses `host:port`. Throws `AddressError`. */
+export function parseAddress(text: string): Address {
+  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d+)$/.exec(text.trim());
+  if (match === null) throw new AddressError(`"${text}" is not of the form host:port`);
+  return { host: match[1] ?? match[2], port: Number(match[3]) };
+}
+
+export const keyOf = ({ host, port }: Address) => `${host}:${port}`;
