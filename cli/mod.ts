@@ -15,6 +15,7 @@ import { debugBundle } from "./debug_bundle.ts";
 import { dumpLog } from "./dump_log.ts";
 import { exportCommand } from "./export.ts";
 import { groupDelete, groupDescribe, groupList, groupMembers } from "./group.ts";
+import { importCommand } from "./import.ts";
 import { logRepair } from "./log_repair.ts";
 import { produce } from "./produce.ts";
 import { groupResetOffsets } from "./reset_offsets.ts";
@@ -36,6 +37,7 @@ export const COMMANDS: readonly Command[] = [
   topicAlter,
   produce,
   consume,
+  importCommand,
   exportCommand,
   groupList,
   groupDescribe,

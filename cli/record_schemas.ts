@@ -1,16 +1,13 @@
-/** `--schema` of `produce` and `consume`: data as JSON, written and read by the schemas of the registry. */
+/** The schema options of `produce` and `import`. */
+import type { ImportSchemas } from "../client/record_files/import_types.ts";
 import { ArgumentError, type Arguments } from "../lib/args.ts";
-import type { RecordInput } from "../protocol/records/builder.ts";
-import type { Record } from "../protocol/records/read.ts";
+import { systemClock } from "../lib/clock.ts";
 import { RegistryError } from "../registry/core/errors.ts";
-import { SchemaDataError } from "../registry/schemas/parsed_schema.ts";
-import type { RegisteredSchema, Serdes } from "../registry/serdes.ts";
-import type { DecodedRecord } from "./record_text.ts";
+import { type PartOptions, RegistrySchemas } from "../registry/import_schemas.ts";
+import { type RegisteredSchema, Serdes } from "../registry/serdes.ts";
+import { withRegistry } from "./schema_registry.ts";
 
 const LATEST = -1;
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 /** Throws `ArgumentError`. */
 async function schemaNamed(
@@ -28,60 +25,39 @@ async function schemaNamed(
   }
 }
 
-/** Encodes keys and values of records, as far as the options say so. */
-export async function recordEncoder(
+/** Throws `ArgumentError`. */
+async function partOptions(
   args: Arguments,
   serdes: Serdes,
-): Promise<(record: RecordInput) => RecordInput> {
-  const [value, key] = await Promise.all((["schema", "key-schema"] as const).map((option) => {
-    const name = args.text(option);
-    return name === undefined ? null : schemaNamed(serdes, name, option);
-  }));
-  const encode = (schema: RegisteredSchema | null, bytes: Uint8Array | null | undefined) =>
-    schema === null || bytes == null ? bytes : encoded(serdes, schema, decoder.decode(bytes));
-  return (record) => ({
-    ...record,
-    key: encode(key, record.key),
-    value: encode(value, record.value),
-  });
+  prefix: "" | "key-",
+): Promise<PartOptions> {
+  const name = args.text(`${prefix}schema`);
+  const message = args.text(`${prefix}message`);
+  const messageOption = `--${prefix}message`;
+  if (name === undefined) return { message, messageOption };
+  const schema = await schemaNamed(serdes, name, `${prefix}schema`);
+  const names = schema.parsed.messageNames?.();
+  if (message === undefined || names?.includes(message)) return { schema, message, messageOption };
+  throw new ArgumentError(
+    names === undefined
+      ? `${messageOption} requires a Protobuf schema, but ${name} is ${schema.type}`
+      : `${messageOption}: ${name} has no message ${message}; it has ${names.join(", ")}`,
+  );
 }
 
-/** Text may stand without quotes where the schema takes text. Throws `ArgumentError`. */
-function encoded(serdes: Serdes, schema: RegisteredSchema, json: string): Uint8Array {
-  try {
-    return serdes.encode(schema, json);
-  } catch (error) {
-    if (!(error instanceof SchemaDataError)) throw error;
-    try {
-      return serdes.encode(schema, JSON.stringify(json));
-    } catch {
-      throw new ArgumentError(error.message); // What is wrong with it as JSON says more.
-    }
-  }
-}
-
-/** Has the data of records in JSON, where a schema of the registry fits it. */
-export function recordDecoder(
-  serdes: Serdes,
+/** Resolves the schema options. The registry is not contacted until an option or a record refers to it. */
+export function withImportSchemas<T>(
+  args: Arguments,
   topic: string,
-): (records: readonly Record[]) => Promise<readonly DecodedRecord[]> {
-  const read = async (bytes: Uint8Array | null, isKey: boolean, record: Record) => {
-    if (bytes === null) return null;
-    const headers = record.headers.map(([name, value]) => [decoder.decode(name), value] as const);
-    return (await serdes.decode(bytes, topic, isKey, headers))?.json ?? null;
-  };
-  return async (records) => {
-    const decoded: DecodedRecord[] = [];
-    for (const record of records) {
-      const key = await read(record.key, true, record);
-      const value = await read(record.value, false, record);
-      decoded.push({
-        ...record,
-        key: key === null ? record.key : encoder.encode(key),
-        value: value === null ? record.value : encoder.encode(value),
-        json: { key: key !== null, value: value !== null },
-      });
-    }
-    return decoded;
-  };
+  run: (openSchemas: () => Promise<ImportSchemas>) => Promise<T>,
+): Promise<T> {
+  return withRegistry(args, async (registry) => {
+    const serdes = new Serdes(registry, () => systemClock.monotonic());
+    const options = {
+      ...{ registry, serdes, topic, idInHeader: args.text("schema-id-in") === "header" },
+      key: await partOptions(args, serdes, "key-"),
+      value: await partOptions(args, serdes, ""),
+    };
+    return await run(() => Promise.resolve(new RegistrySchemas(options)));
+  });
 }

@@ -137,13 +137,13 @@ Deno.test("produce: every codec is written as asked for", async () => {
 Deno.test("produce: a line that is wrong is named, and the others are written", async () => {
   await using stage = await Stage.open();
   const broken = await stage.produce(
-    '{"value":"a"}\n\n{"value":"b"}\n{value}\n{"vlaue":"x"}\n{"partition":9}\n{"value":"c"}\n',
+    '{"value":"a"}\n\n{"value":"b"}\n{value}\n{"vlaue":"x"}\n{"partition":9,"value":""}\n{"value":"c"}\n',
     "--json",
   );
   assertEquals([broken.code, broken.out], [1, ""]);
   const [json, field, partition, written] = lines(broken.err);
-  assert(json.startsWith("takhin: line 4: not JSON"), json);
-  assert(field.startsWith('takhin: line 5: unknown field "vlaue"'), field);
+  assert(json.startsWith("takhin: line 4: The record is not valid JSON"), json);
+  assert(/^takhin: line 5: .*"vlaue"/.test(field), field);
   assertEquals(partition, "takhin: line 6: t has partitions 0 to 0, not 9");
   assertEquals(written, "3 records written to t.");
   assertEquals(await readValues(stage.client, "t"), ["a", "b", "c"]);
@@ -158,7 +158,7 @@ Deno.test("produce: an input that is something else is given up", async () => {
   await using stage = await Stage.open();
   const { code, err } = await stage.produce("a:1\n" + "b\n".repeat(1000), "-K", ":");
   assertEquals(code, 1);
-  assertEquals(lines(err).length, 102);
+  assertEquals(lines(err).length, 103);
   assert(err.includes("stopped after 100 lines that cannot be written"), err);
   assertEquals(await readValues(stage.client, "t"), ["1"]);
 });
@@ -175,8 +175,13 @@ Deno.test("produce: what the broker refuses is named, its neighbours are written
   const configs = { "cleanup.policy": "compact", "max.message.bytes": "1000" };
   await createTopic(stage.client, "compacted", { configs });
   const path = `${stage.node.folder}.lines`;
-  const records = [{ key: "a" }, { value: "no key" }, { key: "b", value: "x".repeat(2000) }];
-  const text = [...records, { key: "c" }].map((record) => JSON.stringify(record)).join("\n");
+  const records = [{ key: "a", value: null }, { value: "no key" }, {
+    key: "b",
+    value: "x".repeat(2000),
+  }];
+  const text = [...records, { key: "c", value: "" }].map((record) => JSON.stringify(record)).join(
+    "\n",
+  );
   await Deno.writeTextFile(path, text);
   const server = `127.0.0.1:${stage.node.port}`;
   const { code, err } = await run("produce", "compacted", "-b", server, "--json", "-f", path);

@@ -19,12 +19,29 @@ const LOST: readonly number[] = [
   ErrorCode.UNKNOWN_PRODUCER_ID,
 ];
 
+/** After any other failure, the leader may have appended the batch. */
+const NOT_APPENDED: readonly number[] = [
+  ErrorCode.LEADER_NOT_AVAILABLE,
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+  ErrorCode.INVALID_TOPIC_EXCEPTION,
+  ErrorCode.INVALID_RECORD,
+  ErrorCode.INVALID_TIMESTAMP,
+  ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+  ErrorCode.SASL_AUTHENTICATION_FAILED,
+  ...TOO_LARGE,
+  ...LOST,
+];
+
 /** Told what became of the records of a batch. */
 export interface BatchOutcome<R extends RecordInput> {
   /** They have the offsets from `baseOffset` on. `logAppendTimeMs` is -1 where their own times count. */
   written(records: readonly R[], baseOffset: number, logAppendTimeMs: number): void;
   /** The broker will never take this one; the others are written. */
   refused(record: R, error: KafkaError): void;
+  /** Called with true before the records are sent, and with false if no attempt so far can have written them. */
+  inDoubt?(records: readonly R[], isInDoubt: boolean): void;
 }
 
 export interface BatchWriterOptions {
@@ -44,7 +61,7 @@ export class BatchWriter {
     outcome: BatchOutcome<R>,
   ): Promise<void> {
     const count = records.length;
-    const result = await this.produce(partition, records);
+    const result = await this.produce(partition, records, outcome);
     if (result.errorCode === ErrorCode.NONE) {
       const { topic, identity } = this.options;
       identity.wrote(topic, partition, count);
@@ -70,7 +87,11 @@ export class BatchWriter {
   }
 
   /** The leader's answer, which tells no error that may pass. */
-  private async produce(partition: number, records: readonly RecordInput[]) {
+  private async produce<R extends RecordInput>(
+    partition: number,
+    records: readonly R[],
+    outcome: BatchOutcome<R>,
+  ) {
     const { cluster, topic, identity, compression = Compression.NONE } = this.options;
     const batch = buildBatch(records, {
       compression,
@@ -78,9 +99,15 @@ export class BatchWriter {
       producerEpoch: identity.producerEpoch,
       baseSequence: identity.sequence(topic, partition),
     });
+    let attemptsInDoubt = 0;
+    const failed = (code: number) => {
+      if (NOT_APPENDED.includes(code) && --attemptsInDoubt === 0) outcome.inDoubt?.(records, false);
+    };
     try {
       return await cluster.retrying(async () => {
         const { topicId } = await cluster.topic(topic);
+        attemptsInDoubt++;
+        outcome.inDoubt?.(records, true);
         const answer = await cluster.askLeader(topic, partition, Produce, {
           acks: ACKS_ALL,
           timeoutMs: PRODUCE_TIMEOUT_MS,
@@ -89,8 +116,12 @@ export class BatchWriter {
             topicId,
             partitionData: [{ index: partition, records: batch }],
           }],
+        }).catch((error) => {
+          if (error instanceof KafkaError) failed(error.code);
+          throw error;
         });
         const result = answer.responses[0].partitionResponses[0];
+        failed(result.errorCode);
         if (isRetriable(result.errorCode)) requireNoError(result.errorCode, result.errorMessage);
         return result;
       });

@@ -131,6 +131,11 @@ export class Producer {
     });
   }
 
+  /** Waits for the batches in flight, so that the deliveries are final after a failure. */
+  async settle(): Promise<void> {
+    await Promise.allSettled(this.queues.map(({ sending }) => sending));
+  }
+
   /** Sends everything that waits. Throws the first failure. */
   async flush(): Promise<void> {
     for (let i = 0; i < this.queues.length; i++) await this.dispatch(i);

@@ -3,6 +3,7 @@ import type { Mount } from "../broker/surface.ts";
 
 export const CONSOLE: Mount = {
   path: "",
+  takesUploads: /^\/api\/v1\/topics\/[^/]+\/import$/,
   async open(surface) {
     const { openConsole } = await import("./http/app.ts");
     return openConsole(surface);

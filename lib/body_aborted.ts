@@ -1,4 +1,8 @@
-/** Reading an HTTP request body failed because of its sender. The HTTP server replaces the handler's response. */
+/** Reading an HTTP request body failed because of its sender. Except for uploads, the HTTP server replaces the response. */
 export class BodyAbortedError extends Error {
   override name = "BodyAbortedError";
+
+  constructor(message: string, readonly status = 400) {
+    super(message);
+  }
 }

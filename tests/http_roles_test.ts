@@ -33,6 +33,8 @@ const API: Readonly<Record<string, Wish>> = {
   "post /topics/{topic}/import": {
     ...{ needs: "write", type: "application/jsonl", body: { value: { data: "a" } } },
   },
+  "get /imports": { needs: "write" },
+  "get /imports/{id}": { needs: "write", status: 404 },
   "post /topics/{topic}/resend": { needs: "write", query: DRY, body: {} },
   "get /topics/{topic}/records": { needs: "read" },
   "get /topics/{topic}/records/{partition}/{offset}": { needs: "read" },

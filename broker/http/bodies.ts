@@ -12,6 +12,9 @@ const BYTES_IN_FLIGHT_MAX = 256 * 1024 * 1024;
 const TIMEOUT_MS = 30_000;
 const BYTES_PER_SECOND_MIN = 16 * 1024;
 
+/** An upload cannot save up more waiting time than this, however much of it has arrived. */
+const UPLOAD_TIMEOUT_MS_MAX = 5 * 60_000;
+
 export interface BodyRefusal {
   readonly status: 400 | 408 | 413 | 503;
   readonly message: string;
@@ -71,7 +74,7 @@ export class Bodies {
     private readonly clock: Clock,
   ) {}
 
-  /** A body that exceeds the shared budget would otherwise fail halfway, after an import has written part of it. */
+  /** A body that exceeds the shared budget would otherwise fail halfway. */
   private get limit(): number {
     return Math.min(this.bytesMax(), BYTES_IN_FLIGHT_MAX);
   }
@@ -91,10 +94,16 @@ export class Bodies {
     if (Number(length) > this.limit) return this.tooLarge();
     const isEmpty = length === "0" || request.method === "GET" || request.method === "HEAD";
     if (isEmpty || request.body === null) return { request, failure: () => null, done() {} };
-    return this.counted(request, onRead);
+    return this.counted(request, onRead, true);
   }
 
-  private counted(request: Request, onRead: () => void): BoundedRequest {
+  /** Admits a body that the handler processes as it arrives, so that only the timeout applies. */
+  admitUpload(request: Request, onRead: () => void): BoundedRequest {
+    if (request.body === null) return { request, failure: () => null, done() {} };
+    return this.counted(request, onRead, false);
+  }
+
+  private counted(request: Request, onRead: () => void, isBuffered: boolean): BoundedRequest {
     const { clock, incomplete } = this;
     let source: ReadableStreamDefaultReader<Uint8Array> | null = null;
     let target: ReadableStreamDefaultController<Uint8Array>;
@@ -113,14 +122,14 @@ export class Bodies {
       abort(refusal) {
         failure = refusal;
         release();
-        target.error(new BodyAbortedError(refusal.message));
+        target.error(new BodyAbortedError(refusal.message, refusal.status));
       },
     };
     const pull = async () => {
       if (source === null) {
         onRead();
         source = request.body!.getReader();
-        if (!isReleased) incomplete.add(upload);
+        if (!isReleased && isBuffered) incomplete.add(upload);
       }
       const startMs = clock.monotonic();
       timer = clock.schedule(remainingMs, () => upload.abort(TOO_SLOW));
@@ -133,8 +142,12 @@ export class Bodies {
         incomplete.delete(upload);
         return target.close();
       }
-      upload.bytes += value.length;
       remainingMs += value.length / BYTES_PER_SECOND_MIN * 1000 - (clock.monotonic() - startMs);
+      if (!isBuffered) {
+        remainingMs = Math.min(remainingMs, UPLOAD_TIMEOUT_MS_MAX);
+        return target.enqueue(value);
+      }
+      upload.bytes += value.length;
       // A streaming response may read on after its handler has returned.
       if (!isReleased) this.inFlight += value.length;
       if (upload.bytes > this.limit) upload.abort(this.tooLarge());

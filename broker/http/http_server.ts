@@ -26,6 +26,8 @@ export interface HttpHandler {
   (request: Request, place: Place): Response | Promise<Response>;
   /** Matches the paths whose bodies may be endless. The handler limits those itself. */
   readonly takesStreams?: RegExp;
+  /** Matches the paths whose POST bodies may have any size. The handler bounds its memory and reports aborted bodies. */
+  readonly takesUploads?: RegExp;
 }
 
 export type HttpRoutes = ReadonlyMap<string, HttpHandler>;
@@ -160,6 +162,14 @@ export class HttpServer {
     if (handler === undefined) return refusal(404, `There is nothing at ${url.pathname}.`);
     const request = asSent(received, place);
     if (handler.takesStreams?.test(path) || !hasBody(request)) return await handler(request, place);
+    if (request.method === "POST" && handler.takesUploads?.test(path)) {
+      const upload = this.bodies.admitUpload(request, connection.allowBody);
+      try {
+        return await handler(upload.request, place);
+      } finally {
+        upload.done();
+      }
+    }
     const bounded = this.bodies.admit(request, connection.allowBody);
     if ("status" in bounded) return bodyRefusal(bounded);
     try {

@@ -82,7 +82,8 @@ export class Mounts {
         if (--this.underWay === 0) this.onIdle?.();
       }
     };
-    return Object.assign(handle, { takesStreams: mount.takesStreams });
+    const { takesStreams, takesUploads } = mount;
+    return Object.assign(handle, { takesStreams, takesUploads });
   }
 
   /** Has streams end, and requests that are under way be answered: while the node can still do that. */

@@ -62,6 +62,8 @@ export interface Mount {
    * bodies are subject to the node's limits on size, memory and time.
    */
   readonly takesStreams?: RegExp;
+  /** Matches the paths whose POST bodies may have any size, because the mount holds only a bounded part of them. */
+  readonly takesUploads?: RegExp;
   /**
    * Called with the first request, once the node serves clients: what nobody asks for costs neither time nor
    * memory.

@@ -1,4 +1,4 @@
-/** Records that are taken out of a topic, into one, or from one into others. */
+/** Imports of record files, and replays of dead-letter topics. */
 import { z } from "zod";
 import {
   ApiError,
@@ -11,36 +11,7 @@ import {
   queryList,
   TopicName,
 } from "./common.ts";
-import { Encoding } from "./records.ts";
-import { RecordFilter, SearchRequest } from "./searches.ts";
-
-export const ExportFormat = z.enum(["jsonl", "csv"]);
-export const ExportQuery = z.strictObject({
-  format: ExportFormat.optional().meta({
-    description: "`jsonl`, unless given: a record in JSON on each line. Both can be imported again",
-  }),
-});
-export const ExportRequest = SearchRequest.omit({ limit: true }).meta({ id: "ExportRequest" });
-
-const ExportedContent = z.object({
-  encoding: Encoding.optional(),
-  data: z.string(),
-  truncated: z.literal(false, { error: "only its beginning was written; export it anew" })
-    .optional(),
-  masked: z.literal(false, { error: "something in it was hidden when it was written" }).optional(),
-  schema: z.object({ id: z.number().int() }).nullable().optional(),
-  schemaId: z.number().int().optional(),
-});
-/** A line of an import: of an export, or written by hand. Other fields tell where the record was. */
-export const ExportedRecord = z.object({
-  partition: PartitionIndex.optional(),
-  timestamp: z.union([z.string().regex(/^-?\d{1,16}$/).transform(Number), z.number().int()])
-    .nullable().optional(),
-  key: ExportedContent.nullable().optional(),
-  value: ExportedContent.nullable(),
-  headers: z.array(z.object({ name: z.string(), value: ExportedContent.nullable() })).optional(),
-});
-export type ExportedRecord = z.infer<typeof ExportedRecord>;
+import { RecordFilter } from "./searches.ts";
 
 /** The client chooses it, so that it can poll the import while the upload is in progress. */
 export const ImportId = z.string().regex(/^[\w-]{1,64}$/, {
@@ -193,7 +164,8 @@ export const ImportStatus = ImportReport.extend({
   id: ImportId,
   topic: TopicName,
   state: z.enum(["running", "completed", "failed"]).meta({
-    description: "`resume` is null until the import has completed or failed",
+    description: "While it is running, `resume` is a recent checkpoint: resuming from it skips " +
+      "no record, but repeats those written since",
   }),
   error: ApiError.shape.error.nullable(),
 }).meta({ id: "ImportStatus" });

@@ -11,6 +11,7 @@ import { API_DOCS_FOLDER, ASSETS_FOLDER } from "../assets.ts";
 import { Assets } from "./assets.ts";
 import type { GrpcHandlers } from "../grpc/handlers.ts";
 import type { Live } from "../live/live.ts";
+import { importsOf } from "../records/imports.ts";
 import { closeSearches } from "../search/searches.ts";
 import { closeState, stateOf } from "../state/cluster_state.ts";
 import { ApiContext } from "./context.ts";
@@ -152,6 +153,7 @@ class ConsoleApp implements Mounted {
   close(): void {
     this.live?.close();
     this.grpc?.close();
+    importsOf(this.surface).close();
     closeSearches(this.surface);
     closeState(this.surface);
   }

@@ -1,140 +1,156 @@
-/** Takes in records that were exported, as JSON lines or CSV: what is wrong is told, the others are written. */
+/** Translates between the REST API and the import pipeline: options in, reports and errors out. */
+import type { Surface } from "../../broker/surface.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
-import { Producer } from "../../client/producer.ts";
-import { CsvReader } from "../../lib/csv.ts";
-import type { RecordInput } from "../../protocol/records/builder.ts";
-import type { NewContent } from "../api/records.ts";
-import { ExportedRecord, type Imported } from "../api/transfers.ts";
-import { contentBytes, ContentError, type EncodeBySchema } from "./content_bytes.ts";
-import { csvRecord } from "./record_csv.ts";
-import type { Turns } from "../../lib/turns.ts";
+import { RecordImport } from "../../client/record_files/import.ts";
+import { formatHintOf, tableOptions } from "../../client/record_files/import_options.ts";
+import type { ImportReport as Report } from "../../client/record_files/import_report.ts";
+import type { ImportTarget } from "../../client/record_files/import_target.ts";
+import { ResumeError } from "../../client/record_files/import_token.ts";
+import {
+  type ImportOptionName,
+  type ImportSchemas,
+  InvalidOptionError,
+} from "../../client/record_files/import_types.ts";
+import { readRecordFile } from "../../client/record_files/read.ts";
+import { type ReadOptions, RecordFileError } from "../../client/record_files/types.ts";
+import { BodyAbortedError } from "../../lib/body_aborted.ts";
+import { encodingNamed, TextEncodingError } from "../../lib/text_encoding.ts";
+import { Turns } from "../../lib/turns.ts";
+import { RegistryError } from "../../registry/core/errors.ts";
+import type { FileProblem, ImportQuery, ImportReport } from "../api/transfers.ts";
+import { Problem } from "../http/problem.ts";
 
-/** A line's length, in characters. */
-const LINE_CHARACTERS_MAX = 64 * 1024 * 1024;
-const PROBLEMS_MAX = 100;
+const OPTION_NAMES = {
+  encoding: "encoding=",
+  format: "format=",
+  separator: "separator=",
+  columns: "columns=",
+  table: "table=true",
+  keyColumn: "keyColumn=",
+  types: "types=",
+  dialect: "dialect=",
+  discardTimestamps: "keepTimestamps=false",
+} as const;
 
-export interface ImportOptions {
-  readonly client: ClusterClient;
+function parametersOf(options: readonly ImportOptionName[]): string[] {
+  return options.map((name) => name === "discardTimestamps" ? "keepTimestamps" : name);
+}
+
+/** Throws `Problem`. */
+function readOptionsOf(query: ImportQuery, contentType: string): ReadOptions {
+  const charset = /;\s*charset\s*=\s*"?([^";\s]+)/i.exec(contentType)?.[1];
+  const { encoding = charset, format, separator, columns, dialect } = query;
+  try {
+    return {
+      ...{ separator, columns, dialect, defaultDialect: "export", optionNames: OPTION_NAMES },
+      encoding: encoding === undefined ? undefined : encodingNamed(encoding),
+      format: format === "jsonl" ? "json" : format,
+      formatHint: formatHintOf(contentType.split(";")[0]),
+      table: tableOptions(query, OPTION_NAMES),
+      discardTimestamps: query.keepTimestamps === false,
+      discardPartitions: query.keepPartitions !== true,
+    };
+  } catch (error) {
+    if (!(error instanceof TextEncodingError || error instanceof InvalidOptionError)) throw error;
+    const field = error instanceof InvalidOptionError ? error.option : "encoding";
+    throw new Problem(400, "INVALID_REQUEST", `${field}: ${error.message}.`, field);
+  }
+}
+
+async function openSchemas(
+  surface: Surface,
+  topic: string,
+  { message, keyMessage }: ImportQuery,
+): Promise<ImportSchemas> {
+  const { RegistrySchemas } = await import("../../registry/import_schemas.ts");
+  const { sharedRegistry } = await import("../../registry/registry.ts");
+  const { registryOf } = await import("../../registry/serdes.ts");
+  return new RegistrySchemas({
+    ...{ topic, registry: sharedRegistry(surface), serdes: registryOf(surface) },
+    key: { message: keyMessage, messageOption: "keyMessage=" },
+    value: { message, messageOption: "message=" },
+  });
+}
+
+export interface ImportRequest {
+  readonly cluster: ClusterClient;
   readonly topic: string;
-  readonly format: "jsonl" | "csv";
-  readonly keepPartitions: boolean;
-  readonly keepTimestamps: boolean;
-  readonly encode: EncodeBySchema;
-  /** Milliseconds since 1970. */
-  readonly now: () => number;
-  readonly turns: Turns;
+  readonly target: ImportTarget;
+  readonly query: ImportQuery;
+  readonly contentType: string;
 }
 
-async function* jsonLines(text: AsyncIterable<string>): AsyncGenerator<string> {
-  let rest = "";
-  for await (const piece of text) {
-    const lines = (rest + piece).split("\n");
-    rest = lines.pop()!;
-    if (rest.length > LINE_CHARACTERS_MAX) {
-      throw new ContentError(`A line has more than ${LINE_CHARACTERS_MAX} characters`);
-    }
-    yield* lines;
+/** Throws `Problem`. */
+export function createImport(surface: Surface, request: ImportRequest): RecordImport {
+  const { cluster, topic, target, query, contentType } = request;
+  const { dryRun, prefix: isPrefix, resume: resumeToken, keepPartitions } = query;
+  if (isPrefix && !dryRun) {
+    throw new Problem(400, "INVALID_REQUEST", "prefix: It requires dryRun=true.", "prefix");
   }
-  yield rest;
-}
-
-async function* csvRows(text: AsyncIterable<string>): AsyncGenerator<string[]> {
-  const reader = new CsvReader(LINE_CHARACTERS_MAX);
-  for await (const piece of text) yield* reader.push(piece);
-  yield* reader.end();
-}
-
-/** Each line's number, with what it says or an error. */
-async function* linesOf(
-  text: AsyncIterable<string>,
-  format: ImportOptions["format"],
-): AsyncGenerator<readonly [number, () => unknown]> {
-  let number = 0;
-  if (format === "jsonl") {
-    for await (const line of jsonLines(text)) {
-      number++;
-      if (line.trim() !== "") yield [number, () => JSON.parse(line)];
-    }
-    return;
-  }
-  let columns: readonly string[] | null = null;
-  for await (const row of csvRows(text)) {
-    number++;
-    if (row.length === 1 && row[0] === "") continue;
-    if (columns === null) columns = row;
-    else {
-      const known = columns;
-      yield [number, () => csvRecord(row, known)];
-    }
+  const readOptions = readOptionsOf(query, contentType);
+  try {
+    return new RecordImport({
+      ...{ cluster, topic, target, dryRun, isPrefix, resumeToken, keepPartitions },
+      read: (chunks) => readRecordFile(chunks, readOptions),
+      openSchemas: () => openSchemas(surface, topic, query),
+      clock: surface.clock,
+      turns: new Turns(surface),
+    });
+  } catch (error) {
+    throw asProblem(error);
   }
 }
 
-async function bytesOf(content: ExportedRecord["value"] | undefined, encode: EncodeBySchema) {
-  if (content == null) return null;
-  const { encoding, data, schemaId = content.schema?.id } = content;
-  const written: NewContent = { encoding, data, ...(schemaId === undefined ? {} : { schemaId }) };
-  return await contentBytes(written, encode);
+/** Converts the errors that are specific to an import, and returns all others unchanged. */
+export function asProblem(error: unknown): unknown {
+  if (error instanceof RecordFileError) {
+    return new Problem(409, "INVALID_REQUEST", error.message.replace(/\.?$/, "."));
+  }
+  if (error instanceof ResumeError) {
+    return new Problem(409, "INVALID_REQUEST", `${error.message}.`, "resume");
+  }
+  if (error instanceof BodyAbortedError) {
+    return new Problem(error.status, "INVALID_REQUEST", error.message);
+  }
+  if (error instanceof RegistryError) {
+    const message = `The schema registry cannot be read: ${error.message}.`;
+    return new Problem(503, "BROKER_NOT_AVAILABLE", message);
+  }
+  return error;
 }
 
-async function inputOf(line: ExportedRecord, options: ImportOptions): Promise<RecordInput> {
-  const { encode, keepTimestamps, now } = options;
-  const headers: [Uint8Array, Uint8Array | null][] = [];
-  for (const { name, value } of line.headers ?? []) {
-    headers.push([new TextEncoder().encode(name), await bytesOf(value, encode)]);
-  }
+function fileProblemOf(error: unknown): FileProblem | null {
+  if (!(error instanceof RecordFileError)) return null;
+  const { line, reason: message, options, cause } = error;
+  const encodings = cause instanceof TextEncodingError ? [...cause.candidates] : [];
+  return { line, message, options: parametersOf(options), encodings };
+}
+
+export function reportJson(report: Report, dryRun: boolean, error?: unknown): ImportReport {
+  const { written, bytesRead, records, tombstones, skipped, alreadyWritten, detected } = report;
   return {
-    key: await bytesOf(line.key, encode),
-    value: await bytesOf(line.value, encode),
-    headers,
-    timestamp: keepTimestamps ? line.timestamp ?? now() : now(),
+    written,
+    refused: report.rejected,
+    problems: report.problems.map(({ line, ordinal, message, options }) => (
+      { line, record: ordinal, message, options: parametersOf(options) }
+    )),
+    ...{ dryRun, bytesRead, records, tombstones, skipped, alreadyWritten },
+    warnings: report.warnings.map(({ code, line, message }) => ({
+      code,
+      message: line === null ? message : `Line ${line}: ${message}`,
+      remedy: null,
+      values: line === null ? {} : { line } as Record<string, number>,
+    })),
+    detected: detected && {
+      format: detected.format,
+      encoding: detected.encoding,
+      separator: detected.separator ?? null,
+      columns: detected.columns?.slice() ?? null,
+    },
+    unconfirmed: report.unconfirmedCount,
+    unconfirmedRanges: [...report.unconfirmed],
+    resume: report.resumeToken,
+    preview: [...report.preview],
+    fileProblem: fileProblemOf(error),
   };
-}
-
-/** Throws `ContentError` and `SyntaxError`. */
-function recordOf(read: () => unknown): ExportedRecord {
-  const parsed = ExportedRecord.safeParse(read());
-  if (parsed.success) return parsed.data;
-  const [{ path, message }] = parsed.error.issues;
-  throw new ContentError(path.length === 0 ? message : `${path.join(".")}: ${message}`);
-}
-
-function wordsOf(error: unknown): string {
-  if (error instanceof SyntaxError) return `It is not valid JSON: ${error.message}`;
-  if (error instanceof ContentError) return error.message;
-  throw error;
-}
-
-/** Throws `KafkaError`, and `CsvError` or `ContentError` where nothing more can be read. */
-export async function importRecords(
-  text: AsyncIterable<string>,
-  options: ImportOptions,
-): Promise<Imported> {
-  const { client, topic, keepPartitions, turns } = options;
-  const problems: { line: number; message: string }[] = [];
-  const numbers = new WeakMap<RecordInput, number>();
-  let [written, refused] = [0, 0];
-  const refuse = (line: number, message: string) => {
-    refused++;
-    if (problems.length < PROBLEMS_MAX) problems.push({ line, message });
-  };
-  const producer = new Producer(client, {
-    topic,
-    onRefused: (record, error) => refuse(numbers.get(record)!, error.message),
-  }, ({ count }) => written += count);
-  await producer.start();
-  for await (const [number, read] of linesOf(text, options.format)) {
-    try {
-      const line = recordOf(read);
-      const { partition } = line;
-      const hasPartition = partition !== undefined && partition < producer.partitionCount;
-      const input = await inputOf(line, options);
-      numbers.set(input, number);
-      await producer.send(input, keepPartitions && hasPartition ? partition : undefined);
-    } catch (error) {
-      refuse(number, wordsOf(error));
-    }
-    await turns.next();
-  }
-  await producer.flush();
-  return { written, refused, problems: problems.sort((a, b) => a.line - b.line) };
 }

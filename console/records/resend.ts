@@ -10,6 +10,7 @@ import { EARLIEST, LATEST, listOffsets } from "../../client/reader.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { ResendRequest, Resent } from "../api/transfers.ts";
+import { Problem, problemOf } from "../http/problem.ts";
 import type { Matcher } from "../search/matcher.ts";
 import { fetchStored } from "./fetch_stored.ts";
 import type { Masks } from "./masks.ts";
@@ -57,6 +58,7 @@ function unmaskedTarget(topic: string): string {
 export class Resending {
   private readonly producers = new Map<string, Producer | KafkaError>();
   private readonly counts = new Map<string, number>();
+  private readonly delivered = new Map<string, number>();
   private readonly places = new WeakMap<RecordInput, { partition: number; offset: string }>();
   private readonly problems: { partition: number; offset: string; message: string }[] = [];
   private refused = 0;
@@ -78,9 +80,13 @@ export class Resending {
         : new Map(Object.entries(offsets).map(([key, at]) => [Number(key), Number(at)]));
     const from = await given(request.from, EARLIEST);
     const until = await given(request.until, LATEST);
-    for (const partition of from.keys()) await this.resend(partition, from, until);
-    for (const producer of this.producers.values()) {
-      if (producer instanceof Producer) await producer.flush();
+    try {
+      for (const partition of from.keys()) await this.resend(partition, from, until);
+      for (const producer of this.producers.values()) {
+        if (producer instanceof Producer) await producer.flush();
+      }
+    } catch (error) {
+      throw await this.withProgress(error);
     }
     const isDone = [...from].every(([partition, offset]) => offset >= (until.get(partition) ?? 0));
     return {
@@ -91,6 +97,20 @@ export class Resending {
       problems: this.problems,
       next: isDone ? null : { from: written(from), until: written(until) },
     };
+  }
+
+  /** Adds what was written to an error, because repeating the request duplicates those records. */
+  private async withProgress(error: unknown): Promise<unknown> {
+    const problem = problemOf(error);
+    if (problem === null || this.options.dryRun || this.records === 0) return error;
+    for (const producer of this.producers.values()) {
+      if (producer instanceof Producer) await producer.settle();
+    }
+    const counts = Array.from(this.delivered, ([topic, count]) => `${count} to ${topic}`);
+    const message = `${problem.message} Records that this request has written: ` +
+      `${counts.join(", ") || "none"}, and possibly those of a batch that failed. ` +
+      "Repeating the request writes them again.";
+    return new Problem(problem.status, problem.errorName, message);
   }
 
   private get isFull(): boolean {
@@ -192,7 +212,7 @@ export class Resending {
           this.counts.set(topic, this.counts.get(topic)! - 1);
           this.refuse(partition, offset, `${topic}: ${error.message}`);
         },
-      });
+      }, ({ count }) => this.delivered.set(topic, (this.delivered.get(topic) ?? 0) + count));
       if (!dryRun) await producer.start();
     } catch (error) {
       if (!(error instanceof KafkaError) || !NOWHERE.includes(error.errorName)) throw error;

@@ -1,11 +1,19 @@
 /** Records that come into a topic from a file, or go back to where they came from. */
 import { z } from "zod";
 import { TopicName } from "../../api/common.ts";
-import { Imported, ImportQuery, ResendQuery, ResendRequest, Resent } from "../../api/transfers.ts";
-import { CsvError } from "../../../lib/csv.ts";
-import { ContentError } from "../../records/content_bytes.ts";
-import { encodeBySchema } from "../../records/encode_by_schema.ts";
-import { importRecords } from "../../records/import_records.ts";
+import {
+  ImportId,
+  ImportQuery,
+  ImportReport,
+  ImportStatus,
+  ResendQuery,
+  ResendRequest,
+  Resent,
+} from "../../api/transfers.ts";
+import { findTarget, requireWriteAccess } from "../../../client/record_files/import_target.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import { createImport } from "../../records/import_records.ts";
+import { importsOf } from "../../records/imports.ts";
 import { Resending } from "../../records/resend.ts";
 import { Turns } from "../../../lib/turns.ts";
 import { maskingClientOf, masksOf, viewOf } from "../../records/view_of.ts";
@@ -16,15 +24,17 @@ import { Problem } from "../problem.ts";
 const tag = "Records";
 const params = z.strictObject({ topic: TopicName });
 
-const FORMATS = [[/^application\/(?:jsonl|x-ndjson|json)\b/i, "jsonl"], [
-  /^text\/csv\b/i,
-  "csv",
-]] as const;
+/** A cross-origin page can send these types, or none, without a CORS preflight. */
+const FORM_TYPES = /^\s*(?:$|;|text\/plain|application\/x-www-form-urlencoded)/i;
 
-function formatOf(type: string | null | undefined): "jsonl" | "csv" {
-  const format = FORMATS.find(([pattern]) => pattern.test(type ?? ""))?.[1];
-  if (format !== undefined) return format;
-  const message = 'Say what the body is: "Content-Type: application/jsonl" or "text/csv".';
+/** The content decides the format, so the Content-Type only has to be safe. Throws `Problem`. */
+function requireAcceptableType(headers: Headers): void {
+  const type = headers.get("content-type") ?? "";
+  // The HTTP server has checked Origin. Only old browsers omit it from a POST, so they must pass a preflight.
+  const isUnchecked = !headers.has("origin") && /^Mozilla\//.test(headers.get("user-agent") ?? "");
+  if (!/^\s*multipart\//i.test(type) && !(isUnchecked && FORM_TYPES.test(type))) return;
+  const message =
+    'Send the file itself as the body, with "Content-Type: application/octet-stream".';
   throw new Problem(415, "INVALID_REQUEST", message);
 }
 
@@ -32,39 +42,59 @@ const importAll = operation({
   method: "post",
   path: "/topics/{topic}/import",
   tag,
-  summary: "Import records that were exported",
-  description: "Lines that are wrong are told, and the others are written.",
+  summary: "Import records from a CSV, JSON Lines or JSON file",
+  description: "The body may have any size. Rejected records are listed, and the others are " +
+    "written. If the import fails after it has started, the error response also has all fields " +
+    "of this response, including `written` and `resume`.",
   role: "write",
   params,
   query: ImportQuery,
-  bodyTypes: ["application/jsonl", "text/csv"],
-  answer: Imported,
-  async run({ params: { topic }, query }, { surface, asker, cluster: client, request }) {
-    const { keepPartitions = false, keepTimestamps = true } = query;
-    const format = formatOf(request?.headers.get("content-type"));
-    const revoked = new AbortController();
-    const text = (request?.body ?? new Blob().stream())
-      .pipeThrough(new TextDecoderStream(), { signal: revoked.signal });
-    await client.topic(topic);
-    const unwatch = surface.watchAccess(asker, null, (error) => revoked.abort(error));
-    try {
-      return await importRecords(text, {
-        client,
-        topic,
-        format,
-        keepPartitions,
-        keepTimestamps,
-        encode: encodeBySchema(surface),
-        now: () => surface.clock.now(),
-        turns: new Turns(surface),
-      });
-    } catch (error) {
-      if (!(error instanceof CsvError || error instanceof ContentError)) throw error;
-      throw new Problem(409, "INVALID_REQUEST", `${error.message}.`);
-    } finally {
-      unwatch();
-    }
+  bodyTypes: ["application/jsonl", "application/json", "text/csv", "application/octet-stream"],
+  answer: ImportReport,
+  async run({ params: { topic }, query }, { surface, asker, cluster, request }) {
+    const headers = request?.headers ?? new Headers();
+    requireAcceptableType(headers);
+    const target = await findTarget(cluster, topic);
+    await requireWriteAccess(cluster, topic).catch((error) => {
+      if (error instanceof KafkaError && error.errorName === "TOPIC_AUTHORIZATION_FAILED") {
+        surface.auditOf(asker).denied("Produce", {
+          operation: "WRITE",
+          resource: `Topic:${topic}`,
+        });
+      }
+      throw error;
+    });
+    const contentType = headers.get("content-type") ?? "";
+    const job = createImport(surface, { cluster, topic, target, query, contentType });
+    const { id, dryRun = false, prefix: isPrefix = false } = query;
+    const { status, problem } = await importsOf(surface)
+      .run({ id, asker, topic, dryRun, isPrefix, job }, request?.body ?? new Blob().stream());
+    const { id: _id, topic: _topic, state: _state, error, ...report } = status;
+    if (problem === null) return report;
+    const init = { status: problem.status, headers: { "cache-control": "no-store" } };
+    return Response.json({ error, ...report }, init);
   },
+});
+
+const listImports = operation({
+  method: "get",
+  path: "/imports",
+  tag,
+  summary: "List your running and recent imports on this node",
+  role: "write",
+  answer: z.object({ items: z.array(ImportStatus) }),
+  run: (_, { surface, asker }) => ({ items: importsOf(surface).list(asker) }),
+});
+
+const showImport = operation({
+  method: "get",
+  path: "/imports/{id}",
+  tag,
+  summary: "Get the progress or the outcome of one of your imports on this node",
+  role: "write",
+  params: z.strictObject({ id: ImportId }),
+  answer: ImportStatus,
+  run: ({ params: { id } }, { surface, asker }) => importsOf(surface).find(id, asker),
 });
 
 const resend = operation({
@@ -89,4 +119,4 @@ const resend = operation({
   },
 });
 
-export const TRANSFER_OPERATIONS = [importAll, resend];
+export const TRANSFER_OPERATIONS = [importAll, listImports, showImport, resend];

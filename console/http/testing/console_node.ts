@@ -2,6 +2,7 @@
 import type { Role } from "../../../broker/surface.ts";
 import { type Configs, TestBroker } from "../../../broker/testing/test_broker.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
+import { CONSOLE } from "../../mount.ts";
 import type { Operation } from "../operation.ts";
 import { openConsole } from "../app.ts";
 
@@ -39,7 +40,8 @@ export class ConsoleNode implements AsyncDisposable {
     const node = await TestBroker.start(configs, {
       httpAddress: "127.0.0.1:0",
       mounts: [{
-        path: "",
+        ...CONSOLE,
+        http2: undefined,
         open(surface) {
           const app = openConsole(surface, { onAnswer: requireDeclared });
           return {
