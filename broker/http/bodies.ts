@@ -159,7 +159,13 @@ export class Bodies {
       pull,
       cancel: (reason) => source?.cancel(reason),
     }, { highWaterMark: 0 });
-    return { request: copyOf(request, body), failure: () => failure, done: release };
+    const done = () => {
+      release();
+      // The runtime discards the rest only once it is cancelled, and browsers read no response until it is sent.
+      // Cancelling fails if the client has already disconnected.
+      if (!isBuffered) source?.cancel().catch(() => {});
+    };
+    return { request: copyOf(request, body), failure: () => failure, done };
   }
 
   /** Aborts the largest incomplete bodies while memory is short, so that they cannot block small requests. */
