@@ -18,6 +18,12 @@ const CLOSE_OBJECT = 0x7d;
 const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 const ESCAPE = /["\\/bfnrt]|u[\da-fA-F]{4}/y;
 
+/** Validation records the ends of long values near the root, so that navigation need not scan them again. */
+const INDEXED_CHARACTERS_MIN = 128;
+const INDEXED_DEPTH_MAX = 2;
+
+type Ends = Map<number, number>;
+
 export type JsonKind = "object" | "array" | "string" | "number" | "boolean" | "null";
 
 const KIND_BY_FIRST_CHARACTER: Readonly<Record<string, JsonKind | undefined>> = {
@@ -82,9 +88,11 @@ function checkName(text: string, start: number): number {
 }
 
 /** Returns the end of the value. It does not recurse, so that nesting cannot overflow the stack. */
-function checkValue(text: string, start: number): number {
+function checkValue(text: string, start: number, ends: Ends): number {
   const closers: number[] = [];
+  const starts: number[] = [];
   for (let at = start;;) {
+    starts[closers.length] = at;
     const code = text.charCodeAt(at);
     if (code === OPEN_OBJECT || code === OPEN_ARRAY) {
       const closer = code === OPEN_OBJECT ? CLOSE_OBJECT : CLOSE_ARRAY;
@@ -96,9 +104,15 @@ function checkValue(text: string, start: number): number {
         if (closer === CLOSE_OBJECT) at = checkName(text, at);
         continue;
       }
+      at++;
+      closers.pop();
     } else at = checkScalar(text, at);
     for (;; at++, closers.pop()) {
-      if (closers.length === 0) return at;
+      const depth = closers.length;
+      if (depth === 0) return at;
+      if (depth <= INDEXED_DEPTH_MAX && at - starts[depth] >= INDEXED_CHARACTERS_MIN) {
+        ends.set(starts[depth], at);
+      }
       at = skipSpace(text, at);
       if (text.charCodeAt(at) !== closers[closers.length - 1]) break;
     }
@@ -142,6 +156,7 @@ function stringAt(text: string, start: number, end: number): string {
 export class JsonSource {
   private constructor(
     private readonly text: string,
+    private readonly ends: Ends,
     readonly start: number,
     private readonly end: number,
   ) {}
@@ -149,10 +164,11 @@ export class JsonSource {
   /** Throws `JsonSyntaxError`. */
   static parse(text: string): JsonSource {
     const start = skipSpace(text, 0);
-    const end = checkValue(text, start);
+    const ends: Ends = new Map();
+    const end = checkValue(text, start, ends);
     const rest = skipSpace(text, end);
     if (rest < text.length) throw new JsonSyntaxError(rest, "more text follows the value");
-    return new JsonSource(text, start, end);
+    return new JsonSource(text, ends, start, end);
   }
 
   get kind(): JsonKind {
@@ -197,7 +213,7 @@ export class JsonSource {
       if (code === QUOTE) {
         const stringEnd = endOfString(text, at);
         const literal = text.slice(at, stringEnd);
-        if (literal.includes("\\")) {
+        if (literal.includes("\\u") || literal.includes("\\/")) {
           result.add(text.slice(copied, at) + JSON.stringify(JSON.parse(literal)));
           copied = stringEnd;
         }
@@ -212,8 +228,9 @@ export class JsonSource {
   }
 
   private child(from: number): JsonSource {
-    const start = skipSpace(this.text, from);
-    return new JsonSource(this.text, start, endOfValue(this.text, start));
+    const { text, ends } = this;
+    const start = skipSpace(text, from);
+    return new JsonSource(text, ends, start, ends.get(start) ?? endOfValue(text, start));
   }
 
   /** Skips the comma or the closing bracket after a child. */

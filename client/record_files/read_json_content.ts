@@ -68,7 +68,7 @@ function schemaFields(schema: JsonSource | undefined, subject: string): JsonFiel
     throw new RecordProblem(`${subject} has an invalid schema. Write it as {"id": 1}.`);
   }
   const fields = new JsonFields(schema, SCHEMA_FIELDS);
-  fields.requireUnique(subject);
+  fields.requireValid(subject);
   return fields;
 }
 
@@ -81,7 +81,7 @@ function lossyProblem(subject: string): RecordProblem {
 export function exportContent(slot: Slot): DecodedContent {
   const { subject, envelope } = slot;
   if (envelope === null) return compactContent(slot);
-  envelope.requireUnique(subject);
+  envelope.requireValid(subject);
   if (envelope.unknown !== undefined) {
     throw new RecordProblem(
       `${subject} has the unknown field ${excerpt(envelope.unknown)} next to "data". Remove it.`,
@@ -153,7 +153,7 @@ const HEADER_VALUE = "A header value";
 
 function headerObject(json: JsonSource): HeaderSlot {
   const header = new JsonFields(json, HEADER_FIELDS);
-  header.requireUnique("A header");
+  header.requireValid("A header");
   const unknown = header.unknown ?? (header.has("name") && header.has("key") ? "key" : undefined);
   if (unknown !== undefined) {
     throw new RecordProblem(

@@ -2,6 +2,9 @@
 import type { JsonSource } from "../../lib/json_source.ts";
 import { excerpt, RecordProblem } from "./read_context.ts";
 
+/** No record has this many fields, so the rest of a larger object is not inspected. */
+const MEMBERS_MAX = 1_000;
+
 /** The names that an object may have, by their exact and lowercase spellings. */
 export type FieldNames = ReadonlyMap<string, string>;
 
@@ -14,9 +17,15 @@ export class JsonFields {
   /** The first member that is not in `names`. */
   readonly unknown: string | undefined;
   private readonly duplicate: string | undefined;
+  private readonly isTooLarge: boolean = false;
 
   constructor(object: JsonSource, names: FieldNames) {
+    let count = 0;
     for (const [spelling, value] of object.members()) {
+      if (++count > MEMBERS_MAX) {
+        this.isTooLarge = true;
+        break;
+      }
       const name = names.get(spelling) ?? names.get(spelling.toLowerCase());
       if (name === undefined) this.unknown ??= spelling;
       else if (this.values.has(name)) this.duplicate ??= spelling;
@@ -30,7 +39,13 @@ export class JsonFields {
   }
 
   /** Throws `RecordProblem`. */
-  requireUnique(subject: string): void {
+  requireValid(subject: string): void {
+    if (this.isTooLarge) {
+      throw new RecordProblem(
+        `${subject} has more than ${MEMBERS_MAX} fields. Put the data in "value".`,
+        ["table"],
+      );
+    }
     if (this.duplicate === undefined) return;
     throw new RecordProblem(
       `${subject} has the field ${excerpt(this.duplicate)} twice. Remove one.`,

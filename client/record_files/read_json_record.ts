@@ -50,6 +50,12 @@ function isConsumed(fields: JsonFields): boolean {
   return fields.has("topic") && fields.get("offset")?.kind === "number";
 }
 
+/** rpk omits an empty list of headers, and calls the name of a header "key". */
+function mayBeRpk(fields: JsonFields): boolean {
+  return !fields.has("payload") &&
+    !/^\[\s*(?:\]|\{\s*"name)/.test(fields.get("headers")?.source ?? "");
+}
+
 /** Whether the key or value is valid in the compact dialect only. */
 function isLiteral({ json, base64, envelope }: Slot): boolean {
   return base64 !== undefined || (json !== undefined && json.kind !== "null" && envelope === null);
@@ -62,9 +68,10 @@ function dialectOf(
   context: ReadContext,
 ): JsonDialect {
   const candidates = slots.filter(({ envelope }) => envelope !== null);
-  if (candidates.length === 0) return "compact";
+  const isExport = EXPORT_FIELDS.some((name) => fields.has(name));
+  if (candidates.length === 0) return isExport && fields.has("offset") ? "export" : "compact";
   if (context.options.dialect !== undefined) return context.options.dialect;
-  if (EXPORT_FIELDS.some((name) => fields.has(name))) return "export";
+  if (isExport) return "export";
   if (COMPACT_FIELDS.some((name) => fields.has(name))) return "compact";
   if (defaultDialect === "compact") return "compact";
   const envelopes = candidates.filter(({ envelope }) => envelope!.unknown === undefined);
@@ -109,7 +116,7 @@ function checkIntact(json: JsonSource, fields: JsonFields, context: ReadContext)
     context.warn("binary", "kcat printed bytes that are not UTF-8. They are imported unchanged.");
   }
   if (!isConsumed(fields)) return;
-  if (context.options.dialect === undefined && hasReplacedByte(source)) {
+  if (context.options.dialect === undefined && hasReplacedByte(source) && mayBeRpk(fields)) {
     throw new RecordProblem(
       "The record has \\ufffd, which rpk prints in place of binary data. Export it with takhin " +
         `or kcat, or set ${context.option("dialect")} to "compact" if the text is correct.`,
@@ -169,7 +176,7 @@ export function jsonRecord(
   defaultDialect: JsonDialect | undefined,
   context: ReadContext,
 ): FileRecord | SkipReason {
-  fields.requireUnique("The record");
+  fields.requireValid("The record");
   const value = slotOf("The value", either(fields, "value", "payload"), fields.get("valueBase64"));
   const hasValue = value.json !== undefined || value.base64 !== undefined;
   const { unknown } = fields;

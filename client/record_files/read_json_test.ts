@@ -92,6 +92,7 @@ Deno.test("json: a record that would lose or alter data is rejected", async () =
     ['{"id":1,"items":[{"value":1}]}', 'Unknown field "id"'],
     ['{"kye":"a","value":null}', 'Unknown field "kye"'],
     ['{"value":"a","value":null}', "twice"],
+    [`{"value":{"data":"a"}${',"n":1'.repeat(1000)},"key":"a"}`, "more than 1000 fields"],
     ['{"value":"a","payload":"b"}', "both"],
     ['{"value":"a","valueBase64":"YQ"}', "both"],
     ['{"value":"\\ud800"}', "surrogate"],
@@ -185,6 +186,7 @@ Deno.test("rpk: records whose value was omitted or replaced are rejected", async
   await assertRejected(`{${RPK},"value_size":3}`, "--meta-only");
   await assertRejected(`{${RPK},"value":"a\\ufffd"}`, "binary data");
   await assertPairs(`{${RPK},"value":"\\\\ufffd \\u003c"}`, [[null, "\\ufffd <"]]);
+  await assertPairs(`{${RPK},"value":"\\ufffd","headers":[]}`, [[null, "\ufffd"]]);
   const { warnings } = await assertPairs(`{${RPK},"value":"\ufffd"}`, [[null, "\ufffd"]]);
   assertEquals(warnings.length, 1);
 });
