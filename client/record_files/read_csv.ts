@@ -17,6 +17,8 @@ import { type ReadItem, RecordFileError } from "./types.ts";
 /** A longer cell is not compared with column names. */
 const NAME_CHARACTERS_MAX = 1_000;
 
+const KEY_VALUE_HEADER = /^key ?[,;\t|] ?value$/i;
+const MARKDOWN_RULE = /^ ?(?::?-{3,}:? ?)?$/;
 const NUMBER_OR_DATE = /^-?\d[\d.,:/T Z-]*$/;
 
 export class CsvReader implements FormatReader {
@@ -128,8 +130,13 @@ export class CsvReader implements FormatReader {
     // In a file with one column, "" is the only way to write an empty value.
     const isEmptyValue = this.names.length === 1 && row.quoted[0] && row.cells.length === 1;
     if (isBlank(row) && !isEmptyValue) return [];
-    if (this.width > 1 && isSeparatorLine(row)) return [];
-    if (row.cells[0] === "```" && this.title?.cells[0].startsWith("```")) return []; // Markdown.
+    if (this.isMarkup(row)) return [];
+    if (this.layout.separator === null && !row.quoted[0] && KEY_VALUE_HEADER.test(row.cells[0])) {
+      throw new RecordFileError(
+        row.line,
+        "This looks like a second header row with other columns. Remove the lines above it, or quote it if it is a value.",
+      );
+    }
     if (this.isRepeatedHeader(row)) {
       this.useColumns(row.cells.map(columnName), row.line);
       context.warn("header", "Skipped a repeated header row.");
@@ -143,6 +150,16 @@ export class CsvReader implements FormatReader {
       warnAboutCells(unpadded, this.names, isExport, context);
       return this.rows!.record(unpadded.cells);
     });
+  }
+
+  /** Recognizes the `sep=` line of a concatenated file, and the fence and rule of a pasted Markdown table. */
+  private isMarkup(row: CsvRow): boolean {
+    const { cells } = row;
+    if (this.width > 1 && isSeparatorLine(row)) return cells[0].endsWith("=");
+    if (cells[0] === "```") return this.title?.cells[0].startsWith("```") ?? false;
+    const { separator, header } = this.layout;
+    return separator === "|" && row.line - 1 === header?.line &&
+      cells.every((cell) => MARKDOWN_RULE.test(cell));
   }
 
   /** Concatenated exports repeat the header, and those of different versions have different columns. */

@@ -6,6 +6,7 @@ import { RecordFileError, SEPARATORS } from "./types.ts";
 
 /** The header is among this many rows that are not blank. */
 const HEADER_SEARCH_ROWS = 20;
+const TITLE_ROWS_MAX = 3;
 const SAMPLE_ROWS_MAX = 100;
 
 /** Excel's way to declare the separator. Saving the file again may quote or pad the line. */
@@ -98,6 +99,11 @@ function isAnnotation({ cells }: CsvRow): boolean {
   return COMMENT.test(first) || /[:：]$/.test(first.trimEnd());
 }
 
+/** Whether a row was split at the commas of a sentence. */
+function isSentence({ cells }: CsvRow): boolean {
+  return cells.slice(1).every((cell) => cell.startsWith(" "));
+}
+
 function layoutOf({ separator, rows, index }: Candidate): CsvLayout {
   const header = rows[index];
   const strayLines = new Set<number>();
@@ -131,7 +137,8 @@ function findTableHeader(rows: readonly CsvRow[]): number {
   const usual = rows.map(width).sort((a, b) => a - b)[rows.length >> 1];
   // Column names can end with a colon too, but a header is as wide as the table.
   const isTitle = (row: CsvRow) =>
-    filledCount(row) < 2 || COMMENT.test(row.cells[0]) || (isAnnotation(row) && width(row) < usual);
+    width(row) < 2 || COMMENT.test(row.cells[0]) ||
+    (width(row) < usual && (filledCount(row) < 2 || isAnnotation(row) || isSentence(row)));
   const first = rows.findIndex((row) => !isTitle(row));
   if (first < 0) return -1;
   const gap = rows.findIndex((row, i) => i > first && row.line > rows[i - 1].line + 1);
@@ -146,6 +153,19 @@ function fittingRows({ rows, index }: Candidate): number {
   return rows.slice(index).filter((row) =>
     row.problem === null && row.cells.length >= width(header) && width(row) <= header.cells.length
   ).length;
+}
+
+function oneColumnLayout(sample: Sample, context: ReadContext): CsvLayout | null {
+  const hasEmptyColumns = (separator: string) =>
+    sampleRows(sample, separator).every((row) => row.cells.length > 1 && width(row) === 1);
+  const separator = declaredSeparator(sample, context) ?? SEPARATORS.find(hasEmptyColumns) ?? null;
+  const rows = sampleRows(sample, separator);
+  if (rows.length === 0) return null;
+  // Only a blank line tells a title from the header, and only if the title is not a single word.
+  const gap = rows.findIndex((row, i) => i > 0 && row.line > rows[i - 1].line + 1);
+  const hasTitle = gap > 0 && gap <= TITLE_ROWS_MAX && rows[gap + 1]?.line === rows[gap].line + 1 &&
+    rows.slice(0, gap).every((row) => row.cells[0].trim().includes(" "));
+  return layoutOf({ separator, rows, index: hasTitle ? gap : 0 });
 }
 
 function ambiguousSeparator(tied: readonly Candidate[], context: ReadContext): RecordFileError {
@@ -170,11 +190,8 @@ export function tableLayout(sample: Sample, context: ReadContext): CsvLayout | n
   );
   const [best, ...others] = plausible;
   if (best === undefined) {
-    const separator = declaredSeparator(sample, context) ?? null;
-    const rows = sampleRows(sample, separator);
     const split = all.find((each) => each.index === 0 || fittingRows(each) > 1);
-    if (split !== undefined) return layoutOf(split);
-    return rows.length === 0 ? null : layoutOf({ separator, rows, index: 0 });
+    return split === undefined ? oneColumnLayout(sample, context) : layoutOf(split);
   }
   const rivals = others.filter((other) =>
     headerLine(other) < headerLine(best) ||

@@ -15,6 +15,8 @@ Deno.test("csv: a key,value table is read the same however it was saved", async 
     "\ufeffKEY;Value\r\na;1\r\nb;2\r\n",
     "key\tvalue\na\t1\nb\t2\n",
     "key|value\na|1\nb|2\n",
+    "| key | value |\n|---|:---:|\n| a | 1 |\n| b | 2 |\n",
+    "sep=;\nkey;value\na;1\nsep=;\nkey;value\nb;2\n",
     "sep=;\r\nkey;value\r\na;1\r\nb;2\r\n",
     '"sep=:"\nkey:value\na:1\nb:2\n',
     'key, value\na, 1\nb, "2"\n',
@@ -90,6 +92,7 @@ Deno.test("csv: missing, unknown and duplicate columns stop the read after the d
   assertStringIncludes(headerless.error!, "--columns");
   const extra = await assertStops("key;value;time\na;1;2\n", 0, 'also "time"');
   assertEquals(extra.items.map(({ type }) => type), ["description"]);
+  await assertStops("Value\nkey,value\na,1\n", 0, "second header row");
   await assertStops("key,value,Value\na,1,2\n", 0, "occurs twice");
   await assertStops("key_encoding,value\ntext,1\n", 0, 'no "key" column');
   await assertPairs("a;1\nb;2\n", PAIRS, { columns: ["key", "value"] });
@@ -183,6 +186,13 @@ Deno.test("table mode: each row becomes an object of strings, however the table 
     null,
     '{"name":"Lee, Bo"}',
   ]], { table });
+  for (const file of ["name;\nAnn;\n", "Our staff\n\nname\nAnn\n"]) {
+    await assertPairs(file, [[null, '{"name":"Ann"}']], { table });
+  }
+  await assertPairs("Staff, 2026\na,b,c\nx,y,z\n", [[null, '{"a":"x","b":"y","c":"z"}']], {
+    table,
+  });
+  await assertRejected(",name\nx,Ann\n", "Column 1 has no name", { table });
   await assertStops("a;b, EUR\nx;1,5\n", 0, "The separator could be", { table });
   await assertStops("1,Ann\n2,Bo\n", 0, "looks like data", { table });
   await assertStops("a,b\n1,2\n", 0, 'no column "c"', { table: { keyColumn: "c" } });

@@ -2,6 +2,7 @@
 import type { JsonSource } from "../../lib/json_source.ts";
 import { parseJson } from "./read_content.ts";
 import {
+  excerpt,
   type FormatReader,
   type ReadContext,
   RECORD_CHARACTERS_MAX,
@@ -15,7 +16,7 @@ import type { JsonDialect, ReadItem } from "./types.ts";
 
 /** The members of a produce request, a page of records and a search result. */
 const BODY_FIELDS = fieldNames([
-  ...["records", "compression", "items", "next", "isAtEnd", "unreadable", "unavailable"],
+  ...["records", "compression", "items", "next", "isAtEnd", "unreadable", "unavailablePartitions"],
   ...["id", "topic", "state", "pausedBy", "error", "searchedBytes", "totalBytes"],
   ...["searchedRecords", "reachedTime", "found"],
 ]);
@@ -91,7 +92,7 @@ export class JsonReader implements FormatReader {
   }
 
   private *readBody(body: JsonFields, text: string, firstLine: number): Generator<ReadItem> {
-    const hasGaps = ["unreadable", "unavailable"]
+    const hasGaps = ["unreadable", "unavailablePartitions"]
       .some((name) => (body.present(name)?.minified() ?? "[]") !== "[]");
     if (hasGaps) {
       this.context.warn(
@@ -104,7 +105,16 @@ export class JsonReader implements FormatReader {
     for (const json of (body.get("records") ?? body.get("items"))!.elements()) {
       line += countLineBreaks(text.slice(counted, json.start));
       counted = json.start;
-      yield* this.readRecord(json, this.fieldsOf(json), line, "export");
+      const fields = this.fieldsOf(json);
+      // In a request, a field such as `source` determines what is written, so it cannot be ignored.
+      if (fields?.unknown !== undefined && body.has("records")) {
+        yield this.context.reject(
+          line,
+          `The field ${
+            excerpt(fields.unknown)
+          } cannot be imported. Remove it, or send the request to the records API.`,
+        );
+      } else yield* this.readRecord(json, fields, line, "export");
     }
   }
 }

@@ -79,8 +79,11 @@ function dialectOf(
   const fitsExport = !hasLiteral && envelopes.length === candidates.length;
   if (fitsExport && defaultDialect === "export") return "export";
   if (isConsumed(fields)) return "compact";
-  if (envelopes.length === 0 && (hasLiteral || defaultDialect === undefined)) return "compact";
-  if (fitsExport && (envelopes.length > 1 || envelopes[0].envelope!.has("encoding"))) {
+  const hasEncoding = candidates.some(({ envelope }) => envelope!.has("encoding"));
+  if (envelopes.length === 0 && (hasLiteral || (defaultDialect === undefined && !hasEncoding))) {
+    return "compact";
+  }
+  if (fitsExport && (envelopes.length > 1 || hasEncoding)) {
     return "export";
   }
   throw new RecordProblem(

@@ -27,7 +27,13 @@ Deno.test("json: lines, arrays, indented objects and API bodies give the same re
     `${indented(A)}\n${indented(B)}`.replace(/^ +/gm, ""),
     '{"Key": "a",\n "Value": 1\n}\n{"key":"b","payload":"2"}',
     indented({ records: [A, { key: { data: "b" }, value: { data: "2" } }], compression: "gzip" }),
-    JSON.stringify({ items: [A, B], next: null, isAtEnd: true, unreadable: [] }),
+    JSON.stringify({
+      items: [A, B],
+      next: null,
+      isAtEnd: true,
+      unreadable: [],
+      unavailablePartitions: [],
+    }),
   ];
   for (const file of files) await assertPairs(file, PAIRS);
 });
@@ -94,6 +100,8 @@ Deno.test("json: a record that would lose or alter data is rejected", async () =
     ['{"value":"a","value":null}', "twice"],
     [`{"value":{"data":"a"}${',"n":1'.repeat(1000)},"key":"a"}`, "more than 1000 fields"],
     ['{"value":"a","payload":"b"}', "both"],
+    ['{"value":{"encoding":"schema","data":"1","subject":"s"}}', "ambiguous"],
+    ['{"records":[{"source":{},"value":{"data":"1"}}]}', '"source" cannot be imported'],
     ['{"value":"a","valueBase64":"YQ"}', "both"],
     ['{"value":"\\ud800"}', "surrogate"],
     ['{"value":"\\udc80"}', "surrogate"],
