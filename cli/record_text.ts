@@ -1,22 +1,11 @@
 /** Records as text. Bytes that are not UTF-8 are shown as base64. */
+import { utf8Text } from "../client/record_files/write_compact.ts";
 import type { Arguments } from "../lib/args.ts";
-
-/** Takes a byte-order mark for what it is here: a character like others. */
-const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-
-/** The text of bytes, or null where they are not UTF-8. */
-function textOf(bytes: Uint8Array): string | null {
-  try {
-    return strict.decode(bytes);
-  } catch {
-    return null; // The caller shows base64 then.
-  }
-}
 
 /** Bytes for a person: text, or base64 in brackets, or `null`. */
 export function displayText(bytes: Uint8Array | null): string {
   if (bytes === null) return "null";
-  return textOf(bytes) ?? `[base64 ${bytes.toBase64()}]`;
+  return utf8Text(bytes) ?? `[base64 ${bytes.toBase64()}]`;
 }
 
 const SEPARATOR_ESCAPE = /\\(?:x([0-9a-fA-F]{2})|([tnr0\\]))/g;

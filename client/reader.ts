@@ -10,7 +10,6 @@ import {
   type Record,
   recordsOf,
 } from "../protocol/records/read.ts";
-import { ErrorCode, errorMessage } from "../protocol/errors.ts";
 import { type ClusterClient, requireNoError } from "./cluster.ts";
 import { fetchBatches, ISOLATION, type Isolation } from "./fetch.ts";
 
@@ -87,23 +86,6 @@ export function listOffsets(
       return [partitionIndex, offset];
     }));
   });
-}
-
-/** Where partitions of a topic end; without those that do not exist or have no leader. */
-export async function endOffsets(
-  cluster: ClusterClient,
-  topic: string,
-  partitions: readonly number[],
-  isolation?: Isolation,
-): Promise<Map<number, number>> {
-  const [{ errorCode, partitions: known }] = (await cluster.metadata([topic])).topics;
-  if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return new Map();
-  requireNoError(errorCode, `topic ${topic}: ${errorMessage(errorCode)}`);
-  const led = known.filter(({ leaderId }) => leaderId >= 0).map((p) => p.partitionIndex);
-  const asked = partitions.filter((partition) => led.includes(partition));
-  return asked.length === 0
-    ? new Map()
-    : await listOffsets(cluster, topic, asked, LATEST, isolation);
 }
 
 export interface FetchedRecords {

@@ -8,7 +8,6 @@ import { Compression } from "../protocol/records/compression/compression.ts";
 import { ClusterClient } from "./cluster.ts";
 import {
   EARLIEST,
-  endOffsets,
   fetchPartitions,
   fetchRecords,
   listOffsets,
@@ -180,15 +179,4 @@ Deno.test("reader: offsets of many partitions are asked of each leader once", as
   const late = await listOffsets(cluster, "t", [0, 2], 5);
   assertEquals([...late], [[0, -1], [2, 5]]);
   assertEquals(fake.brokers.map((broker) => broker.requestsOf(ListOffsets).length), [2, 1]);
-});
-
-Deno.test("reader: the ends of partitions, where they exist and are led", async () => {
-  await using fake = new FakeCluster({
-    topics: { t: [{ end: 4 }, { end: 5, leader: -1 }], leaderless: [{ end: 1, leader: -1 }] },
-  });
-  using cluster = new ClusterClient({ bootstrapServers: fake.address });
-  assertEquals([...await endOffsets(cluster, "t", [0, 1, 7])], [[0, 4]]);
-  assertEquals([...await endOffsets(cluster, "leaderless", [0])], []);
-  assertEquals([...await endOffsets(cluster, "gone", [0])], []);
-  assertEquals(fake.brokers[0].requestsOf(ListOffsets).length, 1);
 });
