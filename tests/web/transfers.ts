@@ -1,13 +1,32 @@
 /** Records that go out of topics, into them, and back to where they came from. */
 import type { Records } from "../../console/api/records.ts";
 import { assertEquals } from "../../lib/assert.ts";
-import type { Page } from "./browser.ts";
+import type { Locator, Page } from "./browser.ts";
 import type { Stage } from "./stage.ts";
-import { api, button, createTopic, inDialog, type Scenarios, sees, write } from "./steps.ts";
+import {
+  api,
+  button,
+  choose,
+  createTopic,
+  inDialog,
+  type Scenarios,
+  sees,
+  write,
+} from "./steps.ts";
 
 async function chooseInMenu(page: Page, item: string): Promise<void> {
   await button(page, "More").click();
   await page.getByRole("menuitem", { name: item }).click();
+}
+
+const CSV = { "content-type": "text/csv" };
+
+async function chooseFile(dialog: Locator, buffer: Buffer): Promise<void> {
+  await dialog.getByLabel("File", { exact: true }).setInputFiles({
+    name: "a",
+    mimeType: "",
+    buffer,
+  });
 }
 
 async function valuesIn(stage: Stage, topic: string): Promise<(string | undefined)[]> {
@@ -30,15 +49,57 @@ export const TRANSFERS: Scenarios = {
     await page.goto(`${stage.url}/#/topics/target`);
     await chooseInMenu(page, "Import records…");
     await inDialog(page, async (dialog) => {
-      const buffer = Buffer.concat([lines, Buffer.from("nothing\n")]);
-      await dialog.getByLabel("File").setInputFiles({ name: "a.jsonl", mimeType: "", buffer });
-      await sees(dialog, /Adds the records of a\.jsonl \(.*\) to target\./);
+      await chooseFile(dialog, Buffer.concat([lines, Buffer.from("nothing\n")]));
+      await sees(dialog, "2 records will be written.");
+      await sees(dialog, "1 record is a tombstone");
+      await sees(dialog, '{"id":9007199254740993}');
+      assertEquals(await valuesIn(stage, "target"), []);
       await button(dialog, "Import").click();
-      await sees(dialog, "2 written. 1 line was not taken:");
+      await sees(dialog, "2 records written.");
       await sees(dialog, "Line 3");
-      await button(dialog, "Close").last().click();
+      await button(dialog, "Resume…").click();
+      await chooseFile(dialog, Buffer.concat([lines, Buffer.from('{"value":"fixed"}\n')]));
+      await sees(dialog, "1 record will be written.");
+      await button(dialog, "Import").click();
     });
-    assertEquals(await valuesIn(stage, "target"), ['{"id":9007199254740993}', undefined]);
+    const values = ['{"id":9007199254740993}', undefined, "fixed"];
+    assertEquals(await valuesIn(stage, "target"), values);
+  },
+
+  "a Windows-1252 table is imported after the user chooses its encoding and columns": async (
+    stage,
+  ) => {
+    await createTopic(stage, "people");
+    const page = await stage.page("topics/people");
+    await chooseInMenu(page, "Import records…");
+    await inDialog(page, async (dialog) => {
+      await chooseFile(dialog, Buffer.from("id;name;age\r\n007;Zoë Müller;31\r\n", "latin1"));
+      await button(dialog, /windows-1252.*Zoë Müller/).click();
+      assertEquals(await button(dialog, "Import").isDisabled(), true);
+      await button(dialog, "Import rows as JSON objects").click();
+      await choose(page, "Key column", "id");
+      await choose(page, "age", "number");
+      await sees(dialog, '"age":31');
+      await button(dialog, "Import").click();
+    });
+    assertEquals(await valuesIn(stage, "people"), ['{"id":"007","name":"Zoë Müller","age":31}']);
+  },
+
+  "an import whose response is lost still reports what it wrote": async (stage) => {
+    await createTopic(stage, "lost");
+    const page = await stage.page("topics/lost");
+    await page.route(/\/import\?.*\bid=/, async (route) => {
+      const body = "key,value\na,1\nb,2\n";
+      await (await fetch(route.request().url(), { method: "POST", body, headers: CSV })).text();
+      await route.abort();
+    });
+    await chooseInMenu(page, "Import records…");
+    await inDialog(page, async (dialog) => {
+      await chooseFile(dialog, Buffer.from("key,value\na,1\nb,2\n"));
+      await button(dialog, "Import").click();
+    });
+    await sees(page, "2 records written.");
+    assertEquals(await valuesIn(stage, "lost"), ["1", "2"]);
   },
 
   "dead letters go back to the topic that a header names": async (stage) => {

@@ -1,44 +1,129 @@
-/** A file on its way into a topic, a piece at a time. */
-import type { Imported } from "../../api/transfers.ts";
-import { piecesOf } from "./pieces.ts";
+/** Uploads a record file. The node parses it, both for the preview and for the import. */
+import type {
+  ImportFailure,
+  ImportQuery,
+  ImportReport,
+  ImportStatus,
+} from "../../api/transfers.ts";
+import {
+  API_URL,
+  errorOf,
+  path,
+  request,
+  RequestError,
+  UNREACHABLE,
+  withQuery,
+} from "./request.ts";
 
-/** Lines that are named of those that were not taken. */
-const PROBLEMS_MAX = 100;
+/** A larger file is previewed up to this size. */
+export const PREVIEW_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Has a piece written. Tells how many bytes of it are sent. */
-export type SendPiece = (body: Blob, onSent: (bytes: number) => void) => Promise<Imported>;
+const POLL_INTERVAL_MS = 500;
 
-export class FileImport {
-  readonly isCsv: boolean;
-  /** What became of the pieces that were answered, and how many these are. */
-  imported: Imported = { written: 0, refused: 0, problems: [] };
-  private answered = 0;
+/** After the upload has broken off, the outcome is unknown if this many polls in a row fail. */
+const FAILED_POLLS_MAX = 10;
 
-  constructor(private readonly file: File, private readonly pieceBytes?: number) {
-    this.isCsv = file.type === "text/csv" || /\.csv$/i.test(file.name);
+/** The browser can no longer read the file, usually because it was edited after it was chosen. */
+export const FILE_UNREADABLE = "FILE_UNREADABLE";
+
+export type ImportOptions = Omit<ImportQuery, "dryRun" | "prefix" | "id">;
+
+export interface ImportResult {
+  /** Null if the node did not start to read the file, or never reported on it. */
+  readonly report: ImportReport | null;
+  readonly error: RequestError | null;
+  /** False if contact with the node was lost: it may have written more than `report` shows. */
+  readonly isFinal: boolean;
+}
+
+function failure(code: string, isFinal: boolean, report: ImportReport | null): ImportResult {
+  return { report, error: new RequestError("", code, 0), isFinal };
+}
+
+async function resultOf(response: Response): Promise<ImportResult> {
+  if (response.ok) return { report: await response.json(), error: null, isFinal: true };
+  const isJson = response.headers.get("content-type")?.includes("json") ?? false;
+  const body: Partial<ImportFailure> = isJson ? await response.clone().json() : {};
+  const report = body.written === undefined ? null : body as ImportFailure;
+  // A reverse proxy that answers in the node's place does not know what the node has written.
+  const isFinal = report !== null || response.status < 500;
+  return { report, error: await errorOf(response), isFinal };
+}
+
+/** Returns a result that is not final if the connection fails or `signal` aborts the request. */
+async function upload(
+  topic: string,
+  body: Blob,
+  query: ImportQuery,
+  signal: AbortSignal,
+): Promise<ImportResult> {
+  try {
+    await body.slice(0, 1).arrayBuffer();
+  } catch (error) {
+    if (!(error instanceof DOMException)) throw error;
+    return failure(FILE_UNREADABLE, true, null);
   }
-
-  get hasBegun(): boolean {
-    return this.answered > 0;
+  const url = new URL(withQuery(path("topics", topic, "import"), query), API_URL);
+  const headers = { "content-type": "application/octet-stream" };
+  try {
+    return await resultOf(await fetch(url, { method: "POST", headers, body, signal }));
+  } catch (error) {
+    if (!(error instanceof TypeError || signal.aborted)) throw error;
+    return failure(UNREACHABLE, false, null);
   }
+}
 
-  /** Throws what `send` throws. Called again then, it goes on there, and writes nothing twice that was answered. */
-  async run(send: SendPiece, onProgress: (share: number) => void): Promise<Imported> {
-    let [number, sent] = [0, 0];
-    for await (const { body, rowsBefore } of piecesOf(this.file, this.isCsv, this.pieceBytes)) {
-      const before = sent;
-      sent += body.size;
-      if (number++ < this.answered) continue;
-      const onSent = (bytes: number) => onProgress(Math.min(1, (before + bytes) / this.file.size));
-      const { written, refused, problems } = await send(body, onSent);
-      const named = problems.map(({ line, message }) => ({ line: line + rowsBefore, message }));
-      this.imported = {
-        written: this.imported.written + written,
-        refused: this.imported.refused + refused,
-        problems: [...this.imported.problems, ...named].slice(0, PROBLEMS_MAX),
-      };
-      this.answered++;
-    }
-    return this.imported;
+/** Runs a dry run on the file, or on the start of a large one. */
+export function previewImport(
+  topic: string,
+  file: Blob,
+  options: ImportOptions,
+  signal: AbortSignal,
+): Promise<ImportResult> {
+  const query = { ...options, dryRun: true, prefix: file.size > PREVIEW_BYTES_MAX };
+  return upload(topic, file.slice(0, PREVIEW_BYTES_MAX), query, signal);
+}
+
+/** Returns null if the node is unreachable or has not received the upload. */
+async function statusOf(id: string): Promise<ImportStatus | null> {
+  try {
+    return await request<ImportStatus>(path("imports", id));
+  } catch (error) {
+    if (!(error instanceof RequestError)) throw error;
+    return null;
   }
+}
+
+function pollInterval(): Promise<null> {
+  return new Promise((resolve) => setTimeout(() => resolve(null), POLL_INTERVAL_MS));
+}
+
+/** Imports the file. If `signal` stops the upload or the connection breaks, still finds out what was written. */
+export async function runImport(
+  topic: string,
+  file: Blob,
+  options: ImportOptions,
+  signal: AbortSignal,
+  onProgress: (report: ImportReport) => void,
+): Promise<ImportResult> {
+  // `crypto.randomUUID` does not exist on pages served over plain HTTP.
+  const id = crypto.getRandomValues(new Uint32Array(4)).join("-");
+  const uploading = upload(topic, file, { ...options, id }, signal);
+  let latest: ImportStatus | null = null;
+  const poll = async () => {
+    const status = await statusOf(id);
+    if (status !== null) onProgress(latest = status);
+    return status;
+  };
+  let result: ImportResult | null;
+  while ((result = await Promise.race([uploading, pollInterval()])) === null) await poll();
+  if (result.isFinal) return result;
+  for (let failedPolls = 0; failedPolls < FAILED_POLLS_MAX; await pollInterval()) {
+    const status = await poll();
+    failedPolls = status === null ? failedPolls + 1 : 0;
+    if (status === null || status.state === "running") continue;
+    const error = status.error && new RequestError(status.error.message, status.error.name, 0);
+    return { report: status, error, isFinal: true };
+  }
+  return { ...result, report: latest };
 }

@@ -1,16 +1,6 @@
-/** Records that go out of a topic into a file, and from a file into a topic. */
-import type { Imported, ImportQuery } from "../../api/transfers.ts";
+/** Downloads the records of a topic or a search as a file. */
 import type { Search } from "../../api/searches.ts";
-import {
-  API_URL,
-  errorOf,
-  path,
-  request,
-  RequestError,
-  UNREACHABLE,
-  withQuery,
-} from "./request.ts";
-import type { FileImport } from "./file_import.ts";
+import { API_URL, errorOf, path, request, withQuery } from "./request.ts";
 
 export const FORMATS = ["jsonl", "csv"] as const;
 export type Format = typeof FORMATS[number];
@@ -33,50 +23,4 @@ export async function saveTopic(topic: string, format: Format): Promise<void> {
     body: { limit: 1 },
   });
   await saveFound(id, format);
-}
-
-export interface ImportOptions {
-  readonly query: ImportQuery;
-  /** Told what share of the file is sent. */
-  readonly onProgress: (share: number) => void;
-  readonly signal: AbortSignal;
-}
-
-/** `fetch` would not tell how much is sent. Throws `RequestError`. */
-function send(
-  topic: string,
-  body: Blob,
-  type: string,
-  { query, onProgress, signal }: ImportOptions,
-): Promise<Imported> {
-  return new Promise((resolve, reject) => {
-    const sending = new XMLHttpRequest();
-    sending.open("POST", new URL(withQuery(path("topics", topic, "import"), query), API_URL));
-    sending.setRequestHeader("content-type", type);
-    sending.upload.onprogress = ({ loaded }) => onProgress(loaded);
-    sending.onerror = () => reject(new RequestError("", UNREACHABLE, 0));
-    sending.onabort = () => reject(signal.reason);
-    sending.onload = () => {
-      const { status, responseText } = sending;
-      if (status === 200) return resolve(JSON.parse(responseText));
-      const type = sending.getResponseHeader("content-type") ?? "";
-      const response = new Response(responseText, { status, headers: { "content-type": type } });
-      errorOf(response).then(reject, reject);
-    };
-    signal.addEventListener("abort", () => sending.abort(), { once: true });
-    sending.send(body);
-  });
-}
-
-/** Sends a file, however large, or what is left of it after a failure. Throws `RequestError`. */
-export function importFile(
-  topic: string,
-  file: FileImport,
-  options: ImportOptions,
-): Promise<Imported> {
-  const type = file.isCsv ? "text/csv" : "application/jsonl";
-  return file.run((body, onSent) => {
-    options.signal.throwIfAborted();
-    return send(topic, body, type, { ...options, onProgress: onSent });
-  }, options.onProgress);
 }

@@ -1,165 +1,246 @@
-/** Writes the records of a file to a topic: of an export, or made by hand. */
+/** Imports a record file: first a preview, then the upload, then its outcome if anything is missing. */
 import { useEffect, useRef, useState } from "react";
-import type { Imported } from "../../../api/transfers.ts";
-import { FileImport } from "../../data/file_import.ts";
-import { RequestError } from "../../data/request.ts";
-import { importFile } from "../../data/transfer.ts";
-import { bytes, count } from "../../format.ts";
-import { counted, texts } from "../../text.ts";
+import type { ImportReport } from "../../../api/transfers.ts";
+import {
+  type ImportOptions,
+  type ImportResult,
+  previewImport,
+  runImport,
+} from "../../data/file_import.ts";
+import { useImportText } from "../../text/import.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
-import { Check, Field } from "../../ui/field.tsx";
-import { Notice, Problem } from "../../ui/notice.tsx";
+import { Field } from "../../ui/field.tsx";
 import { say } from "../../ui/said.tsx";
+import { ImportOptionFields } from "./import_options.tsx";
+import { ImportPreview } from "./import_preview.tsx";
+import { ImportOutcome } from "./import_report.tsx";
 
-const useText = texts({
-  title: (topic: string) => `Import into ${topic}`,
-  about: "Writes the records of an export again: JSON lines or CSV.",
-  file: "File",
-  partitions: "Into the partitions that they were in; else by their keys",
-  times: "With the times that they had",
-  import: "Import",
-  goOn: "Go on",
-  cancel: "Cancel",
-  close: "Close",
-  plan: "What this does",
-  planned: (name: string, size: string, topic: string) =>
-    `Adds the records of ${name} (${size}) to ${topic}. What is there stays.`,
-  choose: "Choose a file first.",
-  sent: (share: string) => `${share} are sent`,
-  begun: (n: number) =>
-    `${counted(n, "record")} written so far. Some of what is sent again may be there already.`,
-  done: (n: number) => `${counted(n, "record")} written.`,
-  refused: (written: string, n: number) =>
-    `${written} written. ${counted(n, "line was", "lines were")} not taken:`,
-  line: (n: number) => `Line ${count(n)}`,
-}, {
-  title: (topic: string) => `导入到 ${topic}`,
-  about: "重新写入导出的记录：JSON Lines 或 CSV。",
-  file: "文件",
-  partitions: "写入原来的分区；否则按键分配",
-  times: "保留原来的时间",
-  import: "导入",
-  goOn: "继续",
-  cancel: "取消",
-  close: "关闭",
-  plan: "将要执行的操作",
-  planned: (name: string, size: string, topic: string) =>
-    `将 ${name}（${size}）中的记录追加到 ${topic}，现有记录保持不变。`,
-  choose: "请先选择文件。",
-  sent: (share: string) => `已发送 ${share}`,
-  begun: (n: number) =>
-    `目前已写入 ${count(n)} 条记录。继续时会重发其后的部分，其中少量记录可能重复。`,
-  done: (n: number) => `已写入 ${count(n)} 条记录。`,
-  refused: (written: string, n: number) => `已写入 ${written} 条，${n} 行未被接受：`,
-  line: (n: number) => `第 ${count(n)} 行`,
-});
+/** The preview waits this long for further changes to the options. */
+const PREVIEW_DELAY_MS = 150;
 
-interface ImportRecordsProps {
-  readonly topic: string;
-  readonly onClose: () => void;
-  readonly onDone: () => void;
+interface Preview {
+  readonly file: File;
+  readonly options: ImportOptions;
+  readonly result: ImportResult;
 }
 
-export function ImportRecords({ topic, onClose, onDone }: ImportRecordsProps) {
-  const text = useText();
-  const [file, setFile] = useState<File | null>(null);
-  const [keepPartitions, setKeepPartitions] = useState(false);
-  const [keepTimestamps, setKeepTimestamps] = useState(true);
-  /** What share is sent, while it is. */
-  const [share, setShare] = useState<number | null>(null);
-  /** What a failure has interrupted after a part was written. */
-  const [begun, setBegun] = useState<FileImport | null>(null);
-  const [imported, setImported] = useState<Imported | null>(null);
-  const [error, setError] = useState<RequestError | null>(null);
-  const abort = useRef<AbortController | null>(null);
-  useEffect(() => () => abort.current?.abort(), []);
+/** Returns the latest preview of the file, which may still be for other options. */
+function usePreview(topic: string, file: File | null, options: ImportOptions): Preview | null {
+  const [preview, setPreview] = useState<Preview | null>(null);
+  useEffect(() => {
+    if (file === null) return;
+    const abort = new AbortController();
+    const timer = setTimeout(async () => {
+      const result = await previewImport(topic, file, options, abort.signal);
+      if (!abort.signal.aborted) setPreview({ file, options, result });
+    }, PREVIEW_DELAY_MS);
+    return () => {
+      clearTimeout(timer);
+      abort.abort();
+    };
+  }, [topic, file, options]);
+  return preview?.file === file ? preview : null;
+}
 
-  const send = async () => {
-    if (file === null || share !== null) return;
-    const { signal } = abort.current = new AbortController();
-    setError(null);
-    setShare(0);
-    const all = begun ?? new FileImport(file);
-    try {
-      const query = { keepPartitions, keepTimestamps };
-      const imported = await importFile(topic, all, { query, onProgress: setShare, signal });
-      onDone();
-      if (imported.refused > 0) return setImported(imported);
-      say(text.done(imported.written));
-      onClose();
-    } catch (error) {
-      if (signal.aborted) return;
-      if (!(error instanceof RequestError)) throw error;
-      setError(error);
-      if (all.hasBegun) setBegun(all);
-    } finally {
-      setShare(null);
-    }
-  };
-  if (imported !== null) {
-    const { written, refused, problems } = imported;
-    return (
-      <Dialog
-        title={text.title(topic)}
-        onClose={onClose}
-        foot={<Button onClick={onClose}>{text.close}</Button>}
-      >
-        <Notice>{text.refused(count(written), refused)}</Notice>
-        <ul className="rows scrolls">
-          {problems.map(({ line, message }) => (
-            <li key={line} className="told">
-              <strong>{text.line(line)}</strong> {message}
-            </li>
-          ))}
-        </ul>
-      </Dialog>
-    );
-  }
+interface StepProps {
+  readonly topic: string;
+  readonly onClose: () => void;
+}
+
+interface FormProps extends StepProps {
+  readonly file: File | null;
+  readonly options: ImportOptions;
+  readonly onFile: (file: File | null) => void;
+  readonly onOptions: (options: ImportOptions) => void;
+  readonly onStart: (file: File) => void;
+}
+
+function ImportForm({ topic, file, options, onFile, onOptions, onStart, onClose }: FormProps) {
+  const text = useImportText();
+  const preview = usePreview(topic, file, options);
+  const isCurrent = preview?.options === options;
+  const canStart = file !== null && isCurrent && preview.result.error === null;
+  const change = (changes: ImportOptions) => onOptions({ ...options, ...changes });
   return (
     <Dialog
       title={text.title(topic)}
       about={text.about}
+      isWide
       onClose={onClose}
-      onSubmit={() => void send()}
+      onSubmit={() => canStart && onStart(file)}
       foot={
         <>
           <Button onClick={onClose}>{text.cancel}</Button>
-          <Button type="submit" kind="main" disabled={file === null || share !== null}>
-            {begun === null ? text.import : text.goOn}
-          </Button>
+          <Button type="submit" kind="main" disabled={!canStart}>{text.import}</Button>
         </>
       }
     >
-      {begun === null && (
-        <>
-          <Field label={text.file}>
-            {(ids) => (
-              <input
-                className="input"
-                type="file"
-                disabled={share !== null}
-                accept=".jsonl,.ndjson,.json,.csv"
-                onChange={({ currentTarget: { files } }) => setFile(files?.[0] ?? null)}
-                {...ids}
-              />
-            )}
-          </Field>
-          <div className="stack-small" inert={share !== null}>
-            <Check label={text.times} checked={keepTimestamps} onChange={setKeepTimestamps} />
-            <Check label={text.partitions} checked={keepPartitions} onChange={setKeepPartitions} />
-          </div>
-        </>
-      )}
-      <section className="plan" aria-label={text.plan} aria-live="polite">
-        <h3>{text.plan}</h3>
-        {file === null
-          ? <p className="muted">{text.choose}</p>
-          : <p>{text.planned(file.name, bytes(file.size), topic)}</p>}
-        {begun !== null && <p className="warn">{text.begun(begun.imported.written)}</p>}
-        {share !== null && <p className="muted">{text.sent(`${Math.floor(share * 100)}%`)}</p>}
+      <Field label={text.file}>
+        {(ids) => <FileInput file={file} onChange={onFile} {...ids} />}
+      </Field>
+      <ImportOptionFields options={options} result={preview?.result ?? null} onChange={change} />
+      <section className="plan" aria-label={text.preview} aria-busy={file !== null && !isCurrent}>
+        <h3>{text.preview}</h3>
+        {preview === null
+          ? <p className="muted">{file === null ? text.chooseFile : text.reading}</p>
+          : <ImportPreview result={preview.result} size={preview.file.size} onChange={change} />}
       </section>
-      {error && <Problem error={error} />}
+    </Dialog>
+  );
+}
+
+interface FileInputProps {
+  readonly id: string;
+  readonly file: File | null;
+  readonly onChange: (file: File | null) => void;
+}
+
+function FileInput({ id, file, onChange }: FileInputProps) {
+  const show = (input: HTMLInputElement | null) => {
+    if (input === null || file === null || input.files?.length) return;
+    const transfer = new DataTransfer();
+    transfer.items.add(file);
+    input.files = transfer.files;
+  };
+  return (
+    <input
+      id={id}
+      ref={show}
+      className="input"
+      type="file"
+      // Without this, browsers report no change if the user edits a file and chooses it again.
+      onClick={({ currentTarget }) => {
+        currentTarget.value = "";
+        onChange(null);
+      }}
+      onChange={({ currentTarget: { files } }) => onChange(files?.[0] ?? null)}
+    />
+  );
+}
+
+interface Upload {
+  readonly size: number;
+  readonly progress: ImportReport | null;
+  readonly isStopping: boolean;
+}
+
+/** Closing this dialog stops the import, so that the user sees what was written. */
+function ImportUpload({ topic, upload, onClose }: StepProps & { readonly upload: Upload }) {
+  const text = useImportText();
+  const { size, progress, isStopping } = upload;
+  return (
+    <Dialog
+      title={text.title(topic)}
+      isWide
+      onClose={onClose}
+      foot={
+        <Button onClick={onClose} disabled={isStopping}>
+          {isStopping ? text.stopping : text.stop}
+        </Button>
+      }
+    >
+      <progress
+        className="import-progress"
+        aria-label={text.progress}
+        max={size}
+        value={progress?.bytesRead}
+      />
+      <p>{text.written(progress?.written ?? 0)}</p>
+    </Dialog>
+  );
+}
+
+interface Outcome {
+  readonly topic: string;
+  readonly options: ImportOptions;
+  readonly result: ImportResult;
+  readonly wasStopped: boolean;
+}
+
+/** Navigating away stops an import. Its outcome is shown the next time that the dialog opens for the topic. */
+let unseenOutcome: Outcome | null = null;
+
+function useImport(topic: string, onComplete: (written: number) => void, onEnd: () => void) {
+  const [upload, setUpload] = useState<Upload | null>(null);
+  const [outcome, setOutcome] = useState(unseenOutcome?.topic === topic ? unseenOutcome : null);
+  const abort = useRef<AbortController | null>(null);
+  useEffect(() => () => abort.current?.abort(), []);
+  useEffect(() => {
+    if (unseenOutcome === outcome) unseenOutcome = null;
+  }, [outcome]);
+  const update = (changes: Partial<Upload>) => setUpload((last) => last && { ...last, ...changes });
+  const start = async (file: File, options: ImportOptions) => {
+    const controller = abort.current = new AbortController();
+    const { signal } = controller;
+    addEventListener("beforeunload", (event) => event.preventDefault(), { signal });
+    setUpload({ size: file.size, progress: null, isStopping: false });
+    const result = await runImport(
+      topic,
+      file,
+      options,
+      signal,
+      (progress) => update({ progress }),
+    );
+    const wasStopped = signal.aborted;
+    controller.abort();
+    setUpload(null);
+    onEnd();
+    const { report, error, isFinal } = result;
+    if (isFinal && error === null && report?.refused === 0) return onComplete(report.written);
+    setOutcome(unseenOutcome = { topic, options, result, wasStopped });
+  };
+  const stop = () => {
+    update({ isStopping: true });
+    abort.current?.abort();
+  };
+  return { upload, outcome, start, stop, dismiss: () => setOutcome(null) };
+}
+
+interface ImportRecordsProps extends StepProps {
+  readonly onDone: () => void;
+}
+
+export function ImportRecords({ topic, onClose, onDone }: ImportRecordsProps) {
+  const text = useImportText();
+  const [file, setFile] = useState<File | null>(null);
+  const [options, setOptions] = useState<ImportOptions>({});
+  const { upload, outcome, start, stop, dismiss } = useImport(topic, (written) => {
+    say(text.written(written));
+    onClose();
+  }, onDone);
+  if (upload !== null) return <ImportUpload topic={topic} upload={upload} onClose={stop} />;
+  if (outcome === null) {
+    return (
+      <ImportForm
+        topic={topic}
+        file={file}
+        options={options}
+        onFile={setFile}
+        onOptions={setOptions}
+        onStart={(file) => void start(file, options)}
+        onClose={onClose}
+      />
+    );
+  }
+  const resume = () => {
+    const { options, result } = outcome;
+    setOptions({ ...options, resume: result.report?.resume ?? options.resume });
+    dismiss();
+  };
+  return (
+    <Dialog
+      title={text.title(topic)}
+      isWide
+      onClose={onClose}
+      foot={
+        <>
+          <Button onClick={onClose}>{text.close}</Button>
+          <Button kind="main" onClick={resume}>{text.resume}</Button>
+        </>
+      }
+    >
+      <ImportOutcome result={outcome.result} wasStopped={outcome.wasStopped} />
     </Dialog>
   );
 }

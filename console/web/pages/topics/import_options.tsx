@@ -1,0 +1,208 @@
+/** The options of an import. Rarely needed ones are folded away until the preview suggests one. */
+import type { ReactNode } from "react";
+import type { ImportOptions, ImportResult } from "../../data/file_import.ts";
+import { useImportText } from "../../text/import.ts";
+import { Check, Field, TextField } from "../../ui/field.tsx";
+import { type Choice, Select } from "../../ui/select.tsx";
+
+const ENCODINGS = [
+  "utf-8",
+  "utf-16le",
+  "utf-16be",
+  "windows-1252",
+  "windows-1250",
+  "windows-1251",
+  "macintosh",
+  "gbk",
+  "big5",
+  "shift_jis",
+  "euc-kr",
+];
+
+const COLUMN_TYPES = ["string", "number", "boolean", "json"];
+
+/** The folded options that a problem can suggest. The preview has buttons for `encoding` and `table`. */
+const FOLDED = ["separator", "columns", "dialect", "message", "keyMessage"];
+
+const plain = (value: string): Choice<string> => ({ value, label: value });
+
+interface ChoiceFieldProps {
+  readonly label: string;
+  readonly value: string | undefined;
+  readonly choices: readonly Choice<string>[];
+  /** The label of the choice that leaves the option unset. */
+  readonly unset?: ReactNode;
+  readonly onChange: (value: string | undefined) => void;
+}
+
+function ChoiceField({ label, value = "", choices, unset, onChange }: ChoiceFieldProps) {
+  return (
+    <Field label={label}>
+      {({ id }) => (
+        <Select
+          id={id}
+          label={label}
+          hidesLabel
+          value={value}
+          choices={unset === undefined ? choices : [{ value: "", label: unset }, ...choices]}
+          onChange={(chosen) => onChange(chosen || undefined)}
+        />
+      )}
+    </Field>
+  );
+}
+
+interface OptionsProps {
+  readonly options: ImportOptions;
+  readonly onChange: (changes: ImportOptions) => void;
+}
+
+function TableFields({ options, columns, onChange }: OptionsProps & { columns: string[] | null }) {
+  const text = useImportText();
+  const { keyColumn, types = [] } = options;
+  const setKeyColumn = (name?: string) => onChange({ keyColumn: name || undefined });
+  if (columns === null) {
+    return <TextField label={text.keyColumn} value={keyColumn ?? ""} onChange={setKeyColumn} />;
+  }
+  const typeOf = (column: string) =>
+    COLUMN_TYPES.find((type) => types.includes(`${column}:${type}`)) ?? "string";
+  const setType = (column: string, type?: string) =>
+    onChange({ types: columns.map((each) => `${each}:${each === column ? type : typeOf(each)}`) });
+  return (
+    <>
+      <ChoiceField
+        label={text.keyColumn}
+        value={keyColumn}
+        choices={columns.map(plain)}
+        unset={text.none}
+        onChange={setKeyColumn}
+      />
+      <div className="field" role="group" aria-label={text.columnTypes}>
+        <span className="field-label">{text.columnTypes}</span>
+        <div className="import-choices">
+          {columns.map((column) => (
+            <Select
+              key={column}
+              label={column}
+              value={typeOf(column)}
+              choices={COLUMN_TYPES.map(plain)}
+              onChange={(type) => setType(column, type)}
+            />
+          ))}
+        </div>
+      </div>
+    </>
+  );
+}
+
+function FoldedFields({ options, onChange }: OptionsProps) {
+  const text = useImportText();
+  const textField = (name: "message" | "keyMessage") => (
+    <TextField
+      label={text[name]}
+      value={options[name] ?? ""}
+      onChange={(value) => onChange({ [name]: value })}
+    />
+  );
+  return (
+    <div className="stack-small">
+      <div className="columns">
+        <ChoiceField
+          label={text.encoding}
+          value={options.encoding}
+          choices={ENCODINGS.map(plain)}
+          unset={text.auto}
+          onChange={(encoding) => onChange({ encoding })}
+        />
+        <ChoiceField
+          label={text.separator}
+          value={options.separator}
+          choices={[
+            { value: ",", label: text.comma },
+            { value: ";", label: text.semicolon },
+            { value: "\t", label: text.tab },
+            { value: "|", label: text.pipe },
+          ]}
+          unset={text.auto}
+          onChange={(separator) => onChange({ separator })}
+        />
+        <ChoiceField
+          label={text.dialect}
+          value={options.dialect}
+          choices={[
+            { value: "export", label: text.dialectExport },
+            { value: "compact", label: text.dialectCompact },
+          ]}
+          unset={text.auto}
+          onChange={(dialect) => onChange({ dialect: dialect as ImportOptions["dialect"] })}
+        />
+      </div>
+      <TextField
+        label={text.columns}
+        hint={text.columnsHint}
+        value={options.columns?.join(",") ?? ""}
+        onChange={(names) => onChange({ columns: names === "" ? undefined : names.split(",") })}
+      />
+      <div className="columns">
+        {textField("keyMessage")}
+        {textField("message")}
+      </div>
+      <TextField
+        label={text.resumeToken}
+        hint={text.resumeHint}
+        value={options.resume ?? ""}
+        onChange={(token) => onChange({ resume: token.trim() || undefined })}
+      />
+    </div>
+  );
+}
+
+/** `result` is the latest preview. */
+export function ImportOptionFields(
+  { options, result, onChange }: OptionsProps & { readonly result: ImportResult | null },
+) {
+  const text = useImportText();
+  const report = result?.report;
+  const suggested = [report?.fileProblem, ...report?.problems ?? []]
+    .flatMap((problem) => problem?.options ?? []);
+  const needsFolded = options.resume !== undefined ||
+    suggested.some((name) => FOLDED.includes(name));
+  return (
+    <>
+      <div className="import-choices">
+        <Check
+          label={text.keepTimestamps}
+          checked={options.keepTimestamps ?? true}
+          onChange={(keepTimestamps) => onChange({ keepTimestamps })}
+        />
+        <Check
+          label={text.keepPartitions}
+          checked={options.keepPartitions ?? false}
+          onChange={(keepPartitions) => onChange({ keepPartitions })}
+        />
+        <Check
+          label={text.table}
+          checked={options.table ?? false}
+          onChange={(table) => onChange({ table, keyColumn: undefined, types: undefined })}
+        />
+      </div>
+      {options.table && (
+        <TableFields
+          options={options}
+          columns={report?.detected?.columns ?? null}
+          onChange={onChange}
+        />
+      )}
+      <details
+        className="import-more"
+        ref={(details) => {
+          // It is never closed again automatically, because the user may be typing in it.
+          if (details !== null && needsFolded) details.open = true;
+        }}
+      >
+        <summary>{text.moreOptions}</summary>
+        <FoldedFields options={options} onChange={onChange} />
+      </details>
+    </>
+  );
+}

@@ -1,0 +1,81 @@
+/** What an import has written, skipped and rejected, and how to resume it. */
+import type { ImportReport } from "../../../api/transfers.ts";
+import { FILE_UNREADABLE, type ImportResult } from "../../data/file_import.ts";
+import type { RequestError } from "../../data/request.ts";
+import { useImportText } from "../../text/import.ts";
+import { TextField } from "../../ui/field.tsx";
+import { NodeNotice, Notice, Problem } from "../../ui/notice.tsx";
+
+export function ImportError({ error }: { readonly error: RequestError | null }) {
+  const text = useImportText();
+  if (error === null) return null;
+  if (error.code === FILE_UNREADABLE) return <Notice kind="bad">{text.fileUnreadable}</Notice>;
+  return <Problem error={error} />;
+}
+
+/** The parts of a report that a preview and an outcome share. */
+export function ImportNotes({ report }: { readonly report: ImportReport }) {
+  const text = useImportText();
+  const { warnings, skipped, alreadyWritten, refused, problems } = report;
+  return (
+    <>
+      {alreadyWritten > 0 && <p>{text.alreadyWritten(alreadyWritten)}</p>}
+      {skipped > 0 && <p>{text.skipped(skipped)}</p>}
+      {warnings.map((warning, index) => <NodeNotice key={index} notice={warning} />)}
+      {refused > 0 && (
+        <>
+          <p className="warn">{text.rejected(refused)}</p>
+          <ul className="rows scrolls" tabIndex={0}>
+            {problems.map(({ line, message }, index) => (
+              <li key={index} className="told">
+                <strong>{text.lineNumber(line)}</strong> {message}
+              </li>
+            ))}
+            {refused > problems.length && (
+              <li className="muted">{text.moreRejected(refused - problems.length)}</li>
+            )}
+          </ul>
+        </>
+      )}
+    </>
+  );
+}
+
+interface ImportOutcomeProps {
+  readonly result: ImportResult;
+  readonly wasStopped: boolean;
+}
+
+export function ImportOutcome({ result, wasStopped }: ImportOutcomeProps) {
+  const text = useImportText();
+  const { report, error, isFinal } = result;
+  const written = report?.written ?? 0;
+  return (
+    <>
+      {!isFinal && <Notice kind="bad">{text.unknown(written)}</Notice>}
+      {isFinal && (wasStopped ? <Notice>{text.stopped}</Notice> : <ImportError error={error} />)}
+      {isFinal && <p role="status">{text.written(written)}</p>}
+      {isFinal && report !== null && report.unconfirmed > 0 && (
+        <>
+          <p className="warn">{text.unconfirmed(report.unconfirmed)}</p>
+          <ul className="rows scrolls" tabIndex={0}>
+            {report.unconfirmedRanges.map(({ partition, records, firstLine, lastLine }, index) => (
+              <li key={index}>{text.range(partition, records, firstLine, lastLine)}</li>
+            ))}
+          </ul>
+        </>
+      )}
+      {report !== null && <ImportNotes report={report} />}
+      {report?.resume && (
+        <TextField
+          label={text.resumeToken}
+          hint={text.howToResume}
+          value={report.resume}
+          readOnly
+          onChange={() => {}}
+          onFocus={({ currentTarget }) => currentTarget.select()}
+        />
+      )}
+    </>
+  );
+}
