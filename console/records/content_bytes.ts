@@ -1,13 +1,10 @@
-/** The way back from text to bytes: what is produced, or taken in again after an export. */
-import type { NewContent } from "../api/records.ts";
+/** Converts the text of a produce request to bytes, for the encodings that need no schema. */
+import type { Encoding } from "../api/records.ts";
 
 /** The text does not fit its encoding; the message says why. */
 export class ContentError extends Error {
   override name = "ContentError";
 }
-
-/** Writes JSON as a schema wants it. Throws `ContentError` where it does not fit. */
-export type EncodeBySchema = (json: string, schemaId: number) => Uint8Array | Promise<Uint8Array>;
 
 const encoder = new TextEncoder();
 
@@ -22,12 +19,7 @@ export function requireWellFormed(text: string): void {
 }
 
 /** Throws `ContentError`. */
-export function contentBytes(
-  content: NewContent | null | undefined,
-  encode: EncodeBySchema | null = null,
-): Uint8Array | null | Promise<Uint8Array> {
-  if (content == null) return null;
-  const { encoding = "text", data, schemaId } = content;
+export function contentBytes(data: string, encoding: Exclude<Encoding, "schema">): Uint8Array {
   requireWellFormed(data);
   switch (encoding) {
     case "text":
@@ -42,10 +34,6 @@ export function contentBytes(
       return Uint8Array.fromHex(data);
     case "base64":
       return fromBase64(data);
-    case "schema":
-      if (schemaId === undefined) throw new ContentError("It names no schemaId to write it by");
-      if (encode === null) throw new ContentError("There is no schema registry here");
-      return encode(data, schemaId);
   }
 }
 
@@ -54,7 +42,7 @@ function requireJson(text: string): void {
     JSON.parse(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    throw new ContentError(`It is not valid JSON: ${error.message}`);
+    throw new ContentError(`Invalid JSON: ${error.message}`);
   }
 }
 
@@ -63,6 +51,6 @@ function fromBase64(text: string): Uint8Array {
     return Uint8Array.fromBase64(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    throw new ContentError("It is not valid base64");
+    throw new ContentError("Invalid base64");
   }
 }

@@ -94,19 +94,22 @@ class RecordEncoder {
         rejectLossy(content.data, original, isSchema ? decoded[part]?.json : undefined);
       }
       const { schema } = shown[part]!;
-      if (schema?.id === content.schemaId) message ??= schema?.message;
+      if (isSchema && schema?.id === content.schemaId) message ??= schema?.message;
     }
     if (!isBinary(content)) rejectMasks(content.data, this.masks);
-    if (!isSchema) return { payload: await this.plain(content) };
-    requireWellFormed(content.data);
-    return await encodeWithSchema(this.by.surface, { ...content, message }, part);
+    return await this.bytesOf({ ...content, message }, part);
   }
 
-  private async plain(content: NewContent): Promise<Uint8Array> {
-    if (content.message !== undefined || content.schemaIdIn !== undefined) {
+  private async bytesOf(content: NewContent, part: RecordPart): Promise<Encoded> {
+    const { encoding = "text", data, message, schemaIdIn } = content;
+    if (encoding === "schema") {
+      requireWellFormed(data);
+      return await encodeWithSchema(this.by.surface, content, part);
+    }
+    if (message !== undefined || schemaIdIn !== undefined) {
       throw new ContentError('message and schemaIdIn require the encoding "schema"');
     }
-    return (await contentBytes(content))!;
+    return { payload: contentBytes(data, encoding) };
   }
 
   private async header({ name, value, sourceIndex }: NewHeader, path: string): Promise<RawHeader> {
@@ -131,12 +134,10 @@ class RecordEncoder {
         if (shown && !shown.masked) rejectLossy(value.data, original![1]!);
         rejectMasks(value.data, this.masks);
       }
-      if (value.encoding !== "schema") return await this.plain(value);
       if (value.schemaIdIn === "header") {
         throw new ContentError("Only a key or value can have its schema ID in a header");
       }
-      requireWellFormed(value.data);
-      return (await encodeWithSchema(this.by.surface, value, "value")).payload;
+      return (await this.bytesOf(value, "value")).payload;
     });
     return [nameBytes, valueBytes];
   }
