@@ -20,6 +20,7 @@ import { matrix } from "./parts/matrix.ts";
 import { packages } from "./parts/packages.ts";
 import { proxy } from "./parts/proxy.ts";
 import { registry } from "./parts/registry.ts";
+import { serializers } from "./parts/serializers.ts";
 import { snapshots } from "./parts/snapshots.ts";
 import { strays } from "./parts/strays.ts";
 import { streams } from "./parts/streams.ts";
@@ -120,6 +121,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "beside",
     seconds: { small: 15, full: 15 },
     protects: ["proxy/", "client/record_writer.ts", "client/group_member"],
+  },
+  serializers: {
+    run: serializers,
+    lane: "beside",
+    seconds: { small: 15, full: 15 },
+    protects: ["registry/schemas/", "registry/serdes.ts", "tests/compat/serializers/"],
   },
   logins: {
     run: logins,
