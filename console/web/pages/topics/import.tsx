@@ -12,7 +12,7 @@ import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { Field } from "../../ui/field.tsx";
 import { say } from "../../ui/said.tsx";
-import { ImportOptionFields } from "./import_options.tsx";
+import { CommonImportOptions, MoreImportOptions } from "./import_options.tsx";
 import { ImportPreview } from "./import_preview.tsx";
 import { ImportOutcome } from "./import_report.tsx";
 
@@ -61,6 +61,7 @@ function ImportForm({ topic, file, options, onFile, onOptions, onStart, onClose 
   const preview = usePreview(topic, file, options);
   const isCurrent = preview?.options === options;
   const canStart = file !== null && isCurrent && preview.result.error === null;
+  const report = preview?.result.report ?? null;
   const change = (changes: ImportOptions) => onOptions({ ...options, ...changes });
   return (
     <Dialog
@@ -79,13 +80,18 @@ function ImportForm({ topic, file, options, onFile, onOptions, onStart, onClose 
       <Field label={text.file}>
         {(ids) => <FileInput file={file} onChange={onFile} {...ids} />}
       </Field>
-      <ImportOptionFields options={options} result={preview?.result ?? null} onChange={change} />
-      <section className="plan" aria-label={text.preview} aria-busy={file !== null && !isCurrent}>
+      <CommonImportOptions options={options} report={report} onChange={change} />
+      <section
+        className="plan import-preview"
+        aria-label={text.preview}
+        aria-busy={file !== null && !isCurrent}
+      >
         <h3>{text.preview}</h3>
         {preview === null
           ? <p className="muted">{file === null ? text.chooseFile : text.reading}</p>
           : <ImportPreview result={preview.result} size={preview.file.size} onChange={change} />}
       </section>
+      <MoreImportOptions options={options} report={report} onChange={change} />
     </Dialog>
   );
 }
@@ -216,7 +222,11 @@ export function ImportRecords({ topic, onClose, onDone }: ImportRecordsProps) {
         topic={topic}
         file={file}
         options={options}
-        onFile={setFile}
+        onFile={(file) => {
+          setFile(file);
+          // A legacy encoding accepts any bytes, so it would garble a UTF-8 file without an error.
+          setOptions({ ...options, encoding: undefined });
+        }}
         onOptions={setOptions}
         onStart={(file) => void start(file, options)}
         onClose={onClose}

@@ -1,6 +1,7 @@
 /** The options of an import. Rarely needed ones are folded away until the preview suggests one. */
 import type { ReactNode } from "react";
-import type { ImportOptions, ImportResult } from "../../data/file_import.ts";
+import type { ImportReport } from "../../../api/transfers.ts";
+import type { ImportOptions } from "../../data/file_import.ts";
 import { useImportText } from "../../text/import.ts";
 import { Check, Field, TextField } from "../../ui/field.tsx";
 import { type Choice, Select } from "../../ui/select.tsx";
@@ -157,16 +158,13 @@ function FoldedFields({ options, onChange }: OptionsProps) {
   );
 }
 
-/** `result` is the latest preview. */
-export function ImportOptionFields(
-  { options, result, onChange }: OptionsProps & { readonly result: ImportResult | null },
-) {
+interface FieldsProps extends OptionsProps {
+  /** The latest preview. */
+  readonly report: ImportReport | null;
+}
+
+export function CommonImportOptions({ options, report, onChange }: FieldsProps) {
   const text = useImportText();
-  const report = result?.report;
-  const suggested = [report?.fileProblem, ...report?.problems ?? []]
-    .flatMap((problem) => problem?.options ?? []);
-  const needsFolded = options.resume !== undefined ||
-    suggested.some((name) => FOLDED.includes(name));
   return (
     <>
       <div className="import-choices">
@@ -193,16 +191,26 @@ export function ImportOptionFields(
           onChange={onChange}
         />
       )}
-      <details
-        className="import-more"
-        ref={(details) => {
-          // It is never closed again automatically, because the user may be typing in it.
-          if (details !== null && needsFolded) details.open = true;
-        }}
-      >
-        <summary>{text.moreOptions}</summary>
-        <FoldedFields options={options} onChange={onChange} />
-      </details>
     </>
+  );
+}
+
+export function MoreImportOptions({ options, report, onChange }: FieldsProps) {
+  const text = useImportText();
+  const suggested = [report?.fileProblem, ...report?.problems ?? []]
+    .flatMap((problem) => problem?.options ?? []);
+  const isNeeded = options.resume !== undefined ||
+    (!suggested.includes("table") && suggested.some((name) => FOLDED.includes(name)));
+  return (
+    <details
+      className="import-more"
+      ref={(details) => {
+        // It is never closed again automatically, because the user may be typing in it.
+        if (details !== null && isNeeded) details.open = true;
+      }}
+    >
+      <summary>{text.moreOptions}</summary>
+      <FoldedFields options={options} onChange={onChange} />
+    </details>
   );
 }

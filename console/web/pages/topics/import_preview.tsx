@@ -8,6 +8,7 @@ import {
 import { bytes } from "../../format.ts";
 import { useImportText } from "../../text/import.ts";
 import { Button } from "../../ui/button.tsx";
+import { Notice } from "../../ui/notice.tsx";
 import { ImportError, ImportNotes } from "./import_report.tsx";
 
 const FORMAT_NAMES = { csv: "CSV", jsonl: "JSON Lines", json: "JSON" } as const;
@@ -74,11 +75,13 @@ interface FixProps {
   readonly onChange: (changes: ImportOptions) => void;
 }
 
-function Encodings({ encodings, onChange }: FixProps & Pick<FileProblem, "encodings">) {
+function Encodings(
+  { problem: { line, encodings }, onChange }: FixProps & { problem: FileProblem },
+) {
   const text = useImportText();
   return (
-    <>
-      <p>{text.chooseEncoding}</p>
+    <div className="stack-small">
+      <Notice>{text.chooseEncoding(line)}</Notice>
       <div className="import-choices">
         {encodings.map(({ encoding, text: sample }) => (
           <Button
@@ -89,7 +92,7 @@ function Encodings({ encodings, onChange }: FixProps & Pick<FileProblem, "encodi
           </Button>
         ))}
       </div>
-    </>
+    </div>
   );
 }
 
@@ -119,13 +122,13 @@ export function ImportPreview({ result: { report, error }, size, onChange }: Imp
   const text = useImportText();
   if (report === null) return <ImportError error={error} />;
   const { fileProblem, problems, preview, tombstones } = report;
+  if (fileProblem !== null && fileProblem.encodings.length > 0) {
+    return <Encodings problem={fileProblem} onChange={onChange} />;
+  }
   const suggestsTable = [fileProblem, ...problems].some((each) => each?.options?.includes("table"));
   return (
     <div className="stack-small">
       {error === null ? <Summary report={report} size={size} /> : <ImportError error={error} />}
-      {fileProblem !== null && fileProblem.encodings.length > 0 && (
-        <Encodings encodings={fileProblem.encodings} onChange={onChange} />
-      )}
       {suggestsTable && (
         <div>
           <Button onClick={() => onChange({ table: true })}>{text.useTable}</Button>

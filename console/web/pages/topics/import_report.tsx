@@ -6,16 +6,37 @@ import { useImportText } from "../../text/import.ts";
 import { TextField } from "../../ui/field.tsx";
 import { NodeNotice, Notice, Problem } from "../../ui/notice.tsx";
 
+/** Messages name the API's query parameters. This replaces them with the labels of the dialog's fields. */
+function useLabels(): (message: string) => string {
+  const text = useImportText();
+  const labels: Readonly<Record<string, string>> = {
+    "encoding=": `“${text.encoding}”`,
+    "separator=": `“${text.separator}”`,
+    "columns=": `“${text.columns}”`,
+    "table=true": `“${text.table}”`,
+    "keyColumn=": `“${text.keyColumn}”`,
+    "types=": `“${text.columnTypes}”`,
+    "dialect=": `“${text.dialect}”`,
+    "message=": `“${text.message}”`,
+    "keyMessage=": `“${text.keyMessage}”`,
+    "keepTimestamps=false": text.unchecked(text.keepTimestamps),
+  };
+  return (message) => message.replace(/(?<= )\w+=\w*/g, (name) => labels[name] ?? name);
+}
+
 export function ImportError({ error }: { readonly error: RequestError | null }) {
   const text = useImportText();
+  const withLabels = useLabels();
   if (error === null) return null;
   if (error.code === FILE_UNREADABLE) return <Notice kind="bad">{text.fileUnreadable}</Notice>;
-  return <Problem error={error} />;
+  if (error.message === "") return <Problem error={error} />;
+  return <Notice kind="bad">{withLabels(error.message)}</Notice>;
 }
 
 /** The parts of a report that a preview and an outcome share. */
 export function ImportNotes({ report }: { readonly report: ImportReport }) {
   const text = useImportText();
+  const withLabels = useLabels();
   const { warnings, skipped, alreadyWritten, refused, problems } = report;
   return (
     <>
@@ -28,7 +49,7 @@ export function ImportNotes({ report }: { readonly report: ImportReport }) {
           <ul className="rows scrolls" tabIndex={0}>
             {problems.map(({ line, message }, index) => (
               <li key={index} className="told">
-                <strong>{text.lineNumber(line)}</strong> {message}
+                <strong>{text.lineNumber(line)}</strong> {withLabels(message)}
               </li>
             ))}
             {refused > problems.length && (
