@@ -45,13 +45,14 @@ export class BrokerMonitor {
     const result = run().then((value) => ({ value }));
     for (;;) {
       const done = await atMost(this.clock, PROBE_AFTER_MS, result) ??
-        await Promise.race([result, this.probe(node)]);
+        await Promise.race([result, this.responds(node)]);
       if (done === false) throw notResponding(node);
       if (done !== true) return done.value;
     }
   }
 
-  private probe(node: Node): Promise<boolean> {
+  /** Probes a broker. */
+  responds(node: Node): Promise<boolean> {
     const pending = this.probes.get(node.id);
     if (pending !== undefined) return pending;
     const client = this.options.open();

@@ -103,6 +103,7 @@ Deno.test("outage: no surface reports an unavailable partition or coordinator as
   await t.step("a broker is fenced", () => checkSurfaces(cluster, [3]));
 
   await cluster.nodes.get(2)!.kill();
+  await until(async () => !(await request(`${api}/availability`)).hasController);
   await t.step(
     "a second broker is killed, and the quorum is lost",
     () => checkSurfaces(cluster, [2, 3]),

@@ -1,6 +1,7 @@
 /** `cluster status`: who is there, who leads, and what is not as it should be. */
+import type { BrokerMonitor } from "../../client/broker_monitor.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
-import { CONNECT_OPTIONS, withCluster } from "../connect.ts";
+import { CONNECT_OPTIONS, withMonitoredCluster } from "../connect.ts";
 import { complain, counted, printLine } from "../output.ts";
 import { table } from "../table.ts";
 import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
@@ -56,6 +57,15 @@ function statusOf(
   };
 }
 
+async function unresponsive(
+  monitor: BrokerMonitor,
+  nodes: readonly ClusterNode[],
+): Promise<number[]> {
+  const unfenced = nodes.filter(({ isUp }) => isUp);
+  const responded = await Promise.all(unfenced.map((node) => monitor.responds(node)));
+  return unfenced.filter((_, i) => !responded[i]).map(({ id }) => id);
+}
+
 function printPartitions(what: string, partitions: readonly ClusterPartition[]): void {
   printLine(`${what}: ${partitions.length === 0 ? "none" : partitions.length}`);
   for (const partition of partitions.slice(0, SHOWN_MAX)) {
@@ -79,12 +89,20 @@ export const clusterStatus: Command = {
     "BEHIND: replicas on a node that are not in sync.",
   run(args) {
     noArguments(args);
-    return withCluster(args, async (cluster) => {
-      const { clusterId, nodes } = await readNodes(cluster);
-      const partitions = await readPartitions(cluster);
-      const minIsrOneTopics = await readMinIsrOneTopics(cluster, partitions);
+    return withMonitoredCluster(args, async ({ cluster, monitor }) => {
+      const { clusterId, nodes: registered } = await readNodes(cluster);
+      const assigned = await readPartitions(cluster);
+      const minIsrOneTopics = await readMinIsrOneTopics(cluster, assigned);
       // Last, since nothing is answered behind it on the connection where it waits for a leader.
       const quorum = await readQuorum(cluster);
+      // Without a controller, dead brokers are not fenced and remain leaders in the metadata.
+      const dead = quorum === null ? await unresponsive(monitor, registered) : [];
+      const nodes = registered.map((node) =>
+        dead.includes(node.id) ? { ...node, isUp: false } : node
+      );
+      const partitions = assigned.map((each) =>
+        dead.includes(each.leader ?? -1) ? { ...each, leader: null } : each
+      );
       const states = nodes.map((node) => statusOf(node, partitions, quorum));
       const offline = partitions.filter(({ leader }) => leader === null);
       const underReplicated = partitions.filter(({ leader, replicas, inSync }) =>

@@ -1,14 +1,9 @@
 /** Records of a topic, as the API shows them: a page, or one of them whole. */
 import type { z } from "zod";
 import type { TopicImage } from "../../broker/surface.ts";
-import {
-  ascending,
-  availableOffsets,
-  type MonitoredCluster,
-  partitionsUnavailableError,
-} from "../../client/availability.ts";
+import { ascending, availableOffsets, type MonitoredCluster } from "../../client/availability.ts";
 import { Turns } from "../../lib/turns.ts";
-import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import {
   type Record,
   type RecordQuery,
@@ -17,10 +12,8 @@ import {
   RECORDS_LIMIT,
   type RecordsQuery,
 } from "../api/records.ts";
-import { Problem } from "../http/problem.ts";
 import { SHOWN_BYTES_MAX } from "../records/content.ts";
-import { fetchStored } from "../records/fetch_stored.ts";
-import { storedBatches, type StoredRecord } from "../records/stored_records.ts";
+import type { StoredRecord } from "../records/stored_records.ts";
 import { maskingClientOf, viewOf } from "../records/view_of.ts";
 import type { By } from "./by.ts";
 import { type ClusterState, stateOf } from "./cluster_state.ts";
@@ -32,6 +25,7 @@ import {
   LOG_END,
 } from "./record_cursor.ts";
 import { readPage, type RecordsWanted } from "./record_pages.ts";
+import { storedRecord } from "./stored_record.ts";
 import { requireTopic } from "./topic_changes.ts";
 import { NO_RECORD, topicOffsets } from "./topic_offsets.ts";
 
@@ -152,35 +146,11 @@ export async function wholeRecord(
   offset: number,
   query: z.output<typeof RecordQuery>,
 ): Promise<Record> {
-  const { surface, asker } = by;
-  using cluster = maskingClientOf(surface, asker);
-  const topic = requireTopic(by, name);
-  partitionsOf(topic, [partition]);
-  try {
-    const fetched = await stateOf(surface).nodes.readFrom(
-      topic.partitions[partition].leader,
-      () =>
-        fetchStored(cluster, name, new Map([[partition, offset]]), { maxWaitMs: 0, bytesMax: 1 }),
-    );
-    if (fetched === null) throw partitionsUnavailableError(name, [partition]);
-    for (const { records } of storedBatches(fetched.get(partition)!, offset)) {
-      const record = records.find((each) => each.offset === offset);
-      if (record === undefined) break;
-      const view = viewOf(surface, asker, name, {
-        keyFormat: query.keyAs,
-        valueFormat: query.valueAs,
-        bytesMax: Infinity,
-      });
-      return await view.show(partition, record);
-    }
-  } catch (error) {
-    const isOutside = error instanceof KafkaError && error.code === ErrorCode.OFFSET_OUT_OF_RANGE;
-    if (!isOutside) throw error;
-  }
-  throw new Problem(
-    404,
-    "OFFSET_OUT_OF_RANGE",
-    `${name}-${partition} has no record at offset ${offset}. It may have been deleted or ` +
-      "compacted away; GET /api/v1/topics tells where the partition begins and ends.",
-  );
+  const record = await storedRecord(by, name, { partition, offset });
+  const view = viewOf(by.surface, by.asker, name, {
+    keyFormat: query.keyAs,
+    valueFormat: query.valueAs,
+    bytesMax: Infinity,
+  });
+  return await view.show(partition, record);
 }

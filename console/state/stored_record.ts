@@ -1,10 +1,12 @@
 /** Fetches one record with its stored bytes, for callers that apply field masking themselves. */
+import { partitionsUnavailableError } from "../../client/availability.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Problem } from "../http/problem.ts";
 import { fetchStored } from "../records/fetch_stored.ts";
 import { storedBatches, type StoredRecord } from "../records/stored_records.ts";
 import { maskingClientOf } from "../records/view_of.ts";
 import type { By } from "./by.ts";
+import { stateOf } from "./cluster_state.ts";
 import { requireTopic } from "./topic_changes.ts";
 
 export interface RecordPosition {
@@ -19,15 +21,18 @@ export async function storedRecord(
   { partition, ...position }: RecordPosition,
 ): Promise<StoredRecord> {
   const offset = Number(position.offset);
-  if (requireTopic(by, topic).partitions[partition] === undefined) {
+  const leader = requireTopic(by, topic).partitions[partition]?.leader;
+  if (leader === undefined) {
     throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `${topic} has no partition ${partition}`);
   }
   using cluster = maskingClientOf(by.surface, by.asker);
   try {
-    const fetched = await fetchStored(cluster, topic, new Map([[partition, offset]]), {
-      maxWaitMs: 0,
-      bytesMax: 1,
-    });
+    const fetched = await stateOf(by.surface).nodes.readFrom(
+      leader,
+      () =>
+        fetchStored(cluster, topic, new Map([[partition, offset]]), { maxWaitMs: 0, bytesMax: 1 }),
+    );
+    if (fetched === null) throw partitionsUnavailableError(topic, [partition]);
     const [batch] = storedBatches(fetched.get(partition)!, offset);
     if (batch?.unreadable) {
       const message = `Cannot read ${topic}-${partition} at offset ${offset}`;

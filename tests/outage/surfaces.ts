@@ -185,7 +185,12 @@ export function commandSurfaces(cluster: OutageCluster, down: readonly number[])
     const printed = out.split("\n").filter(Boolean).map((each) => JSON.parse(each));
     return { code, printed, error: /[A-Z_]{10,}/.exec(err)?.[0] };
   }, expected];
+  const offline = Array(1 + 3 * down.length).fill({ leader: null });
   return [
+    // With a controller, the status is that of the metadata, in which a hung broker is not fenced yet.
+    ...(down.length > 1
+      ? [command("cluster status --json", { printed: [{ controller: null, offline }] })]
+      : []),
     command("group list --json", {
       code: 1,
       printed: [{ group: billing }, { group: stranded }],

@@ -2,6 +2,7 @@
 import { GROUPS } from "./groups.ts";
 import { LOOKS } from "./looks.ts";
 import { MESSAGES } from "./messages.ts";
+import { OUTAGE } from "./outage.ts";
 import { KEYS, PLACES, PROXIED } from "./places.ts";
 import { PRODUCE } from "./produce.ts";
 import { SCHEMAS } from "./schemas.ts";
@@ -15,7 +16,7 @@ export interface Act {
 }
 
 export const ACTS = {
-  topics: { scenarios: TOPICS },
+  topics: { scenarios: { ...TOPICS, ...OUTAGE } },
   messages: { scenarios: { ...MESSAGES, ...TRANSFERS } },
   produce: { settings: { "takhin.mask.fields": "masked:email" }, scenarios: PRODUCE },
   groups: { scenarios: GROUPS },

@@ -1,5 +1,6 @@
 /** Which nodes have which partitions. */
 import { requireNoError } from "../../../client/cluster.ts";
+import { atMost } from "../../../lib/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";
@@ -19,6 +20,9 @@ import { operation } from "../operation.ts";
 const path = "/reassignments";
 const tag = "Activity";
 
+/** How long to wait for the active controller, in milliseconds. Without a quorum there is none. */
+const CONTROLLER_MS_MAX = 5_000;
+
 const list = operation({
   method: "get",
   path,
@@ -28,7 +32,11 @@ const list = operation({
   query: ReassignmentsQuery,
   answer: Reassignments,
   async run({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) {
-    const answer = await context.cluster.ask(ListPartitionReassignments, { topics: null });
+    const request = context.cluster.ask(ListPartitionReassignments, { topics: null });
+    const answer = await atMost(context.surface.clock, CONTROLLER_MS_MAX, request);
+    if (answer === null) {
+      throw new KafkaError("REQUEST_TIMED_OUT", "The controller did not respond");
+    }
     requireNoError(answer.errorCode, answer.errorMessage);
     const all = answer.topics.flatMap(({ name: topic, partitions }) =>
       partitions.map((each) => ({

@@ -78,6 +78,12 @@ export async function errorOf(response: Response): Promise<RequestError> {
   }
 }
 
+/** Whether the node is starting, or a proxy cannot reach it. Other Kafka errors are about other brokers. */
+function isAway({ status, code }: RequestError): boolean {
+  const isKafkaError = /^[A-Z_]+$/.test(code);
+  return status >= 502 && status <= 504 && (!isKafkaError || code === "BROKER_NOT_AVAILABLE");
+}
+
 /** Asks the API. Throws `RequestError`; an aborted request throws as `fetch` does. */
 export async function request<T>(path: string, options: RequestOptions = {}): Promise<T> {
   const { method = "GET", query, body, headers, signal } = options;
@@ -98,9 +104,8 @@ export async function request<T>(path: string, options: RequestOptions = {}): Pr
     setReachable(false);
     throw new RequestError("", UNREACHABLE, 0);
   }
-  // A node that starts, or the proxy before one that does not run.
-  const isAway = response.status >= 502 && response.status <= 504;
-  setReachable(!isAway);
-  if (!response.ok) throw await errorOf(response);
+  const error = response.ok ? null : await errorOf(response);
+  setReachable(error === null || !isAway(error));
+  if (error !== null) throw error;
   return response.status === 204 ? undefined as T : await response.json();
 }

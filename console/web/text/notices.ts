@@ -44,6 +44,24 @@ const CHINESE: Readonly<Record<string, Words>> = {
     message: "有分区的副本未同步。",
     remedy: "请恢复相关节点，或检查运行中节点的磁盘和网络。",
   }),
+  internalTopicUnsafe: () => ({
+    message: "有内部主题的 cleanup.policy 不安全。节点已忽略该配置并请求修复。",
+    remedy: "如果问题持续，请查看节点日志。",
+  }),
+  internalTopicRepaired: () => ({
+    message: "有内部主题的 cleanup.policy 不安全，现已修复。主题名称见节点日志。",
+    remedy: "请修正设置该配置的工具。此提示在修复一小时后消失。",
+  }),
+  internalTopicIncomplete: () => ({
+    message:
+      "主题 _schemas 丢失了记录或有多个分区。为避免 ID 重复，Schema Registry 不再分配新 ID。",
+    remedy:
+      "请选择大于所有已用 ID 的数字 N，然后运行“takhin topic alter _schemas --config takhin.schemas.first.id=N”。",
+  }),
+  internalTopicNotReplicated: () => ({
+    message: "主题 _schemas 只有一个副本，一块磁盘故障就会使其丢失。",
+    remedy: "请重新分配其副本，或运行“takhin cluster rebalance --replication-factor N”。",
+  }),
   overloaded: () => ({
     message: "节点负载过高，响应变慢。",
     remedy: "让客户端发送更大的批次、设置配额，或增加节点。",
