@@ -37,9 +37,9 @@ function compileInOrder(types: Types, references: ReadonlyMap<string, FileElemen
     if (seen.has(path)) return;
     seen.add(path);
     const builtIn = references.has(path) ? undefined : PROTOBUF_FILES.get(path);
-    add(builtIn ?? compileFile(types.within(types.imported(path)!), path, true));
+    add(builtIn ?? compileFile(types.within(types.imported(path)!), path, "data"));
   };
-  const main = compileFile(types, "schema.proto", true);
+  const main = compileFile(types, "schema.proto", "data");
   main.dependency.forEach(visit);
   // An `Any` may contain a message of a reference that is not imported.
   for (const path of references.keys()) visit(path);

@@ -69,12 +69,20 @@ function visibilityOf({ visibility }: TypeElement): { visibility?: number } {
 
 const isFeature = ({ name, isCustom }: OptionElement) => !isCustom && /^features\b/.test(name);
 
+/**
+ * `data` gives every field its JSON name, and omits what encoding and decoding do not need. `check` rejects invalid
+ * built-in options, which the other two skip.
+ */
+export type Purpose = "serialized" | "data" | "check";
+
 class Compiler {
   /** Files that are used without an import. */
   readonly implied = new Set<string>();
   readonly file: FileElement;
+  readonly isForData: boolean;
 
-  constructor(readonly types: Types, readonly isForData: boolean) {
+  constructor(readonly types: Types, readonly purpose: Purpose) {
+    this.isForData = purpose === "data";
     this.file = types.file;
   }
 
@@ -84,7 +92,7 @@ class Compiler {
     scope: string,
   ) {
     const needed = this.isForData ? options.filter(({ isCustom }) => !isCustom) : options;
-    return writeDescriptorOptions(schema, needed, this.types, scope);
+    return writeDescriptorOptions(schema, needed, this.types, scope, this.purpose === "check");
   }
 
   compile(name: string): FileDescriptorProto {
@@ -291,10 +299,7 @@ class Compiler {
   }
 }
 
-/**
- * Compiles the file of `types`. Imports that are neither references nor built in are omitted. `isForData` gives every
- * field its JSON name, and omits what encoding and decoding do not need. Throws `InvalidSchemaError`.
- */
-export function compileFile(types: Types, name: string, isForData = false): FileDescriptorProto {
-  return new Compiler(types, isForData).compile(name);
+/** Compiles the file of `types`, without imports that are neither references nor built in. Throws `InvalidSchemaError`. */
+export function compileFile(types: Types, name: string, purpose: Purpose): FileDescriptorProto {
+  return new Compiler(types, purpose).compile(name);
 }

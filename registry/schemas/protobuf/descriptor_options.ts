@@ -101,13 +101,16 @@ class OptionEncoder {
 
   /**
    * Like Confluent, the registry accepts options whose definition it does not have. They cannot be encoded and are
-   * skipped, as are custom options whose value protoc would reject.
+   * skipped, as are values that protoc would reject. `isStrict` rejects such built-in options instead.
    */
-  message(type: TypeInfo, entries: readonly Entry[], isBuiltIn: boolean): Uint8Array {
+  message(type: TypeInfo, entries: readonly Entry[], isStrict: boolean): Uint8Array {
     const writer = new BinaryWriter();
     const assignments = entries.flatMap(([key, value]) => {
       if (key.includes("/")) this.any(writer, key.slice(1, -1), value);
       const member = findMember(this.types, type, key, this.scope);
+      if (member === undefined && isStrict && !key.startsWith("[")) {
+        throw new InvalidSchemaError(`unknown option "${key}" in ${type.element.name}`);
+      }
       return member === undefined || !this.belongsTo(member, type) ? [] : [{ member, value }];
     });
     const sorted = withoutCleared(assignments, ({ member }) => member).sort((a, b) =>
@@ -116,8 +119,8 @@ class OptionEncoder {
     for (const same of Map.groupBy(sorted, ({ member }) => member.field).values()) {
       const [{ member }] = same;
       const values = same.flatMap(({ value }) => valuesIn(value));
-      const isStrict = isBuiltIn && member.extension === undefined;
-      if (this.field(writer, member, type, values, isStrict) || !isStrict) continue;
+      const isChecked = isStrict && member.extension === undefined;
+      if (this.field(writer, member, type, values, isChecked) || !isChecked) continue;
       throw new InvalidSchemaError(`invalid value for option "${member.field.name}"`);
     }
     return writer.finish();
@@ -142,7 +145,7 @@ class OptionEncoder {
     member: Member,
     parent: TypeInfo,
     values: readonly OptionValue[],
-    isBuiltIn: boolean,
+    isStrict: boolean,
   ): boolean {
     const { tag } = member.field;
     const type = typeOf(member, this.types);
@@ -158,7 +161,7 @@ class OptionEncoder {
     const parts = values.map((value) => this.entriesOf(value));
     if (!parts.every((entries) => entries !== undefined)) return false;
     for (const entries of member.isRepeated || parts.length === 0 ? parts : [parts.flat()]) {
-      const bytes = this.message(type, entries, isBuiltIn);
+      const bytes = this.message(type, entries, isStrict);
       if (isEnabled(parent.element.options, "message_set_wire_format")) {
         writer.tag(1, WireType.StartGroup).tag(2, WireType.Varint).uint32(tag);
         writer.tag(3, WireType.LengthDelimited).bytes(bytes).tag(1, WireType.EndGroup);
@@ -170,17 +173,18 @@ class OptionEncoder {
   }
 }
 
-/** Undefined if there are no options. Throws `InvalidSchemaError` for an invalid value of a built-in option. */
+/** Undefined if there are no options. If `isStrict`, an invalid built-in option throws `InvalidSchemaError`. */
 export function writeDescriptorOptions<Schema extends DescMessage>(
   schema: Schema,
   options: readonly OptionElement[],
   types: Types,
   scope: string,
+  isStrict: boolean,
 ): MessageShape<Schema> | undefined {
   if (options.length === 0) return undefined;
   const encoder = new OptionEncoder(types, scope);
   const entries = options.map((option) => encoder.entryOf(option));
-  const bytes = encoder.message(types.type(`.${schema.typeName}`, "")!, entries, true);
+  const bytes = encoder.message(types.type(`.${schema.typeName}`, "")!, entries, isStrict);
   if (bytes.length === 0) return undefined;
   try {
     return fromBinary(schema, bytes);

@@ -42,3 +42,10 @@ Deno.test("Protobuf: texts of earlier versions are found, decode records and can
     assertEquals(state.byId(7)?.text, stored);
   }
 });
+
+Deno.test("Protobuf: an invalid option in a stored schema does not prevent its use", () => {
+  const text = "option optimize_for = FAST; message A { optional int32 a = 1 [packed = 5]; }";
+  const schema = parseProtobufSchema({ text, references: [], isStored: true });
+  const serialized = parseProtobufSchema({ text: schema.formatted("serialized")!, references: [] });
+  assertEquals(serialized.toJson(schema.fromJson('{"a":1}')), '{"a":1}');
+});

@@ -15,6 +15,7 @@ import { compareFiles } from "./compare.ts";
 import { homeFile, messageIndexes, ProtobufData } from "./data.ts";
 import { compileFile } from "./descriptor.ts";
 import { fieldsOf, type FileElement } from "./elements.ts";
+import { isEdition } from "./features.ts";
 import { Normalizer } from "./normalize.ts";
 import { FileDescriptorProtoSchema, toBinary } from "./runtime.ts";
 import { isSerialized, readReferences, readSource } from "./source.ts";
@@ -39,8 +40,10 @@ class ProtobufSchema implements ParsedSchema {
     if (!source.isStored) checkFile(this.#file);
     this.#types = Types.of(this.#file, this.#references);
     this.canonical = writeProto(this.#file);
-    // This looks every type up.
-    if (!source.isStored) this.normalized();
+    if (source.isStored) return;
+    this.checkTypes();
+    // Features decide how records are encoded, so a misspelled one must not be ignored.
+    if (isEdition(this.#file.syntax)) compileFile(this.#types, "default", "check");
   }
 
   normalized(): string {
@@ -73,7 +76,7 @@ class ProtobufSchema implements ParsedSchema {
   formatted(format: string): string | null {
     switch (format.toLowerCase()) {
       case "serialized": {
-        const compiled = compileFile(this.#types, "default");
+        const compiled = compileFile(this.#types, "default", "serialized");
         return toBinary(FileDescriptorProtoSchema, compiled).toBase64();
       }
       case "ignore_extensions":

@@ -148,6 +148,11 @@ Deno.test("Protobuf: unsupported editions and constructs are rejected with the r
     [serialize({ package: "a b" }), "the descriptor is not a valid .proto file"],
     ['edition = "2023"; message A { optional int32 a = 1; }', "use features.field_presence"],
     ['edition = "2023"; message A { group G = 1 {} }', "editions have no groups"],
+    [
+      'edition = "2023"; option features.enum_type = CLOSE;',
+      'invalid value for option "enum_type"',
+    ],
+    ['edition = "2023"; option features.enum_typ = CLOSED;', 'unknown option "enum_typ"'],
     ['edition = "2023"; export message A {}', '"export" requires edition 2024'],
     ['edition = "2023"; enum E { A = 1; }', "the first value has to be 0"],
     ["message A { optional group G = 1 { optional int32 a = 0; } }", "A.G: the number of a"],
