@@ -12,17 +12,20 @@ import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_rec
 import { setMode } from "../core/configuring.ts";
 import { RegistryError } from "../core/errors.ts";
 import { Registration } from "../core/registering.ts";
-import { sharedRegistry } from "../registry.ts";
+import { Registry, sharedRegistry } from "../registry.ts";
 
 const TOPIC = "_schemas";
 const TOPIC_RESOURCE = 2;
 const POLL_MS = 10;
 const POLLS_MAX = 3_000;
 
-async function register({ surface }: Broker, subject: string, name: string, id?: number) {
+const register = ({ surface }: Broker, subject: string, name: string, id?: number) =>
+  registerWith(sharedRegistry(surface), subject, name, id);
+
+async function registerWith(registry: Registry, subject: string, name: string, id?: number) {
   const text = JSON.stringify({ type: "enum", name, symbols: ["A"] });
   const schema = { type: "AVRO", text, references: [], metadata: null, ruleSet: null, id };
-  const registered = await sharedRegistry(surface).change(({ state, parser }) =>
+  const registered = await registry.change(({ state, parser }) =>
     new Registration(state, parser).register(subject, schema, { normalize: false, force: true })
   );
   return registered.id;
@@ -116,6 +119,43 @@ Deno.test("internal topics: a broker repairs an audit topic that the dedicated c
   assertEquals(await configOf(broker!, "audit", "cleanup.policy"), "delete");
 });
 
+Deno.test("_schemas: a dedicated controller and a broker both register, with a reported single replica", async () => {
+  await using cluster = await TestCluster.start(3, (id) => ({
+    "process.roles": id === 1 ? "controller" : "broker",
+    "controller.quorum.voters": `1@${TestCluster.controllerAddress(1)}`,
+    "offsets.topic.replication.factor": id === 2 ? "1" : "2",
+    ...HTTP,
+  }));
+  const [controller, first, second] = cluster.nodes.map(({ broker }) => broker!);
+  await until(() =>
+    cluster.nodes.every(({ broker }) => inside(broker!).metadata.loader.image.brokers.size === 2)
+  );
+  assertEquals(await register(first, "A", "A"), 1);
+  await until(() => second.surface.topics.has(TOPIC));
+  assertEquals(await register(controller, "B", "B"), 2);
+  assertEquals(await problemCodes(first), []);
+  assertEquals(await problemCodes(second), ["internalTopicNotReplicated"]);
+});
+
+Deno.test("_schemas: a principal without DescribeConfigs can register", async () => {
+  await using secured = await SecuredBroker.start();
+  const { surface } = secured.node.broker;
+  await register(secured.node.broker, "A", "A");
+  await secured.allow(
+    ...(["READ", "WRITE"] as const).map((operation) => ({
+      operation,
+      name: TOPIC,
+    })),
+  );
+  const principal = { type: "User", name: "alice" };
+  const asker = { principal, role: "admin", host: "127.0.0.1", port: 1, clientId: "cli" } as const;
+  const { clock, pacer, logger } = surface;
+  const connect = () => surface.clientOf(asker);
+  const registry = new Registry({ connect, clock, pacer, logger, replicationFactor: -1 });
+  surface.share(registry);
+  assertEquals(await registerWith(registry, "B", "B"), 2);
+});
+
 Deno.test("_schemas: after records were deleted, no ID is assigned until the first ID is set", async () => {
   await using node = await TestBroker.start(HTTP);
   for (const name of ["A", "B", "C"]) await register(node.broker, name, name);
@@ -173,14 +213,12 @@ Deno.test("_schemas: compaction is not mistaken for lost records", async () => {
     "log.roll.ms": "1",
   });
   const registry = sharedRegistry(node.broker.surface);
-  const overwriteMode = () =>
-    registry.change(({ state }) => setMode(state, null, "READWRITE", false));
-  await overwriteMode();
-  using client = node.broker.surface.ownClient("test");
   await until(async () => {
-    await overwriteMode();
-    return (await fetchRecords(client, TOPIC, 0, 0)).records[0]?.offset !== 0;
+    await registry.change(({ state }) => setMode(state, null, "READWRITE", false));
+    return inside(node.broker).replicas.find(TOPIC, 0)!.log.activeSegmentOffset >= 2;
   });
+  using client = node.broker.surface.ownClient("test");
+  await until(async () => (await fetchRecords(client, TOPIC, 0, 0)).records[0]?.offset !== 0);
   await node.restart();
   assertEquals(await register(node.broker, "A", "A"), 1);
 });
