@@ -1,10 +1,10 @@
 /** One topic: its messages first, since that is what people come for. */
 import { useState } from "react";
 import type { TopicDetails } from "../../../api/topics.ts";
+import { exportTopic } from "../../data/export.ts";
 import { useCan } from "../../data/me.ts";
-import { path, RequestError } from "../../data/request.ts";
+import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
-import { type Format, saveTopic } from "../../data/transfer.ts";
 import { bytes, rate } from "../../format.ts";
 import { go, linkTo } from "../../router.ts";
 import { counted, texts } from "../../text.ts";
@@ -13,6 +13,7 @@ import { Button } from "../../ui/button.tsx";
 import { Menu, type MenuItem } from "../../ui/menu.tsx";
 import { Empty, PageProblem } from "../../ui/notice.tsx";
 import { Page, Tabs } from "../../ui/page.tsx";
+import { useExportMenu } from "../messages/export_menu.tsx";
 import { Messages } from "../messages/messages.tsx";
 import { AddPartitions } from "./add_partitions.tsx";
 import { DeleteTopics } from "./delete.tsx";
@@ -33,8 +34,6 @@ const useText = texts({
   records: (n: string) => counted(n, "record"),
   perSecond: (n: string) => `${n}/s`,
   more: "More",
-  saveJson: "Export all as JSON lines",
-  saveCsv: "Export all as CSV",
   import: "Import records…",
   resend: "Send back dead letters…",
   add: "Add partitions",
@@ -52,8 +51,6 @@ const useText = texts({
   records: (n: string) => `${n} 条记录`,
   perSecond: (n: string) => `${n} 条/秒`,
   more: "更多",
-  saveJson: "全部导出为 JSON Lines",
-  saveCsv: "全部导出为 CSV",
   import: "导入记录…",
   resend: "送回死信…",
   add: "增加分区",
@@ -76,7 +73,7 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab?:
   const canRead = useCan("read");
   const canWrite = useCan("write");
   const canChange = useCan("admin");
-  const [refusal, setRefusal] = useState<RequestError | null>(null);
+  const exports = useExportMenu((choice) => exportTopic(name, choice));
   const [opened, setOpened] = useState<Opened>(null);
   const resource = path("topics", name);
   const { data: topic, error, reload } = useResource<TopicDetails>(resource, {
@@ -98,19 +95,6 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab?:
     close();
     void refresh(resource);
   };
-  const save = async (format: Format) => {
-    setRefusal(null);
-    try {
-      await saveTopic(name, format);
-    } catch (error) {
-      if (!(error instanceof RequestError)) throw error;
-      setRefusal(error);
-    }
-  };
-  const readerItems: MenuItem[] = [
-    { icon: "download", label: text.saveJson, onClick: () => void save("jsonl") },
-    { icon: "download", label: text.saveCsv, onClick: () => void save("csv") },
-  ];
   const writerItems: MenuItem[] = [
     { icon: "upload", label: text.import, onClick: () => setOpened("import") },
     { icon: "back", label: text.resend, onClick: () => setOpened("resend") },
@@ -147,7 +131,7 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab?:
         <Menu
           trigger={<Button icon="more" aria-label={text.more} />}
           items={[
-            ...readerItems,
+            ...exports.items,
             ...(canWrite ? writerItems : []),
             ...(canChange ? adminItems : []),
           ]}
@@ -160,7 +144,7 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab?:
         current={current}
       />
       {error && <PageProblem error={error} onRetry={reload} />}
-      {refusal && <PageProblem error={refusal} />}
+      {exports.notice && <div className="bar">{exports.notice}</div>}
       {current === "messages" && <Messages topic={name} details={topic} />}
       {topic && current === "partitions" && <Partitions topic={topic} />}
       {topic && current === "settings" && <TopicSettings topic={topic} />}
