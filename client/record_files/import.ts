@@ -90,16 +90,15 @@ export class RecordImport {
     this.stopped.abort(reason);
   }
 
-  /**
-   * Rejects with `RecordFileError`, `ResumeError`, `KafkaError`, `ConnectionError` or the error of the input.
-   * It does not close the input.
-   */
+  /** Rejects with `RecordFileError`, `ResumeError`, `KafkaError`, `ConnectionError` or the error of the input. */
   async run(input: AsyncIterable<Uint8Array>): Promise<void> {
     const { signal } = this.stopped;
     let failure: { readonly error: unknown } | null = null;
     try {
-      await this.prepare();
-      await this.readAll(input);
+      signal.throwIfAborted();
+      // Stopping must not wait for input, the registry or a broker that does not respond.
+      const stopped = new Promise((resolve) => signal.addEventListener("abort", resolve));
+      await Promise.race([this.prepare().then(() => this.readAll(input)), stopped]);
     } catch (error) {
       failure = { error };
       const isVerified = !(error instanceof ResumeError) &&
@@ -155,23 +154,13 @@ export class RecordImport {
     );
   }
 
-  /** Counts the input, and stops waiting for it as soon as the import is stopped. */
   private async *chunksOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    const { signal } = this.stopped;
     const { isPrefix, turns, onProgress } = this.options;
-    const source = input[Symbol.asyncIterator]();
-    let interrupt: (reason: unknown) => void = () => {};
-    signal.addEventListener("abort", () => interrupt(signal.reason));
-    for (;;) {
-      signal.throwIfAborted();
-      const { done, value } = await new Promise<IteratorResult<Uint8Array>>((resolve, reject) => {
-        interrupt = reject;
-        source.next().then(resolve, reject);
-      });
-      if (done) break;
-      this.report.bytesRead += value.length;
+    for await (const chunk of input) {
+      this.stopped.signal.throwIfAborted();
+      this.report.bytesRead += chunk.length;
       onProgress?.();
-      yield value;
+      yield chunk;
       await turns.next();
     }
     if (isPrefix) throw new EndOfPrefix();

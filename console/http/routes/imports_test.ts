@@ -149,7 +149,7 @@ Deno.test("import API: concurrent imports are limited, and previews still run", 
 
 Deno.test("import API: a client that reads only after its upload still gets an early error", async () => {
   await using site = await start();
-  const rest = new Uint8Array(32 * 1024 * 1024).fill(0x0a);
+  const rest = new Uint8Array(16 * 1024 * 1024).fill(0x0a);
   const head = `id,name\n${"1,Ana\n".repeat(20_000)}`;
   using upload = await openUpload(site.url, "", head.length + rest.length);
   for (const bytes of [encode(head), rest]) {

@@ -1,7 +1,8 @@
 import { createTopic } from "../../../broker/testing/test_broker.ts";
 import { Producer } from "../../../client/producer.ts";
 import { fetchRecords } from "../../../client/reader.ts";
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals, assertMatch } from "../../../lib/assert.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
@@ -119,4 +120,29 @@ Deno.test("resend: dead letters go back to where they came from, without what te
     filter: { text: "stray" },
   });
   assertEquals(chosen.body.topics, [{ topic: "payments", records: 1 }]);
+});
+
+Deno.test("resend: a failure reports the records that were already written", async () => {
+  await using api = await start(["dead", "orders"]);
+  const letter = (topic: string): RecordInput => ({
+    value: encode("x"),
+    headers: [[encode("x-original-topic"), encode(topic)]],
+    timestamp: 1,
+  });
+  await produce(api, "dead", [letter("orders"), letter("orders"), letter("full"), letter("full")]);
+  await createTopic(await api.node.connect(), "full");
+  const { surface } = api.node.broker;
+  const clientOf = surface.clientOf.bind(surface);
+  surface.clientOf = (...args) => {
+    const client = clientOf(...args);
+    const askLeader = client.askLeader.bind(client);
+    client.askLeader = (topic, ...rest) =>
+      topic === "full"
+        ? Promise.reject(new KafkaError("POLICY_VIOLATION"))
+        : askLeader(topic, ...rest);
+    return client;
+  };
+  const { status, body } = await api.ask("POST", "/topics/dead/resend", {});
+  assertEquals(status, 409);
+  assertMatch(body.error.message, /has written: 2 to orders,/);
 });
