@@ -1,8 +1,9 @@
 import { describeTopics, TestBroker } from "../broker/testing/test_broker.ts";
 import { TestCluster } from "../broker/testing/test_cluster.ts";
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals, assertRejects } from "../lib/assert.ts";
 import { errorName } from "../protocol/errors.ts";
 import { DeleteTopics } from "../protocol/messages/20_delete_topics.ts";
+import { RegistryError } from "./core/errors.ts";
 import type { Candidate } from "./core/parsing.ts";
 import { Registration } from "./core/registering.ts";
 import { type Registry, sharedRegistry } from "./registry.ts";
@@ -82,4 +83,19 @@ Deno.test("registry: begins anew once its topic was deleted", async () => {
   assertEquals(await registry.readAll(({ state }) => state.subjects()), []);
   assertEquals((await register(registry, "payments", "D")).id, 1);
   assertEquals(await registry.readAll(({ state }) => state.subjects()), ["payments"]);
+});
+
+Deno.test("registry: a schema above the topic's batch limit is stored compressed, up to a limit", async () => {
+  await using node = await TestBroker.start();
+  const registerLarge = (bytes: number) => {
+    const text = JSON.stringify({ type: "fixed", name: "A", size: 1, doc: "a".repeat(bytes) });
+    return sharedRegistry(node.broker.surface).change(({ state, parser }) =>
+      new Registration(state, parser).register("a", { ...schema("A"), text }, { normalize: false })
+    );
+  };
+  const { id } = await registerLarge(2_000_000);
+  await assertRejects(() => registerLarge(4_200_000), RegistryError, "schema is too large");
+  await node.restart();
+  const stored = await sharedRegistry(node.broker.surface).readAll(({ state }) => state.byId(id));
+  assertEquals(JSON.parse(stored!.text).doc.length, 2_000_000);
 });

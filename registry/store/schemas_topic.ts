@@ -16,6 +16,7 @@ import { Produce } from "../../protocol/messages/00_produce.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { type BatchView, incrementSequence, NO_SEQUENCE } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
+import { Compression } from "../../protocol/records/compression/compression.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
 import { readTopicConfigs, type TopicStatus } from "./write_safety.ts";
 
@@ -25,6 +26,10 @@ const PARTITION = 0;
 /** "schema" in ASCII: ids that Kafka gives out begin at 0 and never come that far. */
 const PRODUCER_ID = 0x736368656d61;
 const PRODUCER_EPOCH = 0;
+
+/** Larger batches are compressed to fit the default `max.message.bytes`: some published schemas have 2 MB. */
+const UNCOMPRESSED_BYTES_MAX = 512 * 1024;
+const RECORD_BYTES_MAX = 4 * 1024 * 1024;
 
 /** A long poll: what is written ends it at once. */
 const FETCH_WAIT_MS = 10_000;
@@ -89,6 +94,30 @@ interface Pending {
 
 const utf8 = new TextEncoder();
 const decoder = new TextDecoder();
+
+/** Throws `KafkaError` if the records are too large. */
+function batchOf(
+  records: readonly SchemasRecord[],
+  baseSequence: number,
+  timestamp: number,
+): Uint8Array {
+  const encoded = records.map(({ key, value }) => ({
+    key: utf8.encode(key),
+    value: value === null ? null : utf8.encode(value),
+    timestamp,
+  }));
+  const sizes = encoded.map(({ value }) => value?.length ?? 0);
+  if (sizes.some((size) => size > RECORD_BYTES_MAX)) {
+    throw new KafkaError("MESSAGE_TOO_LARGE", `a record exceeds ${RECORD_BYTES_MAX} bytes`);
+  }
+  const isLarge = sizes.reduce((sum, size) => sum + size, 0) > UNCOMPRESSED_BYTES_MAX;
+  return buildBatch(encoded, {
+    producerId: PRODUCER_ID,
+    producerEpoch: PRODUCER_EPOCH,
+    baseSequence,
+    compression: isLarge ? Compression.GZIP : Compression.NONE,
+  });
+}
 
 export class SchemasTopic {
   /** Null where there is none yet, or none any more. */
@@ -189,17 +218,8 @@ export class SchemasTopic {
   async append(records: readonly SchemasRecord[], newest: number): Promise<boolean> {
     if (!await this.open()) await this.create();
     if (newest !== this.sequence) return false;
-    const { clock } = this.options;
     const sequence = newest === NO_SEQUENCE ? 0 : incrementSequence(newest, 1);
-    const timestamp = clock.now();
-    const batch = buildBatch(
-      records.map(({ key, value }) => ({
-        key: utf8.encode(key),
-        value: value === null ? null : utf8.encode(value),
-        timestamp,
-      })),
-      { producerId: PRODUCER_ID, producerEpoch: PRODUCER_EPOCH, baseSequence: sequence },
-    );
+    const batch = batchOf(records, sequence, this.options.clock.now());
     const pending: Pending = { sequence, records, isFirst: false };
     this.pending = pending;
     try {
