@@ -182,7 +182,7 @@ async function giveAnHour(page: Page): Promise<void> {
       // It ends where the group is.
       lag: Math.round(value * lag / course.at(-1)!),
     }));
-    await route.fulfill({ json: { samples } satisfies GroupHistory });
+    await route.fulfill({ json: { samples, unavailablePartitions: [] } satisfies GroupHistory });
   });
 }
 
