@@ -162,7 +162,9 @@ export function decodeContent(content: EncodedContent, subject: string): Decoded
         );
       }
       requireWellFormed(data, subject);
-      return schemaContent(content, schemaId);
+      return original === undefined
+        ? schemaContent(content, schemaId)
+        : { ...schemaContent(content, schemaId), isEdited: true };
     default:
       throw new RecordProblem(
         `${subject} has the unknown encoding ${excerpt(content.encoding)}. ` +

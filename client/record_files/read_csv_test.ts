@@ -138,7 +138,7 @@ Deno.test("csv: original bytes are used unless the text was edited, and aborted 
     `t,0,0,1,,,schema:7,${value},,,create,,${state},,M,,${original}\n`;
   const { items, records } = await assertPairs(
     NEW + row("1", "committed") + row("2", "") + row("1", "aborted"),
-    [[null, "0xff"], [null, { json: "2", schemaId: 7, message: "M" }]],
+    [[null, "0xff"], [null, { json: "2", schemaId: 7, message: "M", isEdited: true }]],
   );
   assertEquals(records[0].valueSource, { json: "1", schemaId: 7, message: "M" });
   assertEquals(items.at(-1), { type: "skipped", line: 4, ordinal: 3, reason: "aborted" });

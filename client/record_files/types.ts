@@ -9,6 +9,8 @@ export interface SchemaContent {
   /** The subject and type that the ID had in the exporting registry, if the file specifies them. */
   readonly subject?: string;
   readonly schemaType?: string;
+  /** Set if the file has original bytes for this content, but its text was edited. */
+  readonly isEdited?: true;
 }
 
 /** A key, a value or a header value. */
