@@ -26,8 +26,8 @@ export const SCHEMA_TYPES: Readonly<Record<string, SchemaType>> = {
   PROTOBUF: "PROTOBUF",
 };
 
-/** Confluent's proxy adds JSON Schema defaults, and takes Avro logical types in their raw form. */
-const ENCODE_OPTIONS: EncodeOptions = { addDefaults: true };
+/** Confluent's proxy adds JSON Schema defaults, ignores unknown Avro fields, and takes logical types raw. */
+const ENCODE_OPTIONS: EncodeOptions = { addDefaults: true, lenient: true };
 
 /** So many schemas are remembered that came with records as a text. */
 const TEXTS_MAX = 100;

@@ -133,6 +133,16 @@ Deno.test("a record whose key and value both do not fit is refused, and does no 
   }
 });
 
+Deno.test("the proxy ignores unknown Avro fields, as Confluent's does", async () => {
+  await using proxy = await ProxyNode.start();
+  await proxy.createTopic("t");
+  const schema = '{"type":"record","name":"R","fields":[{"name":"a","type":"int"}]}';
+  const { body } = await proxy.ask("POST", `${proxy.cluster}/topics/t/records`, {
+    body: { value: { type: "AVRO", schema, data: { a: 1, b: 2 } } },
+  });
+  assertEquals(body.value.size, 6);
+});
+
 Deno.test("the proxy adds JSON Schema defaults only for drafts 4 to 7", async () => {
   await using proxy = await ProxyNode.start();
   const sizes = { "draft-07/schema#": '{"unit":"EUR"}'.length, "draft/2020-12/schema": 2 };

@@ -58,6 +58,11 @@ export interface EncodeOptions {
   readonly message?: string;
   /** Add JSON Schema defaults for missing properties, as Confluent's REST proxy does (default: false). */
   readonly addDefaults?: boolean;
+  /**
+   * Accept Avro input that loses data, as Confluent's REST proxy does: unknown fields, duplicate keys, and
+   * numbers outside the range of a float or double (default: false).
+   */
+  readonly lenient?: boolean;
 }
 
 /** A text under which an earlier version, or Confluent's registry, would have stored a schema. */

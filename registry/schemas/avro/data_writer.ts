@@ -1,26 +1,36 @@
 /** JSON in Avro's form (Avro specification, "JSON Encoding") as Avro's binary encoding. */
+import { rejectDuplicateKeys } from "../duplicate_keys.ts";
+import { integerText } from "../integer_text.ts";
 import { type EncodeOptions, SchemaDataError } from "../parsed_schema.ts";
-import { integerOf, isObject, type Json, numberText, parseJson } from "./json.ts";
+import {
+  isObject,
+  type Json,
+  type JsonObject,
+  numberText,
+  parseJson,
+  withoutComments,
+} from "./json.ts";
 import { bytesCodecOf, integerCodecOf } from "./logical_values.ts";
-import { type AvroType, fullName, type UnionType } from "./types.ts";
+import { type AvroType, fullName, type RecordType, type UnionType } from "./types.ts";
 
 const INITIAL_BYTES = 256;
 const utf8 = new TextEncoder();
 
 /** Throws `SchemaDataError`, which names the place. */
 export function writeData(type: AvroType, json: string, options: EncodeOptions = {}): Uint8Array {
-  let value: Json;
   try {
-    value = parseJson(json);
+    const value = parseJson(json);
+    if (!options.lenient) rejectDuplicateKeys(json.includes("/") ? withoutComments(json) : json);
+    const writer = new DataWriter(options);
+    // Confluent's serializers write a top-level `bytes` value without its length.
+    if (type.kind === "bytes") return writer.bytesValue(type, value, "");
+    writer.value(type, value, "");
+    return writer.written();
   } catch (error) {
+    if (error instanceof RangeError) throw new SchemaDataError("The data is nested too deeply");
     if (!(error instanceof SyntaxError)) throw error;
     throw new SchemaDataError(`The data is no JSON: ${error.message}`);
   }
-  const writer = new DataWriter(options.logicalTypes === true);
-  // Confluent's serializers write a top-level `bytes` value without its length.
-  if (type.kind === "bytes") return writer.bytesValue(type, value, "");
-  writer.value(type, value, "");
-  return writer.written();
 }
 
 function fail(path: string, wanted: string, found: Json | undefined): never {
@@ -46,7 +56,7 @@ class DataWriter {
   private view = new DataView(this.bytes.buffer);
   private at = 0;
 
-  constructor(private readonly logicalTypes: boolean) {}
+  constructor(private readonly options: EncodeOptions) {}
 
   written(): Uint8Array {
     return this.bytes.slice(0, this.at);
@@ -95,17 +105,27 @@ class DataWriter {
   }
 
   bytesValue(type: AvroType, json: Json | undefined, path: string): Uint8Array {
-    const codec = this.logicalTypes ? bytesCodecOf(type) : null;
+    const codec = this.options.logicalTypes ? bytesCodecOf(type) : null;
     return codec?.parse(json, (expected) => fail(path, expected, json)) ?? bytesOf(json, path);
   }
 
   private integer(type: AvroType, json: Json | undefined, bits: number, path: string): void {
-    const codec = this.logicalTypes ? integerCodecOf(type) : null;
-    const value = codec?.parse(json, (expected) => fail(path, expected, json)) ?? integerOf(json);
+    const codec = this.options.logicalTypes ? integerCodecOf(type) : null;
+    const value = codec?.parse(json, (expected) => fail(path, expected, json)) ??
+      exactInteger(json);
     if (value === undefined || BigInt.asIntN(bits, value) !== value) {
       fail(path, `a whole number of ${bits} bits`, json);
     }
     this.long(value);
+  }
+
+  private floating(kind: "float" | "double", json: Json | undefined, path: string): number {
+    if (json === "NaN" || json === "Infinity" || json === "-Infinity") return Number(json);
+    const text = numberText(json) ?? fail(path, "a number", json);
+    const value = kind === "float" ? Math.fround(Number(text)) : Number(text);
+    const isLost = !Number.isFinite(value) || (value === 0 && /^[^e]*[1-9]/i.test(text));
+    if (isLost && !this.options.lenient) fail(path, `a number in the range of a ${kind}`, json);
+    return value;
   }
 
   value(type: AvroType, json: Json | undefined, path: string): void {
@@ -121,12 +141,12 @@ class DataWriter {
       case "long":
         return this.integer(type, json, 64, path);
       case "float": {
-        const value = decimalOf(json, path);
+        const value = this.floating("float", json, path);
         const at = this.room(4);
         return this.view.setFloat32(at, value, true);
       }
       case "double": {
-        const value = decimalOf(json, path);
+        const value = this.floating("double", json, path);
         const at = this.room(8);
         return this.view.setFloat64(at, value, true);
       }
@@ -159,6 +179,7 @@ class DataWriter {
       }
       case "record": {
         if (!isObject(json)) fail(path, `an object with the fields of ${fullName(type)}`, json);
+        if (!this.options.lenient) rejectUnknownFields(type, json, path);
         for (const field of type.fields) {
           const value = Object.hasOwn(json, field.name) ? json[field.name] : undefined;
           this.value(field.type, value, within(path, field.name));
@@ -175,7 +196,7 @@ class DataWriter {
     else if (isObject(json)) {
       const [[name, within] = ["", null], second] = Object.entries(json);
       value = within;
-      if (second === undefined && name !== "null") index = names.indexOf(name);
+      if (second === undefined) index = names.indexOf(name);
     }
     if (index < 0) {
       const forms = names.map((name) => name === "null" ? name : `{"${name}": ...}`);
@@ -195,9 +216,19 @@ class DataWriter {
   }
 }
 
-/** A number, or one that JSON has no numbers for, as text. */
-function decimalOf(json: Json | undefined, path: string): number {
-  if (json === "NaN" || json === "Infinity" || json === "-Infinity") return Number(json);
-  const text = numberText(json);
-  return text === undefined ? fail(path, "a number", json) : Number(text);
+function exactInteger(json: Json | undefined): bigint | undefined {
+  if (Number.isSafeInteger(json)) return BigInt(json as number);
+  const digits = integerText(numberText(json) ?? "");
+  return digits === undefined ? undefined : BigInt(digits);
+}
+
+function rejectUnknownFields(type: RecordType, json: JsonObject, path: string): void {
+  const keys = Object.keys(json);
+  // With no more keys than fields, an unknown key implies a missing field, which is reported instead.
+  if (keys.length <= type.fields.length) return;
+  const names = new Set(type.fields.map(({ name }) => name));
+  const unknown = within(path, keys.find((key) => !names.has(key))!);
+  throw new SchemaDataError(
+    `"${unknown}" is not a field of ${fullName(type)}. Remove it, or use a schema that has it.`,
+  );
 }

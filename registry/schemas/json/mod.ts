@@ -10,6 +10,7 @@ import {
   type SchemaSource,
   type TaggedEntity,
 } from "../parsed_schema.ts";
+import { rejectDuplicateKeys } from "../duplicate_keys.ts";
 import { compareNodes, type Finding, TooComplexError } from "./compare/comparison.ts";
 import { draftOf, isModern } from "./dialect.ts";
 import { SchemaDocuments } from "./documents.ts";
@@ -117,6 +118,7 @@ class JsonSchema implements ParsedSchema {
 
   fromJson(json: string, { addDefaults = false }: EncodeOptions = {}): Uint8Array {
     const value = parseData(json);
+    rejectDuplicateKeys(json);
     // Confluent adds defaults only for drafts 4 to 7.
     const adds = addDefaults && !isModern(draftOf(this.#documents.main.root));
     const text = (adds ? this.#validTextWithDefaults(value) : null) ?? this.#validText(value);

@@ -2,6 +2,7 @@
  * Reads a message from JSON without losing anything. The library rounds 64-bit integers that are written as numbers,
  * and silently ignores or alters some invalid input. This module corrects the former and rejects the latter.
  */
+import { integerText } from "../integer_text.ts";
 import { SchemaDataError } from "../parsed_schema.ts";
 import {
   type DescExtension,
@@ -19,11 +20,8 @@ import { FREE_FORM, WRAPPED_IN_ANY } from "./shape.ts";
 
 /** The library rejects deeper messages. */
 const DEPTH_MAX = 100;
-/** The number of digits of the largest 64-bit integer. */
-const INTEGER_DIGITS_MAX = 20;
 /** Text without a match has no number that a double could turn into another integer. */
 const MAYBE_INEXACT = /[\d.]{16}|\d[eE][-+]?\d/;
-const NUMBER = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([-+]?\d+))?$/;
 const WRAPPER = /^google\.protobuf\.(?:U?Int(?:32|64)|Float|Double|Bool|String|Bytes)Value$/;
 const TYPE_URL_PREFIX = "type.googleapis.com/";
 const NOT_INTEGERS: readonly ScalarType[] = [
@@ -43,21 +41,6 @@ function isHolder(value: unknown): value is Holder {
 
 function fail(path: string, reason: string): never {
   throw new SchemaDataError(`cannot decode ${path} from JSON: ${reason}`);
-}
-
-/** The integer that a JSON number denotes, in plain digits; undefined if it has a fraction or is too large. */
-function integerText(source: string): string | undefined {
-  const match = NUMBER.exec(source);
-  if (match === null) return undefined;
-  const [, sign, whole, fraction = "", exponent = "0"] = match;
-  const all = whole + fraction;
-  const start = all.search(/[1-9]/);
-  if (start === -1) return "0";
-  const end = whole.length + Number(exponent);
-  if (end <= start || end - start > INTEGER_DIGITS_MAX || /[1-9]/.test(all.slice(end))) {
-    return undefined;
-  }
-  return sign + all.slice(start, end).padEnd(end - start, "0");
 }
 
 /** `Date.parse` turns February 30 into a day in March. */
