@@ -18,7 +18,7 @@ import { ContentError } from "../records/content_bytes.ts";
 import type { StoredRecord } from "../records/stored_records.ts";
 import { viewOf } from "../records/view_of.ts";
 import type { By } from "./by.ts";
-import { configsOf } from "./configs.ts";
+import { produceConfigs } from "./produce_configs.ts";
 import { encodeWithSchema, withRegistry } from "./record_schemas.ts";
 import type { Source } from "./record_source.ts";
 import { encodeRecords } from "./record_writing.ts";
@@ -39,17 +39,6 @@ async function requireWrite({ surface, asker, cluster }: By, topic: string): Pro
   if ((topicAuthorizedOperations & WRITE_BIT) !== 0) return;
   surface.auditOf(asker).denied("Produce", { operation: "WRITE", resource: `Topic:${topic}` });
   throw new KafkaError("TOPIC_AUTHORIZATION_FAILED", `Not authorized to write to topic ${topic}`);
-}
-
-/** A producer needs no permission to describe configs, and would learn these limits by producing. */
-async function limitsOf({ surface }: By, name: string) {
-  using cluster = surface.ownClient("console");
-  const configs = await configsOf(cluster, { kind: "topic", name }, surface.config);
-  const valueOf = (key: string) => configs.find(({ name }) => name === key)?.value;
-  return {
-    bytesMax: Number(valueOf("max.message.bytes") ?? Infinity),
-    isCompacted: valueOf("cleanup.policy")?.includes("compact") === true,
-  };
 }
 
 /** Whether the source's decoded form encodes to fewer bytes than the source has. */
@@ -106,9 +95,9 @@ export async function previewRecords(
   topic: string,
   { records, compression = "none" }: ProduceRequest,
 ): Promise<Produced> {
-  const encoded = await encodeRecords(by, topic, records);
+  const encoded = await encodeRecords(by, topic, records, compression);
   await requireWrite(by, topic);
-  const { bytesMax, isCompacted } = await limitsOf(by, topic);
+  const { bytesMax, isCompacted } = await produceConfigs(by, topic);
   const previews: RecordPreview[] = [];
   for (const [i, record] of encoded.entries()) {
     if (isCompacted && record.key === null) {

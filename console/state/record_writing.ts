@@ -9,6 +9,7 @@ import type { NewRecord, Produced, ProduceRequest } from "../api/records.ts";
 import { Problem } from "../http/problem.ts";
 import type { By } from "./by.ts";
 import { stateOf } from "./cluster_state.ts";
+import { rejectMaskedCompression } from "./masked_compression.ts";
 import { type EncodedRecord, encodeRecord } from "./record_encoding.ts";
 import { requireTopic } from "./topic_changes.ts";
 
@@ -34,6 +35,7 @@ export async function encodeRecords(
   by: By,
   topic: string,
   records: readonly NewRecord[],
+  compression: string,
 ): Promise<PendingRecord[]> {
   const { length: partitionCount } = requireTopic(by, topic).partitions;
   const turns = new Turns(by.surface);
@@ -56,6 +58,7 @@ export async function encodeRecords(
     pending.push({ ...record, partition, timestamp });
     await turns.next();
   }
+  await rejectMaskedCompression(by, topic, pending, compression);
   return pending;
 }
 
@@ -66,7 +69,7 @@ export async function produceRecords(
   { records, compression = "none" }: ProduceRequest,
 ): Promise<Produced> {
   const { surface, cluster } = by;
-  const inputs = await encodeRecords(by, topic, records);
+  const inputs = await encodeRecords(by, topic, records, compression);
   // Records without a key stay together, as producers have it.
   const keyless = Math.floor(Math.random() * requireTopic(by, topic).partitions.length);
   const byPartition = Map.groupBy(inputs, ({ partition }) => partition ?? keyless);

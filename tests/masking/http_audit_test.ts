@@ -51,6 +51,17 @@ Deno.test("audit: HTTP requests that a role, an ACL or a mask denies are logged"
   ]);
 });
 
+Deno.test("audit: a raw download that a mask denies is logged, and a masked download is not", async () => {
+  await using site = await start();
+  const path = "/api/v1/topics/orders/records";
+  await site.call("POST", path, { records: [{ value: { data: '{"pan":"4111"}' } }] });
+  assertEquals((await site.call("GET", `${path}/0/0/value?decoded=true`)).text, '{"pan":"***"}');
+  assertEquals((await site.call("GET", `${path}/0/0/value`)).status, 403);
+  const denials = site.node.logger.of("access refused")
+    .map(({ fields }) => [fields.principal, fields.request, fields.resource, fields.rule]);
+  assertEquals(denials, [["ApiKey:write", "Fetch", "Topic:orders", "takhin.mask.fields"]]);
+});
+
 Deno.test("audit: offset resets and transaction aborts over HTTP are recorded, but not dry runs", async () => {
   await using site = await start();
   site.role = "admin";

@@ -132,6 +132,37 @@ Deno.test("produce: masks are never written, and copying a record does not unmas
   assertEquals(copy, { ...original, key: "6b" });
 });
 
+Deno.test("produce: masked bytes are never compressed together with other data", async () => {
+  await using api = await start({ "takhin.mask.fields": "t:pan" });
+  const secret = utf8('{"pan":"4111111111111111"}');
+  await seed(api, { value: secret }, { value: utf8("{}"), headers: [[utf8("pan"), secret]] });
+  const statusOf = async (compression: string, ...records: object[]) => {
+    const body = { compression, records };
+    const dryRun = await api.ask("POST", `${PATH}?dryRun=true`, body, "write");
+    assertEquals((await api.ask("POST", PATH, body, "write")).status, dryRun.status);
+    return dryRun.status;
+  };
+  const guess = { data: '{"pan":"4111' };
+  const copy = { source: source(0) };
+  const mixed = [
+    [{ ...copy, key: guess }],
+    [{ ...copy, headers: [{ name: guess.data, value: null }] }],
+    [copy, { value: guess }],
+    [{ source: source(1), value: guess }],
+    [{ source: source(1), value: guess, headers: [{ sourceIndex: 0 }] }],
+  ];
+  for (const records of mixed) {
+    assertEquals([await statusOf("gzip", ...records), await statusOf("none", ...records)], [
+      409,
+      201,
+    ]);
+  }
+  await api.ask("PATCH", "/topics/t", { configs: { "compression.type": "gzip" } });
+  for (const records of mixed) assertEquals(await statusOf("none", ...records), 409);
+  assertEquals(await statusOf("gzip", { ...copy, headers: [] }), 201);
+  assertEquals(await statusOf("gzip", { ...copy, value: { data: '{"pan":"1"}' } }), 201);
+});
+
 Deno.test("produce: selects the Protobuf message, and the location of the schema ID", async () => {
   await using api = await start();
   const { id: schemaId, guid } = await register(api, "PROTOBUF", PROTO);

@@ -108,7 +108,14 @@ export function usePart(
   const content = isKept ? undefined : contentOf();
   const change = (change: Partial<Edit>) => setEntered((before) => ({ ...before, ...change }));
   return {
-    ...{ part, edit, original, isKept, topicSubject, isKnownSubject, content, change },
+    part,
+    edit,
+    original,
+    isKept,
+    topicSubject,
+    isKnownSubject,
+    content,
+    change,
     versions: schema.versions,
     messages: schema.messages,
     schemaError: schema.error,
