@@ -1,6 +1,7 @@
 import { readValues } from "../broker/testing/records.ts";
 import { createTopic, TestBroker } from "../broker/testing/test_broker.ts";
 import { fetchRecords } from "../client/reader.ts";
+import { formatOriginal } from "../client/record_files/original.ts";
 import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
 import { run } from "./testing/run.ts";
 
@@ -114,6 +115,32 @@ Deno.test("import: the Protobuf message of an old export is never guessed", asyn
     "0202120178",
     "02020807",
   ]);
+});
+
+Deno.test("import: a quoted decimal is rejected, unless it is the raw form in an old export", async () => {
+  await using site = await start();
+  await site.register("AVRO", '{"type":"bytes","logicalType":"decimal","precision":6,"scale":2}');
+  for (const typed of ['"12"', "1234567"]) {
+    assertEquals((await site.produce(`${typed}\n`, "--schema", "t-value")).code, 1, typed);
+  }
+  const value = { encoding: "schema", data: '"12"', schema: { id: 1 } };
+  const original = formatOriginal(Uint8Array.of(0, 0, 0, 0, 1, 1), { text: "0.01", schemaId: 1 });
+  const edited = await site.import(JSON.stringify({ value: { ...value, original } }));
+  assertMatch(edited.err, /without quotes .*125\.94/);
+  for (const options of [[], ["--schema", "t-value"]]) {
+    const { code, err } = await site.import(JSON.stringify({ value }), ...options);
+    assertEquals(code, 0, err);
+    assertMatch(err, /raw bytes/);
+  }
+  const stored = (await site.records()).map(({ value }) => value!.toHex().slice(10));
+  assertEquals(stored, ["3132", "3132"]);
+});
+
+Deno.test("produce: an invalid object is not stored as a string if the schema has no type", async () => {
+  await using site = await start();
+  await site.register("JSON", '{"properties":{"id":{"type":"integer"}}}');
+  const { err } = await site.produce('{"id":"x"}\n{"id":1\n{"id":1}\n', "--schema", "t-value");
+  assertEquals(await site.values(), ['\0\0\0\0\x01{"id":1}'], err);
 });
 
 Deno.test("import: warns about schema IDs that this registry lacks or uses differently", async () => {

@@ -77,6 +77,41 @@ function attempt<T>(encode: () => T): T | SchemaDataError {
   }
 }
 
+/** Throws `SchemaDataError`. */
+type Encode = (json: string, logicalTypes: boolean) => Uint8Array;
+
+/** Text that is not valid data is taken as a string without quotes, if the schema accepts one. */
+function encodeText(
+  { parsed }: RegisteredSchema,
+  text: string,
+  encode: Encode,
+): Uint8Array | SchemaDataError {
+  const payload = attempt(() => encode(text, true));
+  if (payload instanceof Uint8Array) return payload;
+  // A JSON Schema without `type` accepts any string, so every invalid object would be stored as one.
+  const isUntyped = () => attempt(() => parsed.fromJson("true")) instanceof Uint8Array;
+  if (/^\s*[{[]/.test(text) && isUntyped()) return payload;
+  const quoted = attempt(() => encode(JSON.stringify(text), true));
+  return quoted instanceof Uint8Array ? quoted : payload;
+}
+
+/** Older exports have Avro decimals as strings of raw bytes, and some of those look like quoted numbers. */
+function encodeExported(
+  { json, isEdited }: SchemaContent,
+  encode: Encode,
+  warn: (message: string) => void,
+): Uint8Array | SchemaDataError {
+  const payload = attempt(() => encode(json, true));
+  if (payload instanceof Uint8Array || isEdited) return payload;
+  const raw = attempt(() => encode(json, false));
+  if (raw instanceof SchemaDataError) return payload;
+  warn(
+    "A quoted Avro decimal was read as raw bytes, as earlier versions exported it. " +
+      "If you wrote the file by hand, remove the quotes",
+  );
+  return raw;
+}
+
 function strictText(bytes: Uint8Array, isKey: boolean): string {
   try {
     return strict.decode(bytes);
@@ -117,7 +152,9 @@ export class RegistrySchemas implements ImportSchemas {
   ): Promise<Uint8Array | null> {
     if (content === null) return null;
     const { schema } = this.options[partName(isKey)];
-    if (schema !== undefined) return this.withChosen(schema, source ?? content, isKey, headers);
+    if (schema !== undefined) {
+      return this.withChosen(schema, source ?? content, isKey, headers, warn);
+    }
     if (!(content instanceof Uint8Array)) return await this.fromFile(content, isKey, headers, warn);
     await this.checkBytes(content, source, isKey, headers, warn);
     return content;
@@ -128,20 +165,19 @@ export class RegistrySchemas implements ImportSchemas {
     content: Uint8Array | SchemaContent,
     isKey: boolean,
     headers: RecordHeader[],
+    warn: (message: string) => void,
   ): Uint8Array {
     const isText = content instanceof Uint8Array;
     const json = isText ? strictText(content, isKey) : content.json;
     const { message = isText ? undefined : content.message } = this.options[partName(isKey)];
-    const options = { message, logicalTypes: true };
     // Consumers prefer the header, so one from the file would override the chosen schema.
     for (let at; (at = schemaHeaderIndex(headers, isKey)) >= 0;) headers.splice(at, 1);
-    const encode = (text: string) =>
-      attempt(() => this.encode(schema, text, options, isKey, headers, this.options.idInHeader));
-    const payload = encode(json);
+    const encode: Encode = (text, logicalTypes) =>
+      this.encode(schema, text, { message, logicalTypes }, isKey, headers, this.options.idInHeader);
+    const payload = isText
+      ? encodeText(schema, json, encode)
+      : encodeExported(content, encode, warn);
     if (payload instanceof Uint8Array) return payload;
-    // A string needs no quotes if the schema accepts one.
-    const quoted = isText ? encode(JSON.stringify(json)) : payload;
-    if (quoted instanceof Uint8Array) return quoted;
     throw new RejectedRecordError(payload.message);
   }
 
@@ -151,7 +187,7 @@ export class RegistrySchemas implements ImportSchemas {
     headers: RecordHeader[],
     warn: (message: string) => void,
   ): Promise<Uint8Array> {
-    const { json, schemaId } = content;
+    const { schemaId } = content;
     const schema = await this.schemaById(schemaId, isKey, content.subject);
     if (schema === null) {
       throw new RejectedRecordError(`Schema ${schemaId} is not in the registry; register it first`);
@@ -159,9 +195,9 @@ export class RegistrySchemas implements ImportSchemas {
     this.compare(schema, content, warn);
     const marked = markOf(EMPTY, isKey, named(headers));
     const message = content.message ?? this.messageFor(schema, content, isKey, marked?.data);
-    const payload = attempt(() =>
-      this.encode(schema, json, { message, logicalTypes: true }, isKey, headers, marked !== null)
-    );
+    const encode: Encode = (json, logicalTypes) =>
+      this.encode(schema, json, { message, logicalTypes }, isKey, headers, marked !== null);
+    const payload = encodeExported(content, encode, warn);
     if (payload instanceof Uint8Array) return payload;
     throw new RejectedRecordError(
       `The ${partName(isKey)} does not match schema ${schemaId}: ${payload.message}`,

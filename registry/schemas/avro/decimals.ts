@@ -32,7 +32,7 @@ export function decimalCodec(
       return decimal !== null && decimal.digits.length <= digitsMax ? decimalText(decimal) : null;
     },
     parse(json, reject) {
-      const decimal = parseDecimal(json, reject);
+      const decimal = parseDecimal(json, reject, this.format);
       if (decimal === null) return null;
       const { sign, digits } = decimal;
       if (digits === "") return twosComplement(0n, size);
@@ -60,7 +60,7 @@ export const BIG_DECIMAL: LogicalCodec<Uint8Array> = {
     return decimal !== null && decimal.digits.length <= DIGITS_MAX ? decimalText(decimal) : null;
   },
   parse(json, reject) {
-    const decimal = parseDecimal(json, reject);
+    const decimal = parseDecimal(json, reject, this.format);
     if (decimal === null) return null;
     const { sign, digits, scale } = decimal;
     if (digits.length > DIGITS_MAX || (scale | 0) !== scale) {
@@ -85,11 +85,20 @@ function decimalText({ sign, digits, scale }: Decimal): string {
   return sign + (scale === 0 ? padded : `${padded.slice(0, -scale)}.${padded.slice(-scale)}`);
 }
 
-/** Returns null for a string, which is the raw form. */
-function parseDecimal(json: Json | undefined, reject: Reject): Decimal | null {
+/** Returns null for a string, which is the raw form. `format` renders a raw value for the error message. */
+function parseDecimal(
+  json: Json | undefined,
+  reject: Reject,
+  format: LogicalCodec<Uint8Array>["format"],
+): Decimal | null {
   if (typeof json === "string") {
-    // Taken as raw bytes, "30.99" would silently become 2198516677.69.
-    return /^-?\d+\.\d+$/.test(json) ? reject("a number without quotes") : null;
+    // Taken as raw bytes, "12" would silently become 12594. Text such as "30,99" or "$12" is as likely.
+    const isAmbiguous = json === "" || (/^[ -~]*$/.test(json) && /\d/.test(json));
+    if (!isAmbiguous) return null;
+    const asRaw = format(new TextEncoder().encode(json));
+    return reject(
+      `a number without quotes${asRaw ? ` (as raw bytes, this string is ${asRaw})` : ""}`,
+    );
   }
   const parts = /^(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i.exec(numberText(json) ?? "");
   if (parts === null) return reject("a number");

@@ -31,7 +31,7 @@ const FORMS: readonly (readonly [unknown, string, string])[] = [
   [PRICE, bytesJson("00"), "0.00"],
   [PRICE, bytesJson("80"), "-1.28"],
   [PRICE, bytesJson("0080"), "1.28"],
-  [PRICE, bytesJson("31"), "0.49"],
+  [PRICE, bytesJson("3100"), "125.44"],
   [WIDE, bytesJson("ff".repeat(16)), "-0.000000001"],
   [WIDE, bytesJson("4b3b4ca85a86c47a098a223fffffffff"), `${"9".repeat(29)}.999999999`],
   [BIG, bytesJson("04009604"), "1.50"],
@@ -103,7 +103,9 @@ Deno.test("Avro logical types: other spellings of a value are accepted", () => {
 Deno.test("Avro logical types: a value that would be rounded or guessed at is rejected", () => {
   const cases = [
     [PRICE, "30.991", "0.001", "10000", "1e999999999", "1e-999999999", '"30.99"', "true"],
-    [BIG, "1e99999999999", "9".repeat(1001)],
+    [PRICE, '"12"', '"-5"', '"1e3"', '"30,99"', '" 7"', '"$12"', '"12 EUR"', '""'],
+    [WIDE, '"1234567890123456"'],
+    [BIG, '"12"', "1e99999999999", "9".repeat(1001)],
     [DATE, '"2026-02-29"', '"2026-13-01"', '"26.12.2026"', '"2026-12-26T00:00:00Z"'],
     [of("int", "time-millis"), '"24:00:00"', '"23:59:60"', '"00:00:00.0001"'],
     [MILLIS, '"2026-01-01T00:00:00"', '"2026-01-01T00:00:00.0001Z"', '"2026-01-01"', "1.5"],
@@ -147,7 +149,7 @@ Deno.test("Avro logical types: out-of-range values and invalid logical types kee
   ] as const;
   for (const [type, raw] of cases) {
     const schema = parse(type);
-    assertEquals(schema.toJson(schema.fromJson(raw, LOGICAL), LOGICAL), raw);
+    assertEquals(schema.toJson(schema.fromJson(raw), LOGICAL), raw);
   }
 });
 
@@ -165,7 +167,9 @@ Deno.test("Avro logical types: random values round-trip through their readable f
         : bytesJson(random.bytes(size ?? below(5)).toHex());
       const payload = schema.fromJson(nestedJson(type, raw));
       const readable = schema.toJson(payload, LOGICAL);
-      const written = schema.fromJson(readable, LOGICAL);
+      // A value out of range is shown in its raw form, which may look like a quoted number.
+      const isRaw = readable === schema.toJson(payload);
+      const written = schema.fromJson(readable, { logicalTypes: !isRaw });
       assertEquals(schema.toJson(written, LOGICAL), readable);
       // A decimal on `bytes` may have redundant leading bytes, which are not part of its value.
       if (kind !== "bytes") assertEquals(written, payload, readable);
