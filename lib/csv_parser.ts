@@ -162,7 +162,7 @@ export class CsvParser {
     if (this.rowCharacters > this.rowCharactersMax) {
       throw new CsvSyntaxError(
         this.rowLine,
-        `The row has more than ${this.rowCharactersMax} characters. Check for a quote that is never closed.`,
+        `The row has more than ${this.rowCharactersMax} characters. Shorten it, or check for a quote that is never closed.`,
       );
     }
     this.cell.add(part);

@@ -47,4 +47,9 @@ export async function* readRecordFile(
     throw error instanceof TextEncodingError ? encodingProblem(error, context) : error;
   }
   yield* reader.end();
+  if (input.isMisnamed) {
+    const message = `The file was read as ${input.encoding}, but is also valid UTF-8. ` +
+      `If its text is garbled, set ${context.option("encoding")} to utf-8.`;
+    yield { type: "warning", line: 1, message };
+  }
 }

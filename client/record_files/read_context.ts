@@ -2,7 +2,7 @@
 import type { FileRecord, OptionName, ReadItem, ReadOptions, SkipReason } from "./types.ts";
 
 /** The size of one row or JSON object. It allows for a 64 MiB value in hex. */
-export const RECORD_CHARACTERS_MAX = 129 * 1024 * 1024;
+const RECORD_CHARACTERS_MAX = 129 * 1024 * 1024;
 
 const EXCERPT_CHARACTERS_MAX = 40;
 const LISTED_NAMES_MAX = 8;
@@ -45,6 +45,10 @@ export class ReadContext {
 
   get encoding(): string {
     return this.input.encoding;
+  }
+
+  get recordCharactersMax(): number {
+    return Math.min(this.options.recordCharactersMax ?? Infinity, RECORD_CHARACTERS_MAX);
   }
 
   /** The caller's spelling of an option. */

@@ -1,14 +1,15 @@
 /** Reads a CSV file whose layout is known: skips rows that are not data, and checks the shape of the others. */
 import { CsvParser, type CsvRow, CsvSyntaxError } from "../../lib/csv_parser.ts";
-
+import { excerpt, type FormatReader, type ReadContext, RecordProblem } from "./read_context.ts";
 import {
-  excerpt,
-  type FormatReader,
-  type ReadContext,
-  RECORD_CHARACTERS_MAX,
-  RecordProblem,
-} from "./read_context.ts";
-import { type Padding, paddingOf, warnAboutCells, withoutPadding } from "./read_csv_cells.ts";
+  checkIsData,
+  type Padding,
+  paddingOf,
+  warnAboutCells,
+  warnAboutRow,
+  withoutPadding,
+} from "./read_csv_cells.ts";
+import { checkTableHeader } from "./read_csv_header.ts";
 import { columnName, type CsvLayout, isBlank, isSeparatorLine } from "./read_csv_layout.ts";
 import { CsvRecords, recordColumn } from "./read_csv_record.ts";
 import { CsvTable } from "./read_table.ts";
@@ -19,7 +20,11 @@ const NAME_CHARACTERS_MAX = 1_000;
 
 const KEY_VALUE_HEADER = /^key ?[,;\t|] ?value$/i;
 const MARKDOWN_RULE = /^ ?(?::?-{3,}:? ?)?$/;
-const NUMBER_OR_DATE = /^-?\d[\d.,:/T Z-]*$/;
+// deno-lint-ignore no-control-regex
+const CONTROL_CHARACTER = /[\0-\x08\x0e-\x1b]/;
+
+/** The `copy` command of Windows appends it when it concatenates files. */
+const END_OF_FILE = "\x1a";
 
 export class CsvReader implements FormatReader {
   private readonly parser: CsvParser;
@@ -32,9 +37,10 @@ export class CsvReader implements FormatReader {
   private rows: CsvRecords | CsvTable | null = null;
   private title: CsvRow | null = null;
   private readonly strayLines: number[] = [];
+  private followsBlankRow = false;
 
   constructor(private readonly layout: CsvLayout, private readonly context: ReadContext) {
-    this.parser = new CsvParser(layout.separator, RECORD_CHARACTERS_MAX);
+    this.parser = new CsvParser(layout.separator, context.recordCharactersMax);
     this.padding = layout.header === null ? null : paddingOf(layout.header);
   }
 
@@ -60,7 +66,7 @@ export class CsvReader implements FormatReader {
   }
 
   private *readStart(row: CsvRow): Generator<ReadItem> {
-    const { layout: { header, separator, strayLines }, context } = this;
+    const { layout: { header, separator, strayLines, firstRows }, context } = this;
     if (isBlank(row) || isSeparatorLine(row)) return;
     if (header !== null && row.line < header.line) {
       if (strayLines.has(row.line)) this.strayLines.push(row.line);
@@ -68,6 +74,16 @@ export class CsvReader implements FormatReader {
       return;
     }
     const names = (header === null ? context.options.columns! : row.cells).map(columnName);
+    if (names.some((name) => CONTROL_CHARACTER.test(name))) {
+      throw new RecordFileError(
+        row.line,
+        "The header has control characters, so this is not a text file, or it is UTF-16 without a " +
+          `byte-order mark. Save it as UTF-8 CSV, or name its encoding with ${
+            context.option("encoding")
+          }.`,
+        ["encoding"],
+      );
+    }
     yield {
       type: "description",
       encoding: context.encoding,
@@ -90,19 +106,7 @@ export class CsvReader implements FormatReader {
       yield context.reject(line, `The row is above the header on line ${row.line}. ${fix}`);
     }
     if (header === null) yield* this.readRow(row);
-    else if (context.options.table !== undefined) yield* this.checkTableHeader(row.line);
-  }
-
-  private *checkTableHeader(line: number): Generator<ReadItem> {
-    const { context } = this;
-    const names = this.names.filter((name) => name !== "");
-    const number = names.find((name) => NUMBER_OR_DATE.test(name));
-    if (number === undefined) return;
-    const reason =
-      `The column name ${excerpt(number)} looks like data. If the file has no header row, ` +
-      `add one or use ${context.option("columns")}.`;
-    if (number === names[0]) throw new RecordFileError(line, reason, ["columns"]);
-    yield { type: "warning", line, message: reason };
+    else if (context.options.table !== undefined) yield* checkTableHeader(row, firstRows, context);
   }
 
   private useColumns(names: readonly string[], line: number): void {
@@ -129,7 +133,9 @@ export class CsvReader implements FormatReader {
     const { context } = this;
     // In a file with one column, "" is the only way to write an empty value.
     const isEmptyValue = this.names.length === 1 && row.quoted[0] && row.cells.length === 1;
-    if (isBlank(row) && !isEmptyValue) return [];
+    const { followsBlankRow } = this;
+    this.followsBlankRow = isBlank(row) && !isEmptyValue;
+    if (this.followsBlankRow) return [];
     if (this.isMarkup(row)) return [];
     if (this.layout.separator === null && !row.quoted[0] && KEY_VALUE_HEADER.test(row.cells[0])) {
       throw new RecordFileError(
@@ -144,18 +150,21 @@ export class CsvReader implements FormatReader {
     }
     return context.record(row.line, () => {
       if (row.problem !== null) throw new RecordProblem(row.problem);
+      const isExport = this.rows instanceof CsvRecords && this.rows.isExport;
+      if (!isExport) checkIsData(row, this.layout.header);
       this.checkWidth(row);
       const unpadded = withoutPadding(row, this.padding, context);
-      const isExport = this.rows instanceof CsvRecords && this.rows.isExport;
       warnAboutCells(unpadded, this.names, isExport, context);
+      if (!isExport && this.width > 1) warnAboutRow(unpadded, followsBlankRow, context);
       return this.rows!.record(unpadded.cells);
     });
   }
 
-  /** Recognizes the `sep=` line of a concatenated file, and the fence and rule of a pasted Markdown table. */
+  /** Recognizes the `sep=` line and the end of a concatenated file, and the fence and rule of a pasted Markdown table. */
   private isMarkup(row: CsvRow): boolean {
     const { cells } = row;
     if (this.width > 1 && isSeparatorLine(row)) return cells[0].endsWith("=");
+    if (cells[0] === END_OF_FILE && cells.length === 1 && !row.isTerminated) return true;
     if (cells[0] === "```") return this.title?.cells[0].startsWith("```") ?? false;
     const { separator, header } = this.layout;
     return separator === "|" && row.line - 1 === header?.line &&
@@ -190,10 +199,13 @@ export class CsvReader implements FormatReader {
       );
     }
     if (extra >= 0) {
+      const hint = extra === 0
+        ? " To omit a row index, save with index=False (pandas) or row.names=FALSE (R)."
+        : "";
       throw new RecordProblem(
         `Column ${extra + 1} has no name, but contains ${
           excerpt(cells[extra])
-        }. Name the column or remove it.`,
+        }. Name the column or remove it.${hint}`,
       );
     }
     if (cells.length >= width) return;

@@ -1,12 +1,21 @@
-/** Removes the padding of CSV cells, and warns about cells that may not be what the user intends. */
+/** Removes the padding of CSV cells, and checks for rows and cells that may not be what the user intends. */
 import type { CsvRow } from "../../lib/csv_parser.ts";
 import { REPLACEMENT_CHARACTER } from "./read_content.ts";
-import { excerpt, type ReadContext } from "./read_context.ts";
+import { excerpt, type ReadContext, RecordProblem } from "./read_context.ts";
 import { recordColumn } from "./read_csv_record.ts";
 
 /** How a spreadsheet saves a number with more than 11 digits. */
 const ROUNDED_NUMBER = /^\d(?:[.,]\d{1,14})?E\+[1-9]\d$/;
-const TOTAL_LABEL = /^(?:(?:grand |sub)?totals?|sum|合计|总计):?$/i;
+const TOTAL_LABEL =
+  /^(?:(?:grand |sub)?total[se]?|sum(?:me|a)?|somme|gesamt(?:ergebnis)?|totaal|итого|[合总小]计|合計|汇总)[:：]?$/i;
+/** What R and databases write for a missing value, and spreadsheets for a failed formula. */
+const PLACEHOLDER = /^(?:NA|NULL|\\N|#N\/A|#NAME\?|#(?:REF|VALUE|NUM|DIV\/0)!)$/;
+// deno-lint-ignore no-control-regex
+const INVISIBLE = /[\x1a\x1b\ufeff]/;
+/** UTF-16 that is read as UTF-8 has NULs. In the opposite case, a CRLF becomes the unassigned U+0A0D. */
+const OTHER_ENCODING = /[\0\u0a0d]/;
+const RULE = /^ ?[-+]*--[-+ ]*$/;
+const ROW_COUNT = /^\(\d+ rows?(?: affected)?\)$/;
 const PADDED = /^[ \t]/;
 
 /** The spaces that the header has around its separators, which the rows are expected to have too. */
@@ -68,6 +77,20 @@ export function warnAboutCells(
         "The row contains U+FFFD, which may have replaced other characters.",
       );
     }
+    if (!quoted[i] && PLACEHOLDER.test(cell)) {
+      context.warn(
+        "placeholder",
+        `${excerpt(cell)} may be a placeholder for a missing value, but is imported as text.`,
+      );
+    }
+    const invisible = INVISIBLE.exec(cell)?.[0].charCodeAt(0);
+    if (invisible !== undefined) {
+      const code = invisible.toString(16).toUpperCase().padStart(4, "0");
+      context.warn(
+        "invisible",
+        `The row contains the invisible character U+${code}, which is imported too.`,
+      );
+    }
     if (!quoted[i] && names[i] && (cell.startsWith(" ") || cell.endsWith(" "))) {
       context.warn(
         "spaces",
@@ -75,10 +98,44 @@ export function warnAboutCells(
       );
     }
   }
-  if (!isExport && cells.length > 1 && TOTAL_LABEL.test(cells[0])) {
+}
+
+/** Recognizes the totals and notes below a table with several columns. */
+export function warnAboutRow(
+  { cells }: CsvRow,
+  followsBlankRow: boolean,
+  context: ReadContext,
+): void {
+  const first = cells.findIndex((cell) => cell !== "");
+  const label = cells[first];
+  if (TOTAL_LABEL.test(label)) {
     context.warn(
       "total",
-      `The row ${excerpt(cells[0])} looks like a sum, but is imported as a record.`,
+      `The row ${excerpt(label)} looks like a sum, but is imported as a record.`,
+    );
+  } else if (followsBlankRow && cells.findLastIndex((cell) => cell !== "") === first) {
+    context.warn(
+      "note",
+      `The row ${excerpt(label)} looks like a note, but is imported as a record.`,
+    );
+  }
+}
+
+/** Throws `RecordProblem` for a row that is not data. An export may contain any text, so it is not checked. */
+export function checkIsData({ line, cells, quoted }: CsvRow, header: CsvRow | null): void {
+  if (cells.some((cell) => OTHER_ENCODING.test(cell))) {
+    throw new RecordProblem(
+      "The row has binary data, or the file mixes UTF-8 and UTF-16. Save the whole file " +
+        "as UTF-8, and write binary data as hex or base64.",
+    );
+  }
+  if (quoted[0]) return;
+  const isRule = line - 1 === header?.line && cells.every((cell) => RULE.test(cell));
+  if (isRule || (cells.length === 1 && ROW_COUNT.test(cells[0]))) {
+    throw new RecordProblem(
+      `${
+        excerpt(cells[0])
+      } looks like the formatting of a query tool. Remove the line, or quote it if it is data.`,
     );
   }
 }

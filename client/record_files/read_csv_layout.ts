@@ -1,6 +1,7 @@
 /** Finds the separator and the header row of a CSV file in a sample of its start. */
 import { CsvParser, type CsvRow, CsvSyntaxError } from "../../lib/csv_parser.ts";
 import { excerpt, type ReadContext } from "./read_context.ts";
+import { namedColumns } from "./read_csv_header.ts";
 import { recordColumn } from "./read_csv_record.ts";
 import { RecordFileError, SEPARATORS } from "./types.ts";
 
@@ -12,7 +13,7 @@ const SAMPLE_ROWS_MAX = 100;
 /** Excel's way to declare the separator. Saving the file again may quote or pad the line. */
 const SEPARATOR_LINE = /^\ufeff?"?sep=([^\r\n"])"?[,;\t| ]*(?:[\r\n]|$)/i;
 
-const COMMENT = /^\s*(?:# \S|\/\/)/;
+const COMMENT = /^\s*(?:# \S|#TYPE |\/\/)/;
 
 export interface Sample {
   readonly text: string;
@@ -27,6 +28,8 @@ export interface CsvLayout {
   readonly header: CsvRow | null;
   /** Rows above the header that look like data. The other rows above it are titles. */
   readonly strayLines: ReadonlySet<number>;
+  /** The first rows below the header that are not blank, as far as the sample has them. */
+  readonly firstRows: readonly CsvRow[];
 }
 
 interface Candidate {
@@ -113,7 +116,7 @@ function layoutOf({ separator, rows, index }: Candidate): CsvLayout {
       rows[i].cells.length >= width(header) && !isAnnotation(rows[i]);
     if (looksLikeData) strayLines.add(rows[i].line);
   }
-  return { separator, header, strayLines };
+  return { separator, header, strayLines, firstRows: rows.slice(index + 1, HEADER_SEARCH_ROWS) };
 }
 
 /** The first row with a `value` column is the header. Returns null if there is none. */
@@ -131,8 +134,17 @@ export function recordLayout(sample: Sample, context: ReadContext): CsvLayout | 
   return layoutOf(hasSeparator ? best : { ...best, separator: null });
 }
 
+/** The index of the first row that has all columns that the user has named, or -1. */
+function findNamedHeader(rows: readonly CsvRow[], context: ReadContext): number {
+  const names = namedColumns(context).map((name) => name.trim().toLowerCase());
+  if (names.length === 0) return -1;
+  return rows.slice(0, HEADER_SEARCH_ROWS).findIndex(({ cells }) =>
+    names.every((name) => cells.some((cell) => columnName(cell).toLowerCase() === name))
+  );
+}
+
 /** Skips titles, annotations, and a narrower block of rows that ends with a blank line. */
-function findTableHeader(rows: readonly CsvRow[]): number {
+function findTableHeader(rows: readonly CsvRow[], context: ReadContext): number {
   const widest = Math.max(...rows.map(width));
   const usual = rows.map(width).sort((a, b) => a - b)[rows.length >> 1];
   // Column names can end with a colon too, but a header is as wide as the table.
@@ -141,6 +153,8 @@ function findTableHeader(rows: readonly CsvRow[]): number {
     (width(row) < usual && (filledCount(row) < 2 || isAnnotation(row) || isSentence(row)));
   const first = rows.findIndex((row) => !isTitle(row));
   if (first < 0) return -1;
+  const named = findNamedHeader(rows.slice(first), context);
+  if (named > 0) return first + named;
   const gap = rows.findIndex((row, i) => i > first && row.line > rows[i - 1].line + 1);
   const isTitleBlock = gap >= 0 && filledCount(rows[gap]) === widest &&
     rows.slice(first, gap).every((row) => width(row) < widest);
@@ -161,6 +175,11 @@ function oneColumnLayout(sample: Sample, context: ReadContext): CsvLayout | null
   const separator = declaredSeparator(sample, context) ?? SEPARATORS.find(hasEmptyColumns) ?? null;
   const rows = sampleRows(sample, separator);
   if (rows.length === 0) return null;
+  const named = findNamedHeader(rows, context);
+  if (named >= 0) return layoutOf({ separator, rows, index: named });
+  if (rows.length > 1 && COMMENT.test(rows[0].cells[0])) {
+    return layoutOf({ separator, rows, index: 1 });
+  }
   // Only a blank line tells a title from the header, and only if the title is not a single word.
   const gap = rows.findIndex((row, i) => i > 0 && row.line > rows[i - 1].line + 1);
   const hasTitle = gap > 0 && gap <= TITLE_ROWS_MAX && rows[gap + 1]?.line === rows[gap].line + 1 &&
@@ -182,7 +201,7 @@ function ambiguousSeparator(tied: readonly Candidate[], context: ReadContext): R
  * Throws `RecordFileError` if several separators fit equally well.
  */
 export function tableLayout(sample: Sample, context: ReadContext): CsvLayout | null {
-  const all = candidates(sample, context, findTableHeader)
+  const all = candidates(sample, context, (rows) => findTableHeader(rows, context))
     .sort((a, b) => fittingRows(b) - fittingRows(a) || headerLine(a) - headerLine(b));
   const plausible = all.filter((each) =>
     fittingRows(each) * 2 > each.rows.length - each.index &&
@@ -203,7 +222,7 @@ export function tableLayout(sample: Sample, context: ReadContext): CsvLayout | n
 
 /** The layout of a file without a header row. Throws `RecordFileError` if several separators fit. */
 export function headerlessLayout(sample: Sample, count: number, context: ReadContext): CsvLayout {
-  const layout = { header: null, strayLines: new Set<number>() };
+  const layout = { header: null, strayLines: new Set<number>(), firstRows: [] };
   const declared = declaredSeparator(sample, context);
   if (declared !== undefined || count === 1) return { ...layout, separator: declared ?? null };
   const fits = (row: CsvRow) => row.cells.length >= count && width(row) <= count;

@@ -16,13 +16,28 @@ import {
   parseTimestamp,
   parseTransaction,
   timestampProblem,
+  warnIfImplausible,
 } from "./read_metadata.ts";
 import { type FileRecord, RecordFileError, type SkipReason } from "./types.ts";
 
 const COLUMNS = [
-  ...["topic", "partition", "offset", "timestamp", "key_encoding", "key", "value_encoding"],
-  ...["value", "headers", "timestamp_type", "tombstone", "transaction", "time"],
-  ...["key_message", "value_message", "key_original", "value_original"],
+  "topic",
+  "partition",
+  "offset",
+  "timestamp",
+  "key_encoding",
+  "key",
+  "value_encoding",
+  "value",
+  "headers",
+  "timestamp_type",
+  "tombstone",
+  "transaction",
+  "time",
+  "key_message",
+  "value_message",
+  "key_original",
+  "value_original",
 ];
 const COLUMN_BY_SPELLING = new Map(COLUMNS.map((name) => [name.replace("_", ""), name]));
 
@@ -131,7 +146,11 @@ export class CsvRecords {
 
   private key(cell: Cell): DecodedContent {
     const isNull = cell("key") === "" && cell("key_encoding").trim() === "";
-    return isNull ? null : this.content(cell, "key");
+    if (!isNull) return this.content(cell, "key");
+    if (this.indexes.has("key") && !this.isExport) {
+      this.context.warn("emptyKey", "An empty key cell is imported as a null key.");
+    }
+    return null;
   }
 
   private value(cell: Cell): DecodedContent {
@@ -189,6 +208,7 @@ export class CsvRecords {
     if (looksLikeSeconds(timestamp) && !this.isExport) {
       throw timestampProblem(text, "seems to be in seconds", "Multiply it by 1000", context);
     }
+    if (!this.isExport) warnIfImplausible(timestamp, context);
     if (cell("time") !== "" && !usesTime && Date.parse(cell("time")) !== timestamp) {
       context.warn("time", "The time column differs from the timestamp column, and is ignored.");
     }

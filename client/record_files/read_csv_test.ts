@@ -147,8 +147,13 @@ Deno.test("csv: original bytes are used unless the text was edited, and aborted 
 Deno.test("csv: a timestamp is Unix milliseconds or ISO 8601 with a zone", async () => {
   const file = (timestamp: string) => `value;timestamp\nv;${timestamp}\n`;
   const valid = [
-    ...["1767225600000", "1767225600000.0", "1,767,225,600,000", "2026-01-01T00:00:00Z"],
-    ...["2026-01-01 01:00+01:00", "2025-12-31T18:30:00.000000-0530", "2026-01-01 00:00:00 UTC"],
+    "1767225600000",
+    "1767225600000.0",
+    "1,767,225,600,000",
+    "2026-01-01T00:00:00Z",
+    "2026-01-01 01:00+01:00",
+    "2025-12-31T18:30:00.000000-0530",
+    "2026-01-01 00:00:00 UTC",
   ];
   for (const text of valid) {
     assertEquals((await read(file(text))).records[0]?.timestamp, 1767225600000, text);

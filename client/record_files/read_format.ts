@@ -13,8 +13,9 @@ const JSON_START_CHARACTERS = 256;
 /** JSON that follows more lines than this is assumed to be the content of CSV cells. */
 const JSON_SEARCH_LINES = 5;
 
+/** It also matches the wrong quotes and lists of scalars, so that they are rejected instead of split at their commas. */
 // deno-lint-ignore no-control-regex
-const JSON_START = /^[\s\x1e]*(?:\{\s*["}]|\[\s*[{\]])/;
+const JSON_START = /^[\s\x1e]*(?:\{\s*["'“}]|\[\s*(?:[{[\]"]|-?[\d.]+,))/;
 const JSON_LINE = /^\s*(?:(?:\[\s*)?\{\s*"[^"]|[[{]\s*$)/;
 
 /** The number of the first line that starts a JSON record, or Infinity. */

@@ -1,13 +1,8 @@
 /** Reads JSON Lines, JSON arrays, sequences of JSON objects, and the bodies of the records API. */
 import type { JsonSource } from "../../lib/json_source.ts";
 import { parseJson } from "./read_content.ts";
-import {
-  excerpt,
-  type FormatReader,
-  type ReadContext,
-  RECORD_CHARACTERS_MAX,
-  RecordProblem,
-} from "./read_context.ts";
+import { excerpt, type FormatReader, type ReadContext, RecordProblem } from "./read_context.ts";
+import { warnIfStoredByColumn } from "./read_json_columns.ts";
 import { fieldNames, JsonFields } from "./read_json_fields.ts";
 import { jsonRecord, RECORD_FIELDS } from "./read_json_record.ts";
 import { type JsonFragment, JsonSplitter } from "./read_json_splitter.ts";
@@ -16,9 +11,23 @@ import type { JsonDialect, ReadItem } from "./types.ts";
 
 /** The members of a produce request, a page of records and a search result. */
 const BODY_FIELDS = fieldNames([
-  ...["records", "compression", "items", "next", "isAtEnd", "unreadable", "unavailablePartitions"],
-  ...["id", "topic", "state", "pausedBy", "error", "searchedBytes", "totalBytes"],
-  ...["searchedRecords", "reachedTime", "found"],
+  "records",
+  "compression",
+  "items",
+  "next",
+  "isAtEnd",
+  "unreadable",
+  "unavailablePartitions",
+  "id",
+  "topic",
+  "state",
+  "pausedBy",
+  "error",
+  "searchedBytes",
+  "totalBytes",
+  "searchedRecords",
+  "reachedTime",
+  "found",
 ]);
 
 function countLineBreaks(text: string): number {
@@ -30,10 +39,12 @@ function countLineBreaks(text: string): number {
 }
 
 export class JsonReader implements FormatReader {
-  private readonly splitter = new JsonSplitter(RECORD_CHARACTERS_MAX);
+  private readonly splitter: JsonSplitter;
   private isDescribed = false;
 
-  constructor(private readonly context: ReadContext) {}
+  constructor(private readonly context: ReadContext) {
+    this.splitter = new JsonSplitter(context.recordCharactersMax);
+  }
 
   *push(text: string): Generator<ReadItem> {
     for (const fragment of this.splitter.push(text)) yield* this.read(fragment);
@@ -54,7 +65,8 @@ export class JsonReader implements FormatReader {
       }
     }
     if (text === null) {
-      const message = `The record has more than ${RECORD_CHARACTERS_MAX} characters. Split it.`;
+      const message =
+        `The record has more than ${context.recordCharactersMax} characters. Split it.`;
       return yield context.reject(line, message);
     }
     let json: JsonSource;
@@ -84,7 +96,10 @@ export class JsonReader implements FormatReader {
     const { context } = this;
     return context.record(line, () => {
       if (fields !== null) return jsonRecord(json, fields, defaultDialect, context);
-      if (json.kind === "object") return jsonTableRecord(json, context.options.table!);
+      if (json.kind === "object") {
+        warnIfStoredByColumn(json, context);
+        return jsonTableRecord(json, context.options.table!);
+      }
       throw new RecordProblem(
         `Expected a JSON object, but found a JSON ${json.kind}. Write it as {"value": ...}.`,
       );

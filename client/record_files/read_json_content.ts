@@ -16,8 +16,16 @@ import { encodeRaw } from "./read_raw_utf8.ts";
 const HEADERS_MAX = 100_000;
 
 const ENVELOPE_FIELDS = fieldNames([
-  ...["encoding", "data", "size", "truncated", "masked", "lossy", "original"],
-  ...["schema", "schemaId", "message"],
+  "encoding",
+  "data",
+  "size",
+  "truncated",
+  "masked",
+  "lossy",
+  "original",
+  "schema",
+  "schemaId",
+  "message",
 ]);
 const SCHEMA_FIELDS = fieldNames(["id", "message", "subject", "type"]);
 const HEADER_FIELDS = fieldNames(

@@ -2,6 +2,7 @@
 import type { JsonSource } from "../../lib/json_source.ts";
 import { fileContent, fileRecord, REPLACEMENT_CHARACTER } from "./read_content.ts";
 import { excerpt, type ReadContext, RecordProblem } from "./read_context.ts";
+import { rejectIfStoredByColumn, warnIfStoredByColumn } from "./read_json_columns.ts";
 import {
   compactContent,
   decodedContent,
@@ -12,23 +13,42 @@ import {
 } from "./read_json_content.ts";
 import { fieldNames, type JsonFields } from "./read_json_fields.ts";
 import {
-  looksLikeSeconds,
   NO_TIMESTAMP,
   parsePartition,
   parseTimestamp,
   parseTransaction,
+  warnIfImplausible,
 } from "./read_metadata.ts";
 import type { FileRecord, JsonDialect, SkipReason } from "./types.ts";
 
 const EXPORT_FIELDS = ["timestampType", "control", "batch"];
 const COMPACT_FIELDS = [
-  ...["keyBase64", "valueBase64", "keySchema", "valueSchema", "keyOriginal", "valueOriginal"],
-  ...["payload", "ts", "tstype", "broker", "key_schema_id", "value_schema_id"],
+  "keyBase64",
+  "valueBase64",
+  "keySchema",
+  "valueSchema",
+  "keyOriginal",
+  "valueOriginal",
+  "payload",
+  "ts",
+  "tstype",
+  "broker",
+  "key_schema_id",
+  "value_schema_id",
 ];
 
 export const RECORD_FIELDS = fieldNames([
-  ...["topic", "partition", "offset", "timestamp", "key", "value", "headers", "transaction"],
-  ...["key_error", "payload_error", "value_size"],
+  "topic",
+  "partition",
+  "offset",
+  "timestamp",
+  "key",
+  "value",
+  "headers",
+  "transaction",
+  "key_error",
+  "payload_error",
+  "value_size",
   ...EXPORT_FIELDS,
   ...COMPACT_FIELDS,
 ]);
@@ -163,12 +183,7 @@ function scalarText(json: JsonSource | undefined): string {
 function timestampOf(fields: JsonFields, context: ReadContext): number | undefined {
   if (context.options.discardTimestamps) return undefined;
   const timestamp = parseTimestamp(scalarText(either(fields, "timestamp", "ts")), context);
-  if (looksLikeSeconds(timestamp) && !fields.has("offset")) {
-    context.warn(
-      "seconds",
-      `The timestamp ${timestamp} is read as milliseconds, which is in 1970. Multiply seconds by 1000.`,
-    );
-  }
+  if (!fields.has("offset")) warnIfImplausible(timestamp, context);
   return timestamp ?? (fields.text("timestampType") === "none" ? NO_TIMESTAMP : undefined);
 }
 
@@ -201,6 +216,11 @@ export function jsonRecord(
   const skipped = parseTransaction(fields.text("transaction") ?? "");
   if (skipped !== null) return skipped;
   if (!hasValue) throw missingValue(fields);
+  if ((context.options.dialect ?? defaultDialect) !== "compact") {
+    // A list is a plausible composite key, but an object with row numbers as names is not.
+    if (key.json?.kind === "object") rejectIfStoredByColumn(json, context);
+    else if (key.json?.kind === "array") warnIfStoredByColumn(json, context);
+  }
   const content = dialect === "export" ? exportContent : compactContent;
   const read = (slot: Slot, name: string) =>
     fields.present(`${name}Schema`) ?? fields.present(`${name}_schema_id`)

@@ -15,8 +15,8 @@ const CLOSE_OBJECT = 0x7d;
 const CR = 0x0d;
 const LF = 0x0a;
 
-/** Concatenated files repeat the byte-order mark, and RFC 7464 puts U+001E before each record. */
-const IGNORED_BETWEEN = " \t,\ufeff\x1e";
+/** Concatenated files repeat the byte-order mark and may end with U+001A. RFC 7464 puts U+001E before each record. */
+const IGNORED_BETWEEN = " \t,\ufeff\x1a\x1e";
 const VALUE_STARTS = '{["-0123456789tfn';
 
 export interface JsonFragment {

@@ -25,6 +25,17 @@ export function looksLikeSeconds(timestamp: number | undefined): boolean {
   return timestamp !== undefined && timestamp >= 1e9 && timestamp < 1e10;
 }
 
+/** Outside 1973 to 2286, a number is more likely a spreadsheet's serial date, a date without dashes or another unit. */
+export function warnIfImplausible(timestamp: number | undefined, context: ReadContext): void {
+  if (timestamp === undefined || timestamp <= 0 || (timestamp >= 1e11 && timestamp < 1e13)) return;
+  const period = timestamp < 1e11 ? "before 1974" : "after 2285";
+  context.warn(
+    "implausibleTime",
+    `The timestamp ${timestamp} is read as milliseconds, which is ${period}. ` +
+      "Write Unix time in milliseconds, or ISO 8601 with a zone.",
+  );
+}
+
 export function timestampProblem(
   text: string,
   cause: string,

@@ -82,18 +82,29 @@ Deno.test("record files: an endless file is streamed, and the input is closed wh
 
 Deno.test("record files: the result for any text does not depend on chunk boundaries", async () => {
   const tokens = [
-    ...[
-      "key,value\n",
-      "value",
-      "sep=;\n",
-      '{"value":"é"}',
-      '{"key":',
-      '"value":',
-      "null",
-      "😀",
-      "a",
-    ],
-    ...['"', '""', "\\", ",", ";", " ", "\r", "\n", "\r\n", "{", "}", "[", "]", "\ufeff"],
+    "key,value\n",
+    "value",
+    "sep=;\n",
+    '{"value":"é"}',
+    '{"key":',
+    '"value":',
+    "null",
+    "😀",
+    "a",
+    '"',
+    '""',
+    "\\",
+    ",",
+    ";",
+    " ",
+    "\r",
+    "\n",
+    "\r\n",
+    "{",
+    "}",
+    "[",
+    "]",
+    "\ufeff",
   ];
   const file = fc.array(fc.constantFrom(...tokens), { maxLength: 30, size: "max" });
   const options = fc.constantFrom<ReadOptions>(

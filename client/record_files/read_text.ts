@@ -12,15 +12,53 @@ const HEAD_BYTES = 400;
 
 const KCAT_START = /^\{"topic":"[\w.-]*","partition":\d+,"offset":\d+,"(?:tstype|broker|key)":/;
 
-/** Files that users mistake for record files, by their first bytes in hex. */
-const BINARY_FILES: readonly (readonly [signature: string, reason: string])[] = [
-  ["504b0304", "This is a ZIP archive or an Excel workbook. Extract it, or save it as CSV."],
-  ["d0cf11e0", "This is an Excel workbook. Save it as CSV."],
-  ["1f8b08", "The file is compressed with gzip. Decompress it first."],
-  ["28b52ffd", "The file is compressed with zstd. Decompress it first."],
-  ["4f626a01", "This is an Avro container file. Convert it to JSON Lines."],
-  ["5041523115", "This is a Parquet file. Convert it to CSV or JSON Lines."],
+/** Files that users mistake for record files, by their first bytes. */
+const OTHER_FILES: readonly (readonly [signature: string, reason: string])[] = [
+  [
+    "PK\x03\x04",
+    "This is a ZIP archive, or an Excel workbook or another spreadsheet. Extract it, or save it as CSV.",
+  ],
+  ["\xd0\xcf\x11\xe0", "This is an Excel workbook. Save it as CSV."],
+  ["\x1f\x8b\x08", "The file is compressed with gzip. Decompress it first."],
+  ["\x28\xb5\x2f\xfd", "The file is compressed with zstd. Decompress it first."],
+  ["BZh91AY&SY", "The file is compressed with bzip2. Decompress it first."],
+  ["\xfd7zXZ", "The file is compressed with xz. Decompress it first."],
+  ["7z\xbc\xaf", "This is a 7-Zip archive. Extract it first."],
+  ["Obj\x01", "This is an Avro container file. Convert it to JSON Lines."],
+  ["PAR1\x15", "This is a Parquet file. Convert it to CSV or JSON Lines."],
+  ["%PDF-", "This is a PDF document. Save the data as CSV."],
+  ["{\\rtf", "This is rich text (RTF). Save it as plain text."],
+  ["<?xml ", "This is an XML document. Save the data as CSV or JSON."],
+  ["<!DOCTYPE html", "This is an HTML page. Save the data as CSV or JSON."],
 ];
+
+/** Finds out whether a file is valid UTF-8 that is not only ASCII. Legacy text almost never is. */
+class Utf8Check {
+  private readonly decoder = new TextDecoder("utf-8", { fatal: true });
+  private isValid = true;
+  private isAscii = true;
+
+  get isUtf8(): boolean {
+    return this.isValid && !this.isAscii;
+  }
+
+  async *watch(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      if (this.isValid) this.check(chunk);
+      yield chunk;
+    }
+  }
+
+  private check(chunk: Uint8Array): void {
+    try {
+      const text = this.decoder.decode(chunk, { stream: true });
+      this.isAscii &&= !/\P{ASCII}/u.test(text);
+    } catch (error) {
+      if (!(error instanceof TypeError)) throw error;
+      this.isValid = false;
+    }
+  }
+}
 
 async function* bounded(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {
@@ -40,11 +78,17 @@ async function* prepended(
 
 export class TextInput {
   private decoder: StreamDecoder | RawUtf8Decoder | null = null;
+  private readonly utf8Check = new Utf8Check();
 
   constructor(private readonly options: ReadOptions) {}
 
   get encoding(): string {
     return this.decoder?.encoding ?? "utf-8";
+  }
+
+  /** Whether the user has named a legacy encoding for a file that is UTF-8. Final at the end of the file. */
+  get isMisnamed(): boolean {
+    return this.utf8Check.isUtf8 && !this.encoding.startsWith("utf-");
   }
 
   /** Throws `TextEncodingError` and `RecordFileError`. */
@@ -58,19 +102,19 @@ export class TextInput {
         head = concatenate([head, next.value]).slice();
       }
       this.decoder = this.decoderFor(head.subarray(0, HEAD_BYTES));
-      yield* this.decoder.decode(prepended(head, input));
+      const bytes = prepended(head, input);
+      yield* this.decoder.decode(this.encoding === "utf-8" ? bytes : this.utf8Check.watch(bytes));
     } finally {
       await input.return(undefined);
     }
   }
 
   private decoderFor(head: Uint8Array): StreamDecoder | RawUtf8Decoder {
-    const hex = head.toHex();
-    const binary = BINARY_FILES.find(([signature]) => hex.startsWith(signature));
-    if (binary !== undefined) throw new RecordFileError(1, binary[1]);
+    const start = String.fromCharCode(...head);
+    const other = OTHER_FILES.find(([signature]) => start.startsWith(signature));
+    if (other !== undefined) throw new RecordFileError(1, other[1]);
     const { encoding, format, defaultDialect, table } = this.options;
     const mayBeUtf8 = encoding === undefined || encodingNamed(encoding) === "utf-8";
-    const start = String.fromCharCode(...head);
     // kcat prints binary data unescaped, and `produce --json` rejects only the line that is not UTF-8.
     const isRaw = KCAT_START.test(start) ||
       (defaultDialect === "compact" && /^\{[ "]/.test(start));

@@ -80,6 +80,8 @@ export interface ReadOptions {
   readonly discardTimestamps?: boolean;
   /** Do not parse partitions, so that invalid ones do not reject their records. */
   readonly discardPartitions?: boolean;
+  /** Lowers the size limit of one row or JSON object. */
+  readonly recordCharactersMax?: number;
   /** How messages spell each option for the user, such as `--table` or `table=true`. */
   readonly optionNames?: Readonly<Partial<Record<OptionName, string>>>;
 }
