@@ -77,7 +77,9 @@ export async function produceRecords(
   const { identities } = stateOf(surface);
   const identity = await identities.take();
   const writer = new BatchWriter({
-    ...{ cluster, topic, identity },
+    cluster,
+    topic,
+    identity,
     compression: compressionId(compression)!,
   });
   await Promise.all(Array.from(byPartition, ([partition, own]) =>

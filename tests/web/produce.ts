@@ -39,8 +39,11 @@ async function createWithSchema(stage: Stage, topic: string, schemaType: string,
   return answer.id.toString(16).padStart(10, "0");
 }
 
-function openFirst(stage: Stage, topic: string): Promise<Page> {
-  return stage.page(`topics/${topic}/messages?record=0-0`);
+const FIRST_RECORD = "/messages?record=0-0";
+
+async function openTopic(stage: Stage, page: Page, topic: string, view = ""): Promise<void> {
+  await page.goto(`${stage.url}/#/topics/${topic}${view}`);
+  await page.getByRole("heading", { name: topic, exact: true }).waitFor();
 }
 
 async function produceAgain(page: Page, edit: (dialog: Locator) => Promise<void>): Promise<void> {
@@ -60,118 +63,141 @@ const PAYMENT = JSON.stringify({
   ],
 });
 
-export const PRODUCE: Scenarios = {
-  "the dialog defaults to the topic's subject, and logical types survive an edit": async (
-    stage,
-  ) => {
-    const prefix = await createWithSchema(stage, "payments", "AVRO", PAYMENT);
-    const page = await stage.page("topics/payments");
-    await button(page, "Produce").first().click();
-    await inDialog(page, async (dialog) => {
-      await field(dialog, "Value").fill('{"amount":1}');
-      await sees(dialog.locator(".field-error"), "day");
-      await field(dialog, "Value").fill('{"amount":90071992547409.93,"day":"1970-01-02"}');
-      await sees(dialog, /AVRO schema \d/);
-      assertEquals(await accessibilityProblems(page), []);
-      await choose(page, "Value format", "JSON");
-      await sees(dialog, "This topic has the subject payments-value");
-      await choose(page, "Value format", "Schema");
-      await button(dialog, "Produce").click();
-    });
-    await page.getByRole("link", { name: "Show" }).click();
-    await sees(page.getByRole("complementary"), "90071992547409.93");
-    await produceAgain(page, async (dialog) => {
-      const value = field(dialog, "Value");
-      await value.fill((await value.inputValue()).replace("1970-01-02", "1970-01-03"));
-    });
-    assertEquals((await consume(stage, "payments")).map(({ value }) => value), [
-      `${prefix}0e2000000000000102`,
-      `${prefix}0e2000000000000104`,
-    ]);
-  },
+/** The dialog defaults to the topic's subject, and logical types survive an edit. */
+async function editLogicalTypes(stage: Stage, page: Page): Promise<void> {
+  const prefix = await createWithSchema(stage, "payments", "AVRO", PAYMENT);
+  await openTopic(stage, page, "payments");
+  await button(page, "Produce").first().click();
+  await inDialog(page, async (dialog) => {
+    await field(dialog, "Value").fill('{"amount":1}');
+    await sees(dialog.locator(".field-error"), "day");
+    await field(dialog, "Value").fill('{"amount":90071992547409.93,"day":"1970-01-02"}');
+    await sees(dialog, /AVRO schema \d/);
+    assertEquals(await accessibilityProblems(page), []);
+    await choose(page, "Value format", "JSON");
+    await sees(dialog, "This topic has the subject payments-value");
+    await choose(page, "Value format", "Schema");
+    await button(dialog, "Produce").click();
+  });
+  await page.getByRole("link", { name: "Show" }).click();
+  await sees(page.getByRole("complementary"), "90071992547409.93");
+  await produceAgain(page, async (dialog) => {
+    const value = field(dialog, "Value");
+    await value.fill((await value.inputValue()).replace("1970-01-02", "1970-01-03"));
+  });
+  assertEquals((await consume(stage, "payments")).map(({ value }) => value), [
+    `${prefix}0e2000000000000102`,
+    `${prefix}0e2000000000000104`,
+  ]);
+}
 
-  "an edit keeps the Protobuf message and the schema ID header": async (stage) => {
-    const schema = 'syntax = "proto3"; message A { int32 id = 1; } message B { int32 id = 1; }';
-    await createWithSchema(stage, "events", "PROTOBUF", schema);
-    const page = await stage.page("topics/events");
-    await button(page, "Produce").first().click();
-    await inDialog(page, async (dialog) => {
-      await field(dialog, "Value").fill('{"id":7}');
-      await choose(page, "Message", "B");
-      await choose(page, "Schema ID", "In header");
-      await button(dialog, "Produce").click();
-    });
-    await page.getByRole("link", { name: "Show" }).click();
-    await produceAgain(page, (dialog) => field(dialog, "Value").fill('{"id":8}'));
-    const [first, second] = await consume(stage, "events");
-    assertEquals([first.value, first.headers[0][1]!.slice(-4)], ["0807", "0202"]);
-    assertEquals(second, { ...first, value: "0808" });
-  },
+/** An edit keeps the Protobuf message and the schema ID header. */
+async function editProtobuf(stage: Stage, page: Page): Promise<void> {
+  const schema = 'syntax = "proto3"; message A { int32 id = 1; } message B { int32 id = 1; }';
+  await createWithSchema(stage, "events", "PROTOBUF", schema);
+  await openTopic(stage, page, "events");
+  await button(page, "Produce").first().click();
+  await inDialog(page, async (dialog) => {
+    await field(dialog, "Value").fill('{"id":7}');
+    await choose(page, "Message", "B");
+    await choose(page, "Schema ID", "In header");
+    await button(dialog, "Produce").click();
+  });
+  await openTopic(stage, page, "events", FIRST_RECORD);
+  await produceAgain(page, (dialog) => field(dialog, "Value").fill('{"id":8}'));
+  const [first, second] = await consume(stage, "events");
+  assertEquals([first.value, first.headers[0][1]!.slice(-4)], ["0807", "0202"]);
+  assertEquals(second, { ...first, value: "0808" });
+}
 
-  "the dialog has no default format if the registry cannot be read": async (stage) => {
-    await createTopic(stage, "undecided");
-    const page = await stage.page("topics/undecided");
-    await page.route("**/registry/subjects", (route) => route.fulfill({ status: 500 }));
-    await button(page, "Produce").first().click();
-    await inDialog(page, async (dialog) => {
-      await sees(dialog, "Cannot read the schema registry");
-      await field(dialog, "Value").fill("plain");
-      assertEquals(await button(dialog, "Produce").isDisabled(), true);
-      await choose(page, "Value format", "Text");
-      await button(dialog, "Produce").click();
-    });
-  },
+/** The dialog has no default format if the registry cannot be read. */
+async function withoutRegistry(stage: Stage, page: Page): Promise<void> {
+  await createTopic(stage, "undecided");
+  await openTopic(stage, page, "undecided");
+  await page.route("**/registry/subjects", (route) => route.fulfill({ status: 500 }));
+  await button(page, "Produce").first().click();
+  await inDialog(page, async (dialog) => {
+    await sees(dialog, "Cannot read the schema registry");
+    await field(dialog, "Value").fill("plain");
+    assertEquals(await button(dialog, "Produce").isDisabled(), true);
+    await choose(page, "Value format", "Text");
+    await button(dialog, "Produce").click();
+  });
+}
 
-  "producing again keeps the bytes of unedited fields in any view format": async (stage) => {
-    await createTopic(stage, "binary");
-    const headers = [{ name: "h", value: hex("80ff") }, { name: "", value: null }];
-    await write(stage, "binary", [{ key: hex("ff00fe"), value: { data: "a\r\nb" }, headers }]);
-    const page = await openFirst(stage, "binary");
-    await choose(page, "Format", "Text");
-    await sees(page, "This is not valid UTF-8");
-    await produceAgain(page, (dialog) => sees(dialog, "4 B, original bytes"));
-    await produceAgain(page, (dialog) => field(dialog, "Value").fill("a\nc"));
-    const [original, copy, edited] = await consume(stage, "binary");
-    assertEquals(copy, original);
-    assertEquals(edited, { ...original, value: hexOf("a\r\nc") });
-  },
+/** Producing again keeps the bytes of unedited fields in any view format. */
+async function keepUneditedBytes(stage: Stage, page: Page): Promise<void> {
+  await createTopic(stage, "binary");
+  const headers = [{ name: "h", value: hex("80ff") }, { name: "", value: null }];
+  await write(stage, "binary", [{ key: hex("ff00fe"), value: { data: "a\r\nb" }, headers }]);
+  await openTopic(stage, page, "binary", FIRST_RECORD);
+  await choose(page, "Format", "Text");
+  await sees(page, "This is not valid UTF-8");
+  await produceAgain(page, (dialog) => sees(dialog, "4 B, original bytes"));
+  await produceAgain(page, (dialog) => field(dialog, "Value").fill("a\nc"));
+  const [original, copy, edited] = await consume(stage, "binary");
+  assertEquals(copy, original);
+  assertEquals(edited, { ...original, value: hexOf("a\r\nc") });
+}
 
-  "a mask is never produced": async (stage) => {
-    await createTopic(stage, "masked");
-    await write(stage, "masked", [{ value: { data: '{"email":"a@example.com","n":1}' } }]);
-    const page = await openFirst(stage, "masked");
-    await produceAgain(page, async (dialog) => {
-      await field(dialog, "Value").fill('{"email":"***","n":2}');
-      await sees(dialog, "Correct the marked field.");
-      assertEquals(await button(dialog, "Produce").isDisabled(), true);
-      await button(dialog, "Revert").click();
-    });
-    // The console cannot show the masked bytes; their size tells the original from the mask.
-    const path = "topics/masked/records/0/1";
-    assertEquals((await api<{ value: { size: number } }>(stage, path)).answer.value.size, 31);
-  },
+/** A mask is never produced. */
+async function rejectMask(stage: Stage, page: Page): Promise<void> {
+  await createTopic(stage, "masked");
+  await write(stage, "masked", [{ value: { data: '{"email":"a@example.com","n":1}' } }]);
+  await openTopic(stage, page, "masked", FIRST_RECORD);
+  await produceAgain(page, async (dialog) => {
+    await field(dialog, "Value").fill('{"email":"***","n":2}');
+    await sees(dialog, "Correct the marked field.");
+    assertEquals(await button(dialog, "Produce").isDisabled(), true);
+    await button(dialog, "Revert").click();
+  });
+  // The console cannot show the masked bytes; their size tells the original from the mask.
+  const path = "topics/masked/records/0/1";
+  assertEquals((await api<{ value: { size: number } }>(stage, path)).answer.value.size, 31);
+}
 
-  "a large value is copied, shown, downloaded and produced again in full": async (stage) => {
-    await createTopic(stage, "large");
-    const data = `${"0123456789é\n".repeat(30_000)}the end`;
-    await write(stage, "large", [{ key: { data: "k" }, value: { data } }]);
-    const page = await openFirst(stage, "large");
-    const pane = page.getByRole("complementary");
-    // Over plain HTTP, the page has no Clipboard API.
-    await page.evaluate(`globalThis.realClipboard = navigator.clipboard;
+/** A large value is copied, shown, downloaded and produced again in full. */
+async function largeValue(stage: Stage, page: Page): Promise<void> {
+  await createTopic(stage, "large");
+  const data = `${"0123456789é\n".repeat(30_000)}the end`;
+  await write(stage, "large", [{ key: { data: "k" }, value: { data } }]);
+  await openTopic(stage, page, "large", FIRST_RECORD);
+  const pane = page.getByRole("complementary");
+  // Over plain HTTP, the page has no Clipboard API.
+  await page.evaluate(`globalThis.realClipboard = navigator.clipboard;
       Object.defineProperty(navigator, "clipboard", { value: undefined })`);
-    await button(pane, "Copy value").click();
-    await sees(page, "Value copied.");
-    assertEquals(await page.evaluate("realClipboard.readText()") === data, true);
-    assertEquals(await pane.locator("h3").allTextContents(), ["Metadata", "Key", "Value"]);
-    await button(pane, "Show all").click();
-    await sees(pane, "the end");
-    await button(pane, "Download value").click();
-    const downloading = page.waitForEvent("download");
-    await page.getByRole("menuitem", { name: "Raw bytes" }).click();
-    assertEquals(await Deno.readTextFile(await (await downloading).path()) === data, true);
-    await produceAgain(page, (dialog) => sees(dialog, /^Original bytes/));
-    const [original, copy] = await consume(stage, "large");
-    assertEquals(copy.value === original.value, true);
-  },
+  await button(pane, "Copy value").click();
+  await sees(page, "Value copied.");
+  assertEquals(await page.evaluate("realClipboard.readText()") === data, true);
+  assertEquals(await pane.locator("h3").allTextContents(), ["Metadata", "Key", "Value"]);
+  await button(pane, "Show all").click();
+  await sees(pane, "the end");
+  await button(pane, "Download value").click();
+  const downloading = page.waitForEvent("download");
+  await page.getByRole("menuitem", { name: "Raw bytes" }).click();
+  assertEquals(await Deno.readTextFile(await (await downloading).path()) === data, true);
+  await produceAgain(page, (dialog) => sees(dialog, /^Original bytes/));
+  const [original, copy] = await consume(stage, "large");
+  assertEquals(copy.value === original.value, true);
+}
+
+/** The steps share a page, because loading the console takes longer than most steps. */
+function onOnePage(...steps: ((stage: Stage, page: Page) => Promise<void>)[]) {
+  return async (stage: Stage) => {
+    const page = await stage.page("topics");
+    for (const step of steps) await step(stage, page);
+  };
+}
+
+export const PRODUCE: Scenarios = {
+  "the dialog produces with the topic's schema": onOnePage(
+    editLogicalTypes,
+    editProtobuf,
+    withoutRegistry,
+  ),
+  "binary, masked and large records are produced again unchanged": onOnePage(
+    keepUneditedBytes,
+    rejectMask,
+    largeValue,
+  ),
 };
