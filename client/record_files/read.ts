@@ -47,9 +47,11 @@ export async function* readRecordFile(
     throw error instanceof TextEncodingError ? encodingProblem(error, context) : error;
   }
   yield* reader.end();
-  if (input.isMisnamed) {
-    const message = `The file was read as ${input.encoding}, but is also valid UTF-8. ` +
-      `If its text is garbled, set ${context.option("encoding")} to utf-8.`;
+  const { encoding, likelyEncoding } = input;
+  if (likelyEncoding !== null) {
+    const message =
+      `The file was read as ${encoding}, but may be ${likelyEncoding.toUpperCase()}. ` +
+      `If its text is garbled, set ${context.option("encoding")} to ${likelyEncoding}.`;
     yield { type: "warning", line: 1, message };
   }
 }

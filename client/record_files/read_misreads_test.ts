@@ -83,9 +83,20 @@ Deno.test("csv: text that is not in the detected encoding is rejected", async ()
 
 Deno.test("record files: UTF-8 that is read in a legacy encoding causes a warning", async () => {
   const options = { encoding: "windows-1252" };
-  await assertWarns("value\nZoë\n", "is also valid UTF-8", options);
+  await assertWarns("value\nZoë\n", "may be UTF-8", options);
   for (const file of ["value\nZo\xeb\n", "value\nZoe\n"]) {
     assertEquals((await read(latin1(file), options)).warnings, []);
+  }
+});
+
+Deno.test("record files: GBK that happens to be valid UTF-8 causes a warning", async () => {
+  const gbk = latin1("key,value\na,\xd0\xa1\xca\xb1\nb,\xc5\xae\n");
+  const { warnings } = await read(gbk);
+  assert(warnings[0]?.includes("may be GBK"), String(warnings));
+  await assertPairs(gbk, [["a", "小时"], ["b", "女"]], { encoding: "gbk" });
+  assertEquals((await read(gbk, { encoding: "utf-8" })).warnings, []);
+  for (const text of ["Miloš", "škoda", "é", "да", "Ů 女"]) {
+    assertEquals((await read(`value\n${text}\n`)).warnings, [], text);
   }
 });
 

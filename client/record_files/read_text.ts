@@ -1,6 +1,7 @@
 /** Decodes the bytes of a record file, in chunks of bounded size. */
 import { concatenate } from "../../lib/bytes.ts";
 import { encodingNamed, StreamDecoder } from "../../lib/text_encoding.ts";
+import { GbkCheck, Utf8Check } from "./read_encoding_checks.ts";
 import { RawUtf8Decoder } from "./read_raw_utf8.ts";
 import { type ReadOptions, RecordFileError } from "./types.ts";
 
@@ -32,34 +33,6 @@ const OTHER_FILES: readonly (readonly [signature: string, reason: string])[] = [
   ["<!DOCTYPE html", "This is an HTML page. Save the data as CSV or JSON."],
 ];
 
-/** Finds out whether a file is valid UTF-8 that is not only ASCII. Legacy text almost never is. */
-class Utf8Check {
-  private readonly decoder = new TextDecoder("utf-8", { fatal: true });
-  private isValid = true;
-  private isAscii = true;
-
-  get isUtf8(): boolean {
-    return this.isValid && !this.isAscii;
-  }
-
-  async *watch(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const chunk of chunks) {
-      if (this.isValid) this.check(chunk);
-      yield chunk;
-    }
-  }
-
-  private check(chunk: Uint8Array): void {
-    try {
-      const text = this.decoder.decode(chunk, { stream: true });
-      this.isAscii &&= !/\P{ASCII}/u.test(text);
-    } catch (error) {
-      if (!(error instanceof TypeError)) throw error;
-      this.isValid = false;
-    }
-  }
-}
-
 async function* bounded(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {
     for (let at = 0; at < chunk.length; at += CHUNK_BYTES_MAX) {
@@ -79,6 +52,7 @@ async function* prepended(
 export class TextInput {
   private decoder: StreamDecoder | RawUtf8Decoder | null = null;
   private readonly utf8Check = new Utf8Check();
+  private readonly gbkCheck = new GbkCheck();
 
   constructor(private readonly options: ReadOptions) {}
 
@@ -86,9 +60,13 @@ export class TextInput {
     return this.decoder?.encoding ?? "utf-8";
   }
 
-  /** Whether the user has named a legacy encoding for a file that is UTF-8. Final at the end of the file. */
-  get isMisnamed(): boolean {
-    return this.utf8Check.isUtf8 && !this.encoding.startsWith("utf-");
+  /** Another encoding that fits the file better than the one it was read in. Final at the end of the file. */
+  get likelyEncoding(): string | null {
+    const { decoder, encoding } = this;
+    if (!encoding.startsWith("utf-")) return this.utf8Check.isUtf8 ? "utf-8" : null;
+    const isAssumed = encoding === "utf-8" && this.options.encoding === undefined &&
+      !(decoder instanceof StreamDecoder && decoder.hasByteOrderMark);
+    return isAssumed && this.gbkCheck.mayBeGbk ? "gbk" : null;
   }
 
   /** Throws `TextEncodingError` and `RecordFileError`. */
@@ -103,7 +81,11 @@ export class TextInput {
       }
       this.decoder = this.decoderFor(head.subarray(0, HEAD_BYTES));
       const bytes = prepended(head, input);
-      yield* this.decoder.decode(this.encoding === "utf-8" ? bytes : this.utf8Check.watch(bytes));
+      const watched = this.encoding === "utf-8" ? bytes : this.utf8Check.watch(bytes);
+      for await (const text of this.decoder.decode(watched)) {
+        this.gbkCheck.add(text);
+        yield text;
+      }
     } finally {
       await input.return(undefined);
     }
