@@ -85,6 +85,21 @@ export function useTail(start: TailStart | null): Tail {
   return tail;
 }
 
+/**
+ * The `partitions` of a tail, or null if none is available. An unavailable partition has no start offset, and
+ * would fail the whole subscription.
+ */
+export function followedPartitions(
+  selected: readonly number[],
+  count: number,
+  unavailable: readonly number[],
+): readonly number[] | null {
+  if (unavailable.length === 0) return selected;
+  const wanted = selected.length > 0 ? selected : Array.from({ length: count }, (_, i) => i);
+  const available = wanted.filter((partition) => !unavailable.includes(partition));
+  return available.length === 0 ? null : available;
+}
+
 /** Where a tail has to begin that is to follow these records without a gap. */
 export function followingOffsets(
   records: readonly Record[],

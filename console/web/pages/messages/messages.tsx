@@ -8,7 +8,7 @@ import { type RecordsFilter, type RecordsRead, useRecords } from "../../data/rec
 import { path } from "../../data/request.ts";
 import { refresh } from "../../data/resource.ts";
 import { useSearch } from "../../data/search.ts";
-import { followingOffsets, type Tail, useTail } from "../../data/tail.ts";
+import { followedPartitions, followingOffsets, type Tail, useTail } from "../../data/tail.ts";
 import { count } from "../../format.ts";
 import { changeQuery, useRoute } from "../../router.ts";
 import { useSettings } from "../../settings.ts";
@@ -124,11 +124,18 @@ export function Messages({ topic, details }: MessagesProps) {
   const found = useSearch(topic, search);
   // The tail follows what was read, so it waits for that.
   const canFollow = isLive && search === null && records.isKnown && details !== undefined;
+  const followed = canFollow
+    ? followedPartitions(
+      filter?.partitions ?? [],
+      details.partitions,
+      records.unavailablePartitions,
+    )
+    : null;
   const tail = useTail(
-    canFollow
+    canFollow && followed !== null
       ? {
         topic,
-        partitions: filter?.partitions ?? [],
+        partitions: followed,
         offsets: () => followingOffsets(records.items, details.partitionDetails),
       }
       : null,
