@@ -2,6 +2,7 @@
 import { type ClusterClient, mayPass, type Node, requireNoError } from "../../client/cluster.ts";
 import type { Surface } from "../../broker/surface.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
+import { CLEANUP_POLICY, findInternalTopic } from "../../config/internal_topics.ts";
 import { defaultTopicValue, topicConfigKey } from "../../config/topic/topic_config.ts";
 import type { TopicConfigName } from "../../config/topic/topic_configs.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -108,6 +109,11 @@ function sourceOf({ kind, name }: Entity): ConfigSource {
 function inheritedOf({ name, synonyms }: Described, entity: Entity, broker: BrokerConfig) {
   const next = synonyms[1];
   const source = SOURCES[next?.source] ?? "default";
+  const internal = entity.kind === "topic" ? findInternalTopic(entity.name, broker) : undefined;
+  if (internal !== undefined && name === CLEANUP_POLICY) {
+    // The controller stores the required policy instead of removing it.
+    return { name, value: internal.cleanupPolicy, source: sourceOf(entity) };
+  }
   if (entity.kind === "topic" && topicConfigKey(name) !== undefined) {
     return { name, value: defaultTopicValue(name as TopicConfigName, broker), source };
   }
@@ -215,6 +221,7 @@ function changesOf(configs: readonly Config[], values: Values, own: ConfigSource
     if (value === null) {
       if (config === undefined || !config.isSet) return [];
       const { inherited } = config;
+      if (inherited?.source === own && inherited.value === before) return [];
       return [{
         name,
         before,

@@ -132,3 +132,13 @@ Deno.test("topics: who may only look changes nothing", async () => {
     }
   }
 });
+
+Deno.test("topics: unsetting the policy of an internal topic reports the policy that it keeps", async () => {
+  await using api = await ConsoleNode.start();
+  await api.ask("POST", "/topics", { name: "_schemas" });
+  const patch = { configs: { "cleanup.policy": null } };
+  assertEquals((await api.ask("PATCH", "/topics/_schemas", patch)).body.configs, []);
+  const { configs } = (await api.ask("GET", "/topics/_schemas")).body;
+  const policy = configs.find(({ name }: { name: string }) => name === "cleanup.policy");
+  assertEquals([policy.value, policy.inherited.value], ["compact", "compact"]);
+});
