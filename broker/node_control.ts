@@ -77,7 +77,9 @@ export class NodeControl {
       lastLeader: () => raft.heardLeader,
     });
     this.internalTopics = new InternalTopicMonitor({
-      ...{ config, clock, logger },
+      config,
+      clock,
+      logger,
       controller: this.channel,
       image: () => metadata.loader.image,
       logStartOffset: options.logStartOffset,

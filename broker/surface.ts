@@ -112,6 +112,11 @@ export class Surface {
     return this.options.services.image.topicsByName;
   }
 
+  /** Whether this node leads the partition in its metadata, but is too isolated to serve it. */
+  isIsolatedLeader(topic: string, partition: number): boolean {
+    return this.options.services.replicas.leadsInVain(topic, partition);
+  }
+
   /** The names of topics for which anything is set. */
   get topicsWithConfigs(): string[] {
     return [...this.options.services.image.configs.keys()].map(configResourceOf)

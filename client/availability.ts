@@ -6,9 +6,6 @@ import type { Isolation } from "./fetch.ts";
 import { partitionName } from "./group_offsets.ts";
 import { listOffsets } from "./reader.ts";
 
-export const OFFSETS_TOPIC = "__consumer_offsets";
-export const TRANSACTIONS_TOPIC = "__transaction_state";
-
 /** An error message names at most this many partitions. */
 const NAMED_MAX = 10;
 
@@ -33,9 +30,12 @@ export function partitionsUnavailableError(
 }
 
 export function coordinatorsUnavailableError(brokers: readonly number[]): KafkaError {
+  const subject = brokers.length === 1
+    ? `the coordinator on broker ${brokers[0]} is`
+    : `the coordinators on brokers ${brokers.join(", ")} are`;
   return new KafkaError(
     "COORDINATOR_NOT_AVAILABLE",
-    `The list is incomplete: the coordinator on broker ${brokers.join(", ")} is unavailable`,
+    `The list is incomplete: ${subject} unavailable`,
   );
 }
 

@@ -12,11 +12,12 @@ import { parseVersions } from "../protocol/schema/versions.ts";
 import {
   coordinatorsUnavailableError,
   ifAvailable,
-  OFFSETS_TOPIC,
   unavailableCoordinators,
 } from "./availability.ts";
 import type { BrokerMonitor } from "./broker_monitor.ts";
 import { type ClusterClient, type Node, requireNoError } from "./cluster.ts";
+
+const OFFSETS_TOPIC = "__consumer_offsets";
 
 export const GROUP_TYPES = ["Classic", "Consumer", "Share", "Streams"] as const;
 

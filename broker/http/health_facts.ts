@@ -6,6 +6,9 @@ import type { LogDirectory } from "../../storage/log_directory.ts";
 import { countLedPartitions } from "../metrics/led_partitions.ts";
 import type { NodeView } from "../metrics/node_view.ts";
 
+/** The active controller counts as unknown after this many fetch timeouts without a response. */
+const FETCH_TIMEOUTS_MAX = 2;
+
 /** Why clients are not served, or null where they are. Others' failures are no reason. */
 export function unreadiness({ state, services }: NodeView): string | null {
   const { image, nodeId, config } = services;
@@ -41,13 +44,21 @@ function* partitionCounts({ services: { image, replicas } }: NodeView) {
   return { ...counts, led, underReplicated, underMinIsr, here: all, offlineHere: offline };
 }
 
+/** A follower that cannot win an election keeps its dead leader, so the last response decides. */
+function activeController({ services: { raft, clock, config } }: NodeView) {
+  const { leaderId, epoch } = raft.leaderAndEpoch;
+  const heard = raft.heardLeader;
+  const timeoutMs = FETCH_TIMEOUTS_MAX * config.number("controller.quorum.fetch.timeout.ms");
+  const isDead = heard?.leaderId === leaderId && clock.monotonic() - heard.heardMs > timeoutMs;
+  return { id: isDead ? NO_LEADER : leaderId, epoch };
+}
+
 /** What there is to know, in steps. */
 export function* healthFacts(view: NodeView) {
   const { state, services, eventLoop } = view;
-  const { image, raft, nodeId, clusterId, logs } = services;
+  const { image, nodeId, clusterId, logs } = services;
   const partitions = yield* partitionCounts(view);
   const directories = logs.directories.map((each) => directoryReport(each, view));
-  const { leaderId, epoch } = raft.leaderAndEpoch;
   return {
     state: state.name,
     since: new Date(state.sinceMs).toISOString(),
@@ -55,7 +66,7 @@ export function* healthFacts(view: NodeView) {
     version: VERSION,
     nodeId,
     clusterId,
-    controller: { id: leaderId, epoch },
+    controller: activeController(view),
     brokers: {
       registered: image.brokers.size,
       serving: [...image.brokers.keys()].filter((id) => isActive(image, id)).length,

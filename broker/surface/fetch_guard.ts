@@ -18,8 +18,6 @@ import type { Asker } from "./asker.ts";
 import { explainDecryptionFailures } from "./decryption_failures.ts";
 import { ReadDeniedError } from "./read_denied.ts";
 
-/** The schema registry's topic. */
-
 export interface FetchGuardOptions {
   readonly services: Services;
   readonly asker: Asker;

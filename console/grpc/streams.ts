@@ -10,6 +10,7 @@ import type { Receiver } from "../live/outlet.ts";
 import { RecordsChannel } from "../live/records_channel.ts";
 import { openScan } from "../search/open_scan.ts";
 import { searchesOf } from "../search/searches.ts";
+import { withFencedBrokers } from "../state/availability.ts";
 import { askerOf } from "./asker_value.ts";
 import {
   type RecordFilter as FilterMessage,
@@ -184,10 +185,15 @@ export async function* watch(
 ): AsyncGenerator<WatchResponse> {
   const asker = askerOf(context);
   for (let lastTime = Number(after); !context.signal.aborted;) {
-    const { intervalMs, samples } = await surface.reports.history(asker);
+    const history = await surface.reports.history(asker);
+    const { intervalMs, samples, missingNodes } = await withFencedBrokers(surface, history);
     const fresh = samples.filter(({ timestamp }) => timestamp > lastTime);
     if (fresh.length > 0 || lastTime < 0) {
-      yield fromJson(WatchResponseSchema, { intervalMs, samples: fresh as unknown as JsonValue[] });
+      yield fromJson(WatchResponseSchema, {
+        intervalMs,
+        samples: fresh as unknown as JsonValue[],
+        missingNodes,
+      });
       lastTime = fresh.at(-1)?.timestamp ?? 0;
     }
     await restOrEnd(surface, intervalMs, context.signal);

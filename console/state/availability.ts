@@ -9,7 +9,7 @@ import type { Availability } from "../api/cluster.ts";
 import { stateOf } from "./cluster_state.ts";
 
 /** The registered brokers that are fenced. Metadata omits them. */
-export async function fencedBrokers(surface: Surface): Promise<number[]> {
+async function fencedBrokers(surface: Surface): Promise<number[]> {
   const { errorCode, errorMessage, brokers } = await stateOf(surface).nodes.client.ask(
     DescribeCluster,
     { includeFencedBrokers: true },
@@ -18,17 +18,30 @@ export async function fencedBrokers(surface: Surface): Promise<number[]> {
   return brokers.filter(({ isFenced }) => isFenced).map(({ brokerId }) => brokerId);
 }
 
+/** Reports are only requested from unfenced brokers, so fenced ones are missing too. */
+export async function withFencedBrokers<T extends { readonly missingNodes: readonly number[] }>(
+  surface: Surface,
+  report: T,
+): Promise<T & { missingNodes: number[] }> {
+  const missingNodes = ascending([...report.missingNodes, ...await fencedBrokers(surface)]);
+  return { ...report, missingNodes };
+}
+
 /** Without a quorum, no controller removes a dead leader from the metadata, so `leader >= 0` is not enough. */
 function* countUnavailable(
-  { topics }: Surface,
+  surface: Surface,
   responding: ReadonlySet<number>,
   isVisible: (topic: string) => boolean,
 ): Steps<number> {
   let count = 0;
-  for (const { name, partitions } of topics.values()) {
+  for (const { name, partitions } of surface.topics.values()) {
     yield;
-    const down = partitions.filter(({ leader }) => !responding.has(leader)).length;
-    if (down > 0 && isVisible(name)) count += down;
+    const down = partitions.filter(({ leader }, index) =>
+      !responding.has(leader) || surface.isIsolatedLeader(name, index)
+    ).length;
+    if (down > 0 && isVisible(name)) {
+      count += down;
+    }
   }
   return count;
 }

@@ -1,7 +1,7 @@
 /** What a group has committed lately: the records of its partition of `__consumer_offsets`, with their times. */
-import { OFFSETS_TOPIC } from "../../client/availability.ts";
 import { LATEST, listOffsets } from "../../client/reader.ts";
 import { partitionName } from "../../client/group_offsets.ts";
+import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
 import { hashOf } from "../../lib/java_hash.ts";
 import { groupRecords } from "../../protocol/group_records/mod.ts";
 import { fetchStored } from "../records/fetch_stored.ts";
@@ -55,12 +55,16 @@ export async function commitsSince(
   sinceMs: number,
 ): Promise<Commits> {
   const byPartition = new Map<string, Commit[]>();
-  const count = surface.topics.get(OFFSETS_TOPIC)?.partitions.length ?? 0;
+  const count = surface.topics.get(GROUP_METADATA_TOPIC)?.partitions.length ?? 0;
   if (count === 0) return { since: sinceMs, byPartition };
   const { client } = stateOf(surface).nodes;
   const partition = hashOf(groupId) % count;
-  const first = (await offsetsAt(client, OFFSETS_TOPIC, [partition], sinceMs)).get(partition)!;
-  const end = (await listOffsets(client, OFFSETS_TOPIC, [partition], LATEST)).get(partition)!;
+  const first = (await offsetsAt(client, GROUP_METADATA_TOPIC, [partition], sinceMs)).get(
+    partition,
+  )!;
+  const end = (await listOffsets(client, GROUP_METADATA_TOPIC, [partition], LATEST)).get(
+    partition,
+  )!;
   const begin = Math.max(first, end - RECORDS_MAX);
   let since = begin === first ? sinceMs : null;
   const id = Buffer.from(groupId);
@@ -69,7 +73,9 @@ export async function commitsSince(
   const turns = new Turns(surface);
   for (let offset = begin; offset < end;) {
     const asked = new Map([[partition, offset]]);
-    const fetched = (await client.retrying(() => fetchStored(client, OFFSETS_TOPIC, asked, limits)))
+    const fetched = (await client.retrying(() =>
+      fetchStored(client, GROUP_METADATA_TOPIC, asked, limits)
+    ))
       .get(partition)!;
     turns.hadRest();
     if (fetched.bytes.length === 0) break;

@@ -1,8 +1,9 @@
 /** All groups, and what they have committed: many at once, from each coordinator. */
 import type { TopicImage } from "../../broker/surface.ts";
-import { ascending, OFFSETS_TOPIC, unavailableCoordinators } from "../../client/availability.ts";
+import { ascending, unavailableCoordinators } from "../../client/availability.ts";
 import { TOPIC_NAMES_VERSION_MAX } from "../../client/group_offsets.ts";
 import { GROUP_TYPES } from "../../client/groups.ts";
+import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
 import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
@@ -58,7 +59,7 @@ export async function listedGroups(
   return {
     byId: new Map(groups.map((group) => [group.groupId, group])),
     unavailableCoordinators: unavailableCoordinators(
-      topics.get(OFFSETS_TOPIC)?.partitions ?? [],
+      topics.get(GROUP_METADATA_TOPIC)?.partitions ?? [],
       responded,
     ),
   };

@@ -2,13 +2,13 @@
 import { describeAllGroups } from "../../client/all_groups.ts";
 import {
   availableOffsets,
-  OFFSETS_TOPIC,
   partitionsUnavailableError,
   readGroup,
 } from "../../client/availability.ts";
 import { committedOffsets, comparePartitions } from "../../client/group_offsets.ts";
 import { describeGroup, type GroupDescription, type GroupMember } from "../../client/groups.ts";
 import { LATEST } from "../../client/reader.ts";
+import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { Route } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
@@ -227,7 +227,7 @@ export const GROUP_ROUTES: readonly Route[] = [
       gives: GROUPS,
       async run(call) {
         requireCluster(call, `Cluster ${call.part("cluster")} could not be found.`);
-        const partitions = call.surface.topics.get(OFFSETS_TOPIC)?.partitions ?? [];
+        const partitions = call.surface.topics.get(GROUP_METADATA_TOPIC)?.partitions ?? [];
         const groups = await describeAllGroups(monitoredOf(call), partitions);
         const data = groups.map((group) => groupData(call, group));
         return collection(call, "KafkaConsumerGroupList", ["consumer-groups"], data);

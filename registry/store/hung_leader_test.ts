@@ -39,7 +39,9 @@ function externalRegistry({ world, network }: ScriptedCluster, nodeId: number): 
   const bootstrapServers = `10.0.0.${nodeId}:${CLIENT_PORT}`;
   return new Registry({
     connect: () => new ClusterClient({ bootstrapServers, clock, connect }),
-    ...{ clock, logger: silentLog, replicationFactor: -1 },
+    clock,
+    logger: silentLog,
+    replicationFactor: -1,
     pacer: new Pacer(clock, (run) => afterSockets(clock, run)),
   });
 }

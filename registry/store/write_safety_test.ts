@@ -38,8 +38,10 @@ async function writeMetadata(broker: Broker, ...records: MetadataRecord[]): Prom
 
 const policyRecord = (resourceName: string, value: string | null) =>
   metadataRecord("ConfigRecord", 0, {
-    ...{ resourceType: TOPIC_RESOURCE, resourceName },
-    ...{ name: "cleanup.policy", value },
+    resourceType: TOPIC_RESOURCE,
+    resourceName,
+    name: "cleanup.policy",
+    value,
   });
 
 async function configOf(broker: Broker, resourceName: string, key: string) {

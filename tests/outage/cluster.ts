@@ -1,8 +1,8 @@
 /** Three node processes with unreplicated data, so that the loss of a node makes partitions unavailable. */
 import { batchOf } from "../../broker/testing/records.ts";
-import { TRANSACTIONS_TOPIC } from "../../client/availability.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { commitOffsets } from "../../client/group_offsets.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 import { assertEquals } from "../../lib/assert.ts";
 import { systemFiles } from "../../lib/files.ts";
 import { systemRandom } from "../../lib/random.ts";
@@ -101,7 +101,7 @@ export class OutageCluster implements AsyncDisposable {
       assertEquals(await commitOffsets(client, groupId, offsets), []);
     }
     this.transactionalId = await keyCoordinatedBy(client, "payments", TRANSACTION_KEY, 3);
-    await client.retrying(() => client.topic(TRANSACTIONS_TOPIC));
+    await client.retrying(() => client.topic(TRANSACTION_STATE_TOPIC));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

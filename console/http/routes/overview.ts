@@ -1,10 +1,9 @@
 /** What goes on in the cluster, and who takes part. */
-import type { ClientReport, Surface } from "../../../broker/surface.ts";
-import { ascending } from "../../../client/availability.ts";
+import type { ClientReport } from "../../../broker/surface.ts";
 import { type Client, Clients, ClientsQuery } from "../../api/activity.ts";
 import { Availability, Cluster, History } from "../../api/cluster.ts";
 import { PAGE_LIMIT } from "../../api/common.ts";
-import { availabilityOf, fencedBrokers } from "../../state/availability.ts";
+import { availabilityOf, withFencedBrokers } from "../../state/availability.ts";
 import { listPage } from "../../state/list_page.ts";
 import { clusterOverview } from "../../state/overview.ts";
 import { operation } from "../operation.ts";
@@ -29,11 +28,6 @@ const availability = operation({
   run: (_, { surface, asker }) => availabilityOf(surface, asker),
 });
 
-/** Reports are only requested from unfenced brokers, but those of fenced brokers are missing too. */
-async function withFenced(surface: Surface, missingNodes: readonly number[]): Promise<number[]> {
-  return ascending([...missingNodes, ...await fencedBrokers(surface)]);
-}
-
 const history = operation({
   method: "get",
   path: "/history",
@@ -41,10 +35,8 @@ const history = operation({
   summary: "What went through all brokers in the last hour",
   role: "view",
   answer: History,
-  run: async (_, { surface, asker }) => {
-    const report = await surface.reports.history(asker);
-    return { ...report, missingNodes: await withFenced(surface, report.missingNodes) };
-  },
+  run: async (_, { surface, asker }) =>
+    withFencedBrokers(surface, await surface.reports.history(asker)),
 });
 
 const SORTED_BY_NUMBER = ["connections", "produced", "fetched", "throttledMs"];
@@ -85,7 +77,7 @@ const clients = operation({
       nameOf,
       valueOf,
     });
-    return { ...page, missingNodes: await withFenced(surface, missingNodes) };
+    return withFencedBrokers(surface, { ...page, missingNodes });
   },
 });
 

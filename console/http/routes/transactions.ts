@@ -1,9 +1,10 @@
 /** Transactions of all coordinators. */
 import { z } from "zod";
 import type { Surface } from "../../../broker/surface.ts";
-import { TRANSACTIONS_TOPIC, unavailableCoordinators } from "../../../client/availability.ts";
+import { unavailableCoordinators } from "../../../client/availability.ts";
 import type { ClusterClient, Node } from "../../../client/cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../../config/internal_topics.ts";
 import { hashOf } from "../../../lib/java_hash.ts";
 import { isRetriable, KafkaError } from "../../../protocol/errors.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
@@ -35,7 +36,7 @@ interface Listing {
 /** All transactions, or only the one with `onlyId`. */
 async function listed(surface: Surface, cluster: ClusterClient, onlyId?: string): Promise<Listing> {
   const { nodes } = stateOf(surface);
-  const partitions = surface.topics.get(TRANSACTIONS_TOPIC)?.partitions ?? [];
+  const partitions = surface.topics.get(TRANSACTION_STATE_TOPIC)?.partitions ?? [];
   const responded = new Set<number>();
   const transactions = await nodes.askAll(async (node) => {
     const { errorCode, transactionStates } = await nodes.whole(
