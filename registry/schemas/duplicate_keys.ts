@@ -1,24 +1,49 @@
 /** Rejects duplicate keys in JSON text, of which parsers silently keep only the last. */
 import { SchemaDataError } from "./parsed_schema.ts";
 
-/** A string with the colon that makes it a key, or a brace. */
-const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g;
-
-/** `json` must be valid JSON. Throws `SchemaDataError`. */
+/** `json` must be valid JSON, but may have comments, as Avro allows. Throws `SchemaDataError`. */
 export function rejectDuplicateKeys(json: string): void {
   const objects: Set<string>[] = [];
-  for (const [token, literal, colon] of json.matchAll(TOKEN)) {
-    if (token === "{") objects.push(new Set());
-    else if (token === "}") objects.pop();
-    else if (colon !== undefined) {
-      const key: string = literal.includes("\\") ? JSON.parse(literal) : literal.slice(1, -1);
-      const keys = objects.at(-1)!;
-      if (keys.has(key)) {
-        throw new SchemaDataError(
-          `The data has the duplicate key ${JSON.stringify(key)}. Remove one.`,
-        );
-      }
-      keys.add(key);
+  let literal = "";
+  for (let at = 0; at < json.length; at++) {
+    switch (json[at]) {
+      case "{":
+        objects.push(new Set());
+        break;
+      case "}":
+        objects.pop();
+        break;
+      case '"':
+        literal = json.slice(at, closingQuote(json, at) + 1);
+        at += literal.length - 1;
+        break;
+      case "/":
+        at = commentEnd(json, at);
+        break;
+      case ":":
+        addKey(objects.at(-1)!, literal);
     }
   }
+}
+
+function addKey(keys: Set<string>, literal: string): void {
+  const key: string = literal.includes("\\") ? JSON.parse(literal) : literal.slice(1, -1);
+  if (keys.has(key)) {
+    throw new SchemaDataError(`The data has the duplicate key ${JSON.stringify(key)}. Remove one`);
+  }
+  keys.add(key);
+}
+
+/** A regular expression would overflow its stack on a string with millions of escapes. */
+function closingQuote(json: string, start: number): number {
+  let at = start + 1;
+  while (at < json.length && json[at] !== '"') at += json[at] === "\\" ? 2 : 1;
+  return at;
+}
+
+/** The index of the comment's last character. */
+function commentEnd(json: string, start: number): number {
+  const terminator = json[start + 1] === "*" ? "*/" : "\n";
+  const at = json.indexOf(terminator, start + 2);
+  return at < 0 ? json.length : at + terminator.length - 1;
 }

@@ -68,6 +68,11 @@ Deno.test("Avro input: nesting that overflows the stack is a data error", () => 
   assertThrows(() => schema.fromJson(json), SchemaDataError, "nested too deeply");
 });
 
+Deno.test("Avro input: a string with millions of escapes is accepted", () => {
+  const text = "\n/".repeat(4_000_000);
+  assertEquals(avro("string").fromJson(JSON.stringify(text)).length, text.length + 4);
+});
+
 Deno.test("JSON Schema input: a duplicate key is rejected, but a stored one can be read", () => {
   const schema = parseJsonSchema({ text: "{}", references: [] });
   const json = '[{"a":1},{"a":1,"a":2}]';

@@ -2,14 +2,7 @@
 import { rejectDuplicateKeys } from "../duplicate_keys.ts";
 import { integerText } from "../integer_text.ts";
 import { type EncodeOptions, SchemaDataError } from "../parsed_schema.ts";
-import {
-  isObject,
-  type Json,
-  type JsonObject,
-  numberText,
-  parseJson,
-  withoutComments,
-} from "./json.ts";
+import { isObject, type Json, type JsonObject, numberText, parseJson } from "./json.ts";
 import { bytesCodecOf, integerCodecOf } from "./logical_values.ts";
 import { type AvroType, fullName, type RecordType, type UnionType } from "./types.ts";
 
@@ -20,7 +13,7 @@ const utf8 = new TextEncoder();
 export function writeData(type: AvroType, json: string, options: EncodeOptions = {}): Uint8Array {
   try {
     const value = parseJson(json);
-    if (!options.lenient) rejectDuplicateKeys(json.includes("/") ? withoutComments(json) : json);
+    if (!options.lenient) rejectDuplicateKeys(json);
     const writer = new DataWriter(options);
     // Confluent's serializers write a top-level `bytes` value without its length.
     if (type.kind === "bytes") return writer.bytesValue(type, value, "");
@@ -229,6 +222,6 @@ function rejectUnknownFields(type: RecordType, json: JsonObject, path: string): 
   const names = new Set(type.fields.map(({ name }) => name));
   const unknown = within(path, keys.find((key) => !names.has(key))!);
   throw new SchemaDataError(
-    `"${unknown}" is not a field of ${fullName(type)}. Remove it, or use a schema that has it.`,
+    `"${unknown}" is not a field of ${fullName(type)}. Remove it, or use a schema that has it`,
   );
 }

@@ -31,7 +31,7 @@ export function parseJson(text: string): Json {
   }
 }
 
-export function withoutComments(text: string): string {
+function withoutComments(text: string): string {
   return text.replace(
     // What does not end is taken whole, or its end would be looked for from each place.
     /"(?:[^"\\]|\\[\s\S]?)*(?:"|$)|\/\*[\s\S]*?(\*\/|$)|\/\/[^\n]*/g,
