@@ -1,6 +1,9 @@
 import { assert, assertEquals } from "../lib/assert.ts";
 import { CreateAcls } from "../protocol/messages/30_create_acls.ts";
 import { AclOperation } from "../security/acl.ts";
+import { apiKeyConfig } from "../config/api_keys.ts";
+import { systemRandom } from "../lib/random.ts";
+import { makeApiKey } from "../security/api_keys.ts";
 import { Site } from "./revocation/streams.ts";
 
 const IMPORT = "/api/v1/topics/t/import";
@@ -8,18 +11,23 @@ const RECORD = { value: "a" };
 
 const basic = (user: string) => ({ authorization: `Basic ${btoa(`${user}:${user}-secret`)}` });
 
-async function allow(site: Site, user: string, operation: number): Promise<void> {
+async function allow(site: Site, principal: string, operation: number): Promise<void> {
   const creations = [{
-    ...{ resourceType: 2, resourceName: "t", resourcePatternType: 3, permissionType: 3 },
-    ...{ principal: `User:${user}`, host: "*", operation },
+    resourceType: 2,
+    resourceName: "t",
+    resourcePatternType: 3,
+    permissionType: 3,
+    principal,
+    host: "*",
+    operation,
   }];
   await site.credentials.client.ask(CreateAcls, { creations });
 }
 
 Deno.test("import: requires Write on the topic, and only its principal sees its status", async () => {
   await using site = await Site.start();
-  await allow(site, "alice", AclOperation.WRITE);
-  await allow(site, "bob", AclOperation.DESCRIBE);
+  await allow(site, "User:alice", AclOperation.WRITE);
+  await allow(site, "User:bob", AclOperation.DESCRIBE);
   for (const query of ["", "?dryRun=true"]) {
     assertEquals(await site.status(basic("bob"), "POST", IMPORT + query, RECORD), 403);
   }
@@ -33,9 +41,14 @@ Deno.test("import: requires Write on the topic, and only its principal sees its 
 
 Deno.test("import: a revoked credential gets the counts and a resume token", async () => {
   await using site = await Site.start();
-  const bearer = async () => ({
-    authorization: `Bearer ${await site.credentials.createKey("ci")}`,
-  });
+  await allow(site, "ApiKey:ci", AclOperation.WRITE);
+  // The key is its own principal, so a later key with the same name is another caller.
+  const bearer = async () => {
+    const grant = { role: "write", principal: null, expiresMs: null } as const;
+    const { key, value } = makeApiKey("ci", grant, Date.now(), systemRandom);
+    await site.credentials.setConfig(apiKeyConfig("ci"), JSON.stringify(value), true);
+    return { authorization: `Bearer ${key}` };
+  };
   const headers = await bearer();
   const body = new ReadableStream({
     start: (controller) => controller.enqueue(new TextEncoder().encode('{"value":"a"}\n')),
