@@ -108,3 +108,29 @@ Deno.test("export names an output file that it cannot write", async () => {
   assertEquals([code, lines(err).length], [1, 1]);
   assertMatch(err, /cannot write /);
 });
+
+for (const signal of ["SIGINT", "SIGTERM"] as const) {
+  Deno.test({
+    name: `export removes its partial file on ${signal}, and keeps the existing file`,
+    // Windows cannot send these signals to another process.
+    ignore: Deno.build.os === "windows",
+    async fn() {
+      await using log = new Log();
+      const directory = await Deno.makeTempDir();
+      await Deno.writeTextFile(`${directory}/t`, "old");
+      const main = new URL("../main.ts", import.meta.url).href;
+      const child = new Deno.Command(Deno.execPath(), {
+        args: ["run", "-A", main, "export", "t", "-b", log.broker.address, "-o", `${directory}/t`],
+        stderr: "piped",
+      }).spawn();
+      log.offsets = Array.from({ length: 100_000 }, (_, offset) => offset);
+      log.onSecondFetch = () => child.kill(signal);
+      const { code, stderr } = await child.output();
+      const names = Array.from(Deno.readDirSync(directory), ({ name }) => name);
+      const text = await Deno.readTextFile(`${directory}/t`);
+      await Deno.remove(directory, { recursive: true });
+      assertEquals([names, text, code], [["t"], "old", 1]);
+      assertMatch(new TextDecoder().decode(stderr), /interrupted/);
+    },
+  });
+}

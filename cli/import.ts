@@ -10,7 +10,6 @@ import { ArgumentError, type Arguments } from "../lib/args.ts";
 import { type Command, ExitCode, InputError } from "./command.ts";
 import { CONNECT_OPTIONS } from "./connect.ts";
 import {
-  choiceFrom,
   encodingFrom,
   printNotes,
   printOutcome,
@@ -21,6 +20,7 @@ import {
 } from "./import_run.ts";
 import { InputFile } from "./input_file.ts";
 import { complain, counted, printLine } from "./output.ts";
+import { choice } from "./read_options.ts";
 
 const OPTION_NAMES = {
   encoding: "--encoding",
@@ -39,7 +39,7 @@ function readOptionsFrom(args: Arguments): ReadOptions {
   if (separator !== undefined && separator.length !== 1) {
     throw new ArgumentError(`--separator: expected one character, got "${separator}"`);
   }
-  const format = choiceFrom(args, "format", ["csv", "json", "jsonl"]);
+  const format = choice(args, "format", ["csv", "json", "jsonl"]);
   const table = {
     table: args.has("table"),
     keyColumn: args.text("key-column"),
@@ -52,7 +52,7 @@ function readOptionsFrom(args: Arguments): ReadOptions {
       separator,
       columns: args.text("columns")?.split(","),
       table: tableOptions(table, OPTION_NAMES),
-      dialect: choiceFrom(args, "dialect", ["export", "compact"]),
+      dialect: choice(args, "dialect", ["export", "compact"]),
       discardTimestamps: args.has("discard-timestamps"),
       discardPartitions: !args.has("keep-partitions"),
       optionNames: OPTION_NAMES,

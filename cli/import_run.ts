@@ -10,11 +10,11 @@ import { Pacer } from "../lib/pacer.ts";
 import { encodingNamed, TextEncodingError } from "../lib/text_encoding.ts";
 import { Turns } from "../lib/turns.ts";
 import { type CompressionId, compressionId } from "../protocol/records/compression/compression.ts";
-import { InputError, PROGRAM } from "./command.ts";
+import { ExitCode, InputError, PROGRAM } from "./command.ts";
 import { withCluster } from "./connect.ts";
-import { complain, counted, Progress } from "./output.ts";
-
-const STOP_SIGNALS: readonly Deno.Signal[] = ["SIGINT", "SIGTERM"];
+import { complain, counted, OutputClosedError, Progress } from "./output.ts";
+import { choice } from "./read_options.ts";
+import { onInterrupt } from "./stop_request.ts";
 
 /** Responses and signals wait at most this long for the parser. */
 const EVENT_LOOP_HELD_MS_MAX = 10;
@@ -56,18 +56,6 @@ export function encodingFrom(args: Arguments): string | undefined {
   }
 }
 
-/** Throws `ArgumentError`. */
-export function choiceFrom<T extends string>(
-  args: Arguments,
-  name: string,
-  allowed: readonly T[],
-): T | undefined {
-  const text = args.text(name);
-  const chosen = allowed.find((each) => each === text);
-  if (text === undefined || chosen !== undefined) return chosen;
-  throw new ArgumentError(`--${name}: expected one of ${allowed.join(", ")}, got "${text}"`);
-}
-
 function compressionFrom(args: Arguments): CompressionId | undefined {
   const codec = args.text("compression");
   const id = codec === undefined ? undefined : compressionId(codec);
@@ -76,15 +64,15 @@ function compressionFrom(args: Arguments): CompressionId | undefined {
 }
 
 /** Connects to the cluster, and to its registry if the options or the input (`mayNameSchemas`) can refer to it. */
-export async function withDestination<T>(
+export async function withDestination(
   args: Arguments,
   topic: string,
   mayNameSchemas: boolean,
-  run: (destination: Destination) => Promise<T>,
-): Promise<T> {
+  run: (destination: Destination) => Promise<number>,
+): Promise<number> {
   const codec = compressionFrom(args);
   const serializesAll = (args.text("schema") ?? args.text("key-schema")) !== undefined;
-  if (choiceFrom(args, "schema-id-in", ["prefix", "header"]) !== undefined && !serializesAll) {
+  if (choice(args, "schema-id-in", ["prefix", "header"]) !== undefined && !serializesAll) {
     throw new ArgumentError("--schema-id-in requires --schema or --key-schema");
   }
   for (const prefix of mayNameSchemas ? [] : ["", "key-"]) {
@@ -95,9 +83,16 @@ export async function withDestination<T>(
   const connect = (openSchemas: Destination["openSchemas"]) =>
     withCluster(args, (cluster: ClusterClient, config) =>
       run({
-        ...{ cluster, topic, openSchemas, serializesAll },
+        cluster,
+        topic,
+        openSchemas,
+        serializesAll,
         compression: codec ?? config.compression,
         resumeToken: args.text("resume"),
+      }).catch((error) => {
+        // Unlike a command that only prints, this one has left records unwritten.
+        if (error instanceof OutputClosedError) return ExitCode.FAILED;
+        throw error;
       }));
   if (!serializesAll && !mayNameSchemas) return await connect(null);
   const { withImportSchemas } = await import("./record_schemas.ts");
@@ -106,7 +101,7 @@ export async function withDestination<T>(
 
 export interface Pass {
   readonly report: ImportReport;
-  /** Null if the input was read to its end and every write was answered. */
+  /** Null if the input was read to its end and every write got a response. */
   readonly failure: unknown;
 }
 
@@ -140,16 +135,13 @@ export async function runPass(
   } catch (error) {
     throw error instanceof ResumeError ? new ArgumentError(`--resume: ${error.message}`) : error;
   }
-  const interrupt = () => job.stop(new InputError("interrupted"));
-  const signals = Deno.build.os === "windows" ? STOP_SIGNALS.slice(0, 1) : STOP_SIGNALS;
-  for (const signal of signals) Deno.addSignalListener(signal, interrupt);
+  using _signals = onInterrupt(() => job.stop(new InputError("interrupted")));
   try {
     await job.run(input);
     return { report: job.report, failure: null };
   } catch (error) {
     return { report: job.report, failure: asInputError(error) };
   } finally {
-    for (const signal of signals) Deno.removeSignalListener(signal, interrupt);
     progress.end();
   }
 }

@@ -1,11 +1,12 @@
 /** Writes a file that appears under its name only when it is complete. */
 import { InputError } from "./command.ts";
+import { onInterrupt } from "./stop_request.ts";
 
 const encoder = new TextEncoder();
 
 /**
  * Writes to `PATH.PID.partial` and renames it on success. A device or a pipe is written directly, because a
- * rename would replace it. Throws `InputError` for file system errors.
+ * rename would replace it. Throws `InputError` for file system errors, and if a signal interrupts it.
  */
 export async function writeFileAtomically(
   path: string,
@@ -34,10 +35,14 @@ export async function writeFileAtomically(
   const target = existing === null ? path : attempt(() => Deno.realPathSync(path));
   const partial = `${target}.${Deno.pid}.partial`;
   const mode = (existing?.mode ?? 0o666) & 0o777;
+  const interrupted = Promise.withResolvers<never>();
+  using _signals = onInterrupt(() =>
+    interrupted.reject(new InputError(`interrupted; ${path} was not written`))
+  );
   const file = attempt(() => Deno.openSync(partial, { write: true, createNew: true, mode }));
   try {
     try {
-      await fillFile(file);
+      await Promise.race([fillFile(file), interrupted.promise]);
       attempt(() => file.syncSync());
     } finally {
       file.close();

@@ -41,6 +41,15 @@ Deno.test("process: produce reads standard input", async () => {
   assertEquals(await readValues(made.client, "t"), ["first", "second", "third"]);
 });
 
+Deno.test("process: produce does not report success if a closed standard error stops it", async () => {
+  await using made = await nodeWithTopic();
+  const process = spawn("produce", "t", "-K", ":", "-b", made.server);
+  await process.stderr.cancel();
+  await process.stdout.cancel();
+  await new Blob(["no separator\nk:v\n"]).stream().pipeTo(process.stdin);
+  assertEquals((await process.status).code, 1);
+});
+
 Deno.test("process: consume --follow writes at once, and ends when it is interrupted", async () => {
   await using made = await nodeWithTopic();
   const process = spawn("consume", "t", "-b", made.server, "--follow");

@@ -76,7 +76,9 @@ function jsonReader(args: Arguments): Read {
   const encoding = encodingFrom(args);
   return (chunks) =>
     readRecordFile(chunks, {
-      ...{ encoding, format: "json", defaultDialect: "compact" },
+      encoding,
+      format: "json",
+      defaultDialect: "compact",
       optionNames: {
         encoding: "--encoding",
         format: "takhin import --format",
@@ -146,7 +148,11 @@ export const produce: Command = {
         throw new ArgumentError(`${topic} has partitions 0 to ${last}, not ${partition}`);
       }
       const pass = await runPass({
-        ...{ ...destination, target, read, partition, keepPartitions: true },
+        ...destination,
+        target,
+        read,
+        partition,
+        keepPartitions: true,
         onRejected(problem) {
           rejected++;
           printProblem(problem);

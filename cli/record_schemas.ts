@@ -54,7 +54,10 @@ export function withImportSchemas<T>(
   return withRegistry(args, async (registry) => {
     const serdes = new Serdes(registry, () => systemClock.monotonic());
     const options = {
-      ...{ registry, serdes, topic, idInHeader: args.text("schema-id-in") === "header" },
+      registry,
+      serdes,
+      topic,
+      idInHeader: args.text("schema-id-in") === "header",
       key: await partOptions(args, serdes, "key-"),
       value: await partOptions(args, serdes, ""),
     };

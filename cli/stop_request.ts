@@ -17,6 +17,18 @@ export function onRenewalAsked(run: () => void): void {
   if (Deno.build.os !== "windows" && !isOnTerminal()) Deno.addSignalListener(HANGUP, run);
 }
 
+/** Calls `run` instead of exiting when a signal asks the process to stop, until the result is disposed. */
+export function onInterrupt(run: () => void): Disposable {
+  const stop = Deno.build.os === "windows" ? STOP_SIGNALS.slice(0, 1) : STOP_SIGNALS;
+  const signals = isOnTerminal() ? [...stop, HANGUP] : stop;
+  for (const signal of signals) Deno.addSignalListener(signal, run);
+  return {
+    [Symbol.dispose]() {
+      for (const signal of signals) Deno.removeSignalListener(signal, run);
+    },
+  };
+}
+
 /** Fulfils when the process is to stop, with the reason. Asked once more, it calls `endNow`. */
 export function stopRequested(endNow: () => void): Promise<string> {
   return new Promise((resolve) => {
