@@ -42,7 +42,7 @@ interface PartitionQueue {
 const RECORD_OVERHEAD_BYTES = 7;
 
 /** About the bytes that a record takes in a batch. */
-export function sizeOf({ key, value, headers = [] }: RecordInput): number {
+export function sizeOf({ key, value, headers = [] }: Omit<RecordInput, "timestamp">): number {
   const inHeaders = headers.reduce(
     (sum, [name, value]) => sum + name.length + (value?.length ?? 0),
     0,

@@ -2,8 +2,10 @@ import { createTopic, TestBroker } from "../broker/testing/test_broker.ts";
 import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
 import { ManualClock, systemClock } from "../lib/clock.ts";
 import { fc } from "../lib/fast_check.ts";
-import { type ErrorName, KafkaError } from "../protocol/errors.ts";
-import type { ClusterClient } from "../client/cluster.ts";
+import { ErrorCode, type ErrorName, KafkaError } from "../protocol/errors.ts";
+import type { Produce } from "../protocol/messages/00_produce.ts";
+import type { Decoded } from "../protocol/schema/schema.ts";
+import { ClusterClient } from "../client/cluster.ts";
 import { fetchRecords, LATEST, listOffsets } from "../client/reader.ts";
 import { type ImportOptions, RecordImport } from "../client/record_files/import.ts";
 import { MISSING_RANGES_MAX } from "../client/record_files/import_ledger.ts";
@@ -28,8 +30,8 @@ class Stage implements AsyncDisposable {
 
   private constructor(readonly node: TestBroker) {}
 
-  static async open(): Promise<Stage> {
-    return new Stage(await TestBroker.start());
+  static async open(configs: Record<string, string> = {}): Promise<Stage> {
+    return new Stage(await TestBroker.start(configs));
   }
 
   client(): ClusterClient {
@@ -43,9 +45,13 @@ class Stage implements AsyncDisposable {
 
   async job(cluster: ClusterClient, options: Partial<ImportOptions> = {}): Promise<RecordImport> {
     return new RecordImport({
-      ...{ cluster, topic: this.topic, target: await findTarget(cluster, this.topic) },
+      cluster,
+      topic: this.topic,
+      target: await findTarget(cluster, this.topic),
       read: (chunks) => readRecordFile(chunks, { format: "json" }),
-      ...{ openSchemas: null, clock: systemClock, turns: { next: () => undefined } },
+      openSchemas: null,
+      clock: systemClock,
+      turns: { next: () => undefined },
       ...options,
     });
   }
@@ -138,6 +144,32 @@ Deno.test("import: a batch without a response is unconfirmed, and only it is wri
   const values = await stage.values();
   assertEquals([values.length, new Set(values).size], [100 + report.unconfirmedCount, 100]);
   await assertRejectsResume(() => stage.run(linesOf(100), { resumeToken, keepPartitions: true }));
+});
+
+Deno.test("import: an error that is not about the record does not reject a batch of one", async () => {
+  await using stage = await Stage.open();
+  await stage.newTopic(1);
+  const cluster = stage.client();
+  const askLeader = cluster.askLeader.bind(cluster);
+  cluster.askLeader = async (...args) => {
+    const response = await askLeader(...args);
+    const { responses: [{ partitionResponses: [result] }] } = response as Decoded<
+      typeof Produce.response
+    >;
+    Object.assign(result, { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
+    return response;
+  };
+  const { report, error } = await stage.run(linesOf(1), { cluster });
+  assert(error instanceof KafkaError);
+  assertEquals([report.rejected, report.unconfirmedCount, await stage.values()], [0, 1, [0]]);
+});
+
+Deno.test("import: a record that exceeds socket.request.max.bytes is rejected, not sent", async () => {
+  await using stage = await Stage.open({ "socket.request.max.bytes": "1000000" });
+  await stage.newTopic(1);
+  const cluster = new ClusterClient({ bootstrapServers: `127.0.0.1:${stage.node.port}` });
+  const { report, error } = await stage.run([line(0), line(1, 17e6), line(2)], { cluster });
+  assertEquals([error, report.rejected, await stage.values()], [null, 1, [0, 2]]);
 });
 
 async function assertRejectsResume(run: () => Promise<{ error: Error | null }>): Promise<void> {

@@ -5,8 +5,9 @@ import type { CompressionId } from "../../protocol/records/compression/compressi
 import { BatchWriter } from "../batch_writer.ts";
 import type { ClusterClient } from "../cluster.ts";
 import { partitionForKey } from "../partitioner.ts";
+import { sizeOf } from "../producer.ts";
 import { ProducerIdentity } from "../producer_identity.ts";
-import { ImportLedger, MISSING_RANGES_MAX } from "./import_ledger.ts";
+import { fingerprint, ImportLedger, MISSING_RANGES_MAX } from "./import_ledger.ts";
 import { PREVIEW_RECORDS_MAX, previewOf } from "./import_preview.ts";
 import { type ImportProblem, ImportReport } from "./import_report.ts";
 import { type ImportTarget, TopicRules } from "./import_target.ts";
@@ -17,6 +18,12 @@ import type { FileContent, FileRecord, ReadItem, RecordItem } from "./types.ts";
 
 /** This many consecutive records without a key share a partition. Resuming relies on a fixed choice. */
 const KEYLESS_RUN_RECORDS = 1_000;
+
+/**
+ * Larger records are checked against the topic's limit before they are sent. A broker closes the connection if a
+ * request exceeds `socket.request.max.bytes`, so the import would fail at the same record on every attempt.
+ */
+const UNCHECKED_BYTES_MAX = 16 * 1024 * 1024;
 
 const SCHEMA_PREFIX_BYTES = 5;
 const UNDERSCORE = 0x5f;
@@ -125,7 +132,10 @@ export class RecordImport {
     }
     const identity = await ProducerIdentity.create(cluster);
     this.writer = new ImportWriter({
-      ...{ ledger, clock, turns, stop: this.stopped },
+      ledger,
+      clock,
+      turns,
+      stop: this.stopped,
       batches: new BatchWriter({ cluster, topic, identity, compression }),
       onWritten(count) {
         report.written += count;
@@ -221,6 +231,7 @@ export class RecordImport {
         serialized = await this.schemas.serialize(source, warn);
       }
       partition = this.partitionOf(source, serialized, ordinal);
+      if (sizeOf(serialized) > UNCHECKED_BYTES_MAX) await this.checkSize(serialized);
     } catch (error) {
       if (!(error instanceof RejectedRecordError)) throw error;
       return this.rejectInvalid({ line, ordinal, message: error.message, options: error.options });
@@ -228,8 +239,17 @@ export class RecordImport {
     if (this.ledger.isWritten(ordinal, partition)) return this.skipWritten(ordinal);
     const { key, value, headers } = serialized;
     const timestamp = source.timestamp ?? Math.round(clock.now());
-    const state = "queued" as const;
-    const record = { key, value, headers, timestamp, line, ordinal, partition, source, state };
+    const record = {
+      key,
+      value,
+      headers,
+      timestamp,
+      line,
+      ordinal,
+      partition,
+      fingerprint: fingerprint(source),
+      state: "queued" as const,
+    };
     if (this.rules !== null && !await this.passes(this.rules, record)) return;
     report.records++;
     if (value === null) report.tombstones++;
@@ -237,6 +257,13 @@ export class RecordImport {
     if (report.preview.length < PREVIEW_RECORDS_MAX) {
       report.preview.push(previewOf(line, partition, source, serialized));
     }
+  }
+
+  /** Throws `RejectedRecordError`. */
+  private async checkSize(record: SerializedRecord): Promise<void> {
+    const { cluster, topic, compression } = this.options;
+    const rules = await cluster.retrying(() => TopicRules.load(cluster, topic));
+    rules?.checkSize({ ...record, timestamp: 0 }, compression);
   }
 
   /** Predicts the broker's verdict in a dry run. */

@@ -31,7 +31,7 @@ export interface LedgerTarget {
 
 /** A record that was handed to the writer. */
 export interface LedgerEntry extends Position {
-  readonly source: FileRecord;
+  readonly fingerprint: number;
   readonly partition: number;
   readonly state: "queued" | "sent" | "written" | "rejected";
 }
@@ -42,7 +42,7 @@ function contentBytes(content: FileContent): Uint8Array {
   return content instanceof Uint8Array ? content : encoder.encode(content?.json ?? "");
 }
 
-function fingerprint({ key, value }: FileRecord): number {
+export function fingerprint({ key, value }: FileRecord): number {
   return crc32cAppend(crc32c(contentBytes(key)), contentBytes(value)) & FINGERPRINT_MASK;
 }
 
@@ -214,14 +214,14 @@ export class ImportLedger {
   private anchor(written: readonly LedgerEntry[]): void {
     const candidates = [
       ...this.anchors,
-      ...written.map(({ ordinal, source }) => [ordinal, source] as const),
+      ...written.map(({ ordinal, fingerprint }) => [ordinal, fingerprint] as const),
     ].sort(([a], [b]) => a - b);
     this.anchors = new Map();
     let previous = 0;
     for (const [i, [ordinal, known]] of candidates.entries()) {
       const followsMissing = this.missing[rangeIndex(this.missing, previous)]?.[1] < ordinal;
       if (i === 0 || i === candidates.length - 1 || followsMissing) {
-        this.anchors.set(ordinal, typeof known === "number" ? known : fingerprint(known));
+        this.anchors.set(ordinal, known);
       }
       previous = ordinal;
     }

@@ -43,7 +43,7 @@ export async function requireWriteAccess(cluster: ClusterClient, topic: string):
 export class TopicRules {
   readonly validation: SchemaValidation;
   private readonly isCompacted: boolean;
-  private readonly bytesMax: number;
+  readonly bytesMax: number;
   /** Null if the broker sets the timestamps. */
   private readonly timestampLimits: readonly [beforeMs: number, afterMs: number] | null;
 
@@ -73,7 +73,7 @@ export class TopicRules {
 
   /** Throws `RejectedRecordError` if the broker would reject the record. */
   check(record: RecordInput, nowMs: number, compression?: CompressionId): void {
-    const { key, headers = [], timestamp } = record;
+    const { key, timestamp } = record;
     if (this.isCompacted && key == null) {
       throw new RejectedRecordError("A compacted topic does not accept a record without a key");
     }
@@ -87,6 +87,12 @@ export class TopicRules {
         );
       }
     }
+    this.checkSize(record, compression);
+  }
+
+  /** Throws `RejectedRecordError` if the record exceeds `max.message.bytes`. */
+  checkSize(record: RecordInput, compression?: CompressionId): void {
+    const { headers = [] } = record;
     const overhead = BATCH_OVERHEAD_BYTES_MAX + headers.length * HEADER_OVERHEAD_BYTES_MAX;
     if (sizeOf(record) + overhead <= this.bytesMax) return;
     const { length } = buildBatch([record], { compression });

@@ -4,7 +4,7 @@
  */
 import { atMost, type Clock, type Timer } from "../../lib/clock.ts";
 import type { Turns } from "../../lib/turns.ts";
-import type { KafkaError } from "../../protocol/errors.ts";
+import { ErrorCode, type KafkaError } from "../../protocol/errors.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { BatchWriter } from "../batch_writer.ts";
 import { sizeOf } from "../producer.ts";
@@ -16,6 +16,17 @@ const WINDOW_RECORDS = 8_192;
 const WINDOW_RETRIED_RECORDS = 256;
 const BATCH_BYTES = 512 * 1024;
 const PARTITIONS_IN_FLIGHT_MAX = 16;
+
+/** The memory of a header apart from its bytes. Without it, empty headers would never fill a window. */
+const HEADER_MEMORY_BYTES = 256;
+
+/** `BatchWriter` attributes any error of a batch of one to its record, but only these are caused by the record. */
+const RECORD_ERRORS: readonly number[] = [
+  ErrorCode.INVALID_RECORD,
+  ErrorCode.INVALID_TIMESTAMP,
+  ErrorCode.MESSAGE_TOO_LARGE,
+  ErrorCode.RECORD_LIST_TOO_LARGE,
+];
 
 /** How long a record waits for more input, so that a slow source such as a terminal is not held back. */
 const LINGER_MS = 50;
@@ -83,7 +94,7 @@ export class ImportWriter {
   private enqueue(record: QueuedRecord): void {
     const { ledger, clock } = this.options;
     this.filling.push(record);
-    this.bytes += sizeOf(record);
+    this.bytes += sizeOf(record) + (record.headers?.length ?? 0) * HEADER_MEMORY_BYTES;
     // The records of a resumed import wait as long as possible for the check that the file still matches.
     if (record.ordinal > ledger.resumedThrough) {
       this.linger ??= clock.schedule(LINGER_MS, () => void this.dispatch());
@@ -166,6 +177,7 @@ export class ImportWriter {
             onWritten(written.length);
           },
           refused(record, error) {
+            if (!RECORD_ERRORS.includes(error.code)) throw error;
             mark([record], "rejected");
             onRejected(record, error);
           },

@@ -4,7 +4,7 @@ import type { ClusterClient } from "../../client/cluster.ts";
 import { RecordImport } from "../../client/record_files/import.ts";
 import { formatHintOf, tableOptions } from "../../client/record_files/import_options.ts";
 import type { ImportReport as Report } from "../../client/record_files/import_report.ts";
-import type { ImportTarget } from "../../client/record_files/import_target.ts";
+import { type ImportTarget, TopicRules } from "../../client/record_files/import_target.ts";
 import { ResumeError } from "../../client/record_files/import_token.ts";
 import {
   type ImportOptionName,
@@ -14,7 +14,7 @@ import {
 import { readRecordFile } from "../../client/record_files/read.ts";
 import { type ReadOptions, RecordFileError } from "../../client/record_files/types.ts";
 import { BodyAbortedError } from "../../lib/body_aborted.ts";
-import { encodingNamed, TextEncodingError } from "../../lib/text_encoding.ts";
+import { charsetOf, encodingNamed, TextEncodingError } from "../../lib/text_encoding.ts";
 import { Turns } from "../../lib/turns.ts";
 import { RegistryError } from "../../registry/core/errors.ts";
 import type { FileProblem, ImportQuery, ImportReport } from "../api/transfers.ts";
@@ -32,17 +32,32 @@ const OPTION_NAMES = {
   discardTimestamps: "keepTimestamps=false",
 } as const;
 
+/** A record is parsed in one step on the node's event loop, so its text is limited by what the topic can accept. */
+const RECORD_CHARACTERS_MIN = 16 * 1024 * 1024;
+/** JSON escapes a byte in up to six characters, and an export can add the original bytes in base64. */
+const CHARACTERS_PER_BYTE_MAX = 8;
+
+async function recordCharactersMaxOf(surface: Surface, topic: string): Promise<number> {
+  // The caller may lack the DescribeConfigs permission.
+  using cluster = surface.ownClient("import");
+  const rules = await TopicRules.load(cluster, topic);
+  return Math.max(RECORD_CHARACTERS_MIN, CHARACTERS_PER_BYTE_MAX * (rules?.bytesMax ?? 0));
+}
+
 function parametersOf(options: readonly ImportOptionName[]): string[] {
   return options.map((name) => name === "discardTimestamps" ? "keepTimestamps" : name);
 }
 
 /** Throws `Problem`. */
 function readOptionsOf(query: ImportQuery, contentType: string): ReadOptions {
-  const charset = /;\s*charset\s*=\s*"?([^";\s]+)/i.exec(contentType)?.[1];
-  const { encoding = charset, format, separator, columns, dialect } = query;
+  const { encoding = charsetOf(contentType), format, separator, columns, dialect } = query;
   try {
     return {
-      ...{ separator, columns, dialect, defaultDialect: "export", optionNames: OPTION_NAMES },
+      separator,
+      columns,
+      dialect,
+      defaultDialect: "export",
+      optionNames: OPTION_NAMES,
       encoding: encoding === undefined ? undefined : encodingNamed(encoding),
       format: format === "jsonl" ? "json" : format,
       formatHint: formatHintOf(contentType.split(";")[0]),
@@ -66,7 +81,9 @@ async function openSchemas(
   const { sharedRegistry } = await import("../../registry/registry.ts");
   const { registryOf } = await import("../../registry/serdes.ts");
   return new RegistrySchemas({
-    ...{ topic, registry: sharedRegistry(surface), serdes: registryOf(surface) },
+    topic,
+    registry: sharedRegistry(surface),
+    serdes: registryOf(surface),
     key: { message: keyMessage, messageOption: "keyMessage=" },
     value: { message, messageOption: "message=" },
   });
@@ -81,16 +98,28 @@ export interface ImportRequest {
 }
 
 /** Throws `Problem`. */
-export function createImport(surface: Surface, request: ImportRequest): RecordImport {
+export async function createImport(
+  surface: Surface,
+  request: ImportRequest,
+): Promise<RecordImport> {
   const { cluster, topic, target, query, contentType } = request;
   const { dryRun, prefix: isPrefix, resume: resumeToken, keepPartitions } = query;
   if (isPrefix && !dryRun) {
     throw new Problem(400, "INVALID_REQUEST", "prefix: It requires dryRun=true.", "prefix");
   }
-  const readOptions = readOptionsOf(query, contentType);
+  const readOptions = {
+    ...readOptionsOf(query, contentType),
+    recordCharactersMax: await recordCharactersMaxOf(surface, topic),
+  };
   try {
     return new RecordImport({
-      ...{ cluster, topic, target, dryRun, isPrefix, resumeToken, keepPartitions },
+      cluster,
+      topic,
+      target,
+      dryRun,
+      isPrefix,
+      resumeToken,
+      keepPartitions,
       read: (chunks) => readRecordFile(chunks, readOptions),
       openSchemas: () => openSchemas(surface, topic, query),
       clock: surface.clock,
@@ -134,7 +163,12 @@ export function reportJson(report: Report, dryRun: boolean, error?: unknown): Im
     problems: report.problems.map(({ line, ordinal, message, options }) => (
       { line, record: ordinal, message, options: parametersOf(options) }
     )),
-    ...{ dryRun, bytesRead, records, tombstones, skipped, alreadyWritten },
+    dryRun,
+    bytesRead,
+    records,
+    tombstones,
+    skipped,
+    alreadyWritten,
     warnings: report.warnings.map(({ code, line, message }) => ({
       code,
       message: line === null ? message : `Line ${line}: ${message}`,

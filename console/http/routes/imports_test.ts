@@ -93,7 +93,10 @@ Deno.test("import API: a dry run previews a prefix and names the causes of error
     "dryRun=true&prefix=true",
   );
   assertEquals(body.detected, {
-    ...{ format: "csv", encoding: "utf-8", separator: ";", columns: ["Key", "Value"] },
+    format: "csv",
+    encoding: "utf-8",
+    separator: ";",
+    columns: ["Key", "Value"],
   });
   assertEquals([body.records, body.written, body.preview[0].value.data], [1, 0, "1"]);
   const table = await site.post("id,name\n1,Ana\n", "dryRun=true");
@@ -119,6 +122,18 @@ Deno.test("import API: only an import may exceed socket.request.max.bytes", asyn
   const other = await fetch(site.url.replace("import", "records"), { method: "POST", body: text });
   await other.body?.cancel();
   assertEquals(other.status, 413);
+});
+
+Deno.test("import API: the topic's max.message.bytes bounds the text of one record", async () => {
+  await using site = await start();
+  const text = `{"value":"a"${" ".repeat(17e6)}}\n{"value":"b"}\n`;
+  const { body } = await site.post(text);
+  assertEquals([body.written, body.refused], [1, 1]);
+  assertMatch(body.problems[0].message, /more than 16777216 characters/);
+  const configs = { "max.message.bytes": "3000000" };
+  await createTopic(await site.api.node.connect(), "large", { configs });
+  const url = site.url.replace("/t/", "/large/");
+  assertEquals((await (await fetch(url, { method: "POST", body: text })).json()).written, 2);
 });
 
 Deno.test("import API: the outcome of an aborted upload can be read and resumed", async () => {

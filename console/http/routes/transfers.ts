@@ -65,7 +65,7 @@ const importAll = operation({
       throw error;
     });
     const contentType = headers.get("content-type") ?? "";
-    const job = createImport(surface, { cluster, topic, target, query, contentType });
+    const job = await createImport(surface, { cluster, topic, target, query, contentType });
     const { id, dryRun = false, prefix: isPrefix = false } = query;
     const { status, problem } = await importsOf(surface)
       .run({ id, asker, topic, dryRun, isPrefix, job }, request?.body ?? new Blob().stream());
