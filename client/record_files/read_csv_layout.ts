@@ -177,9 +177,10 @@ function oneColumnLayout(sample: Sample, context: ReadContext): CsvLayout | null
   if (rows.length === 0) return null;
   const named = findNamedHeader(rows, context);
   if (named >= 0) return layoutOf({ separator, rows, index: named });
-  if (rows.length > 1 && COMMENT.test(rows[0].cells[0])) {
-    return layoutOf({ separator, rows, index: 1 });
-  }
+  const first = rows.findIndex(({ cells: [cell] }) =>
+    !COMMENT.test(cell) && !cell.startsWith("```")
+  );
+  if (first > 0) return layoutOf({ separator, rows, index: first });
   // Only a blank line tells a title from the header, and only if the title is not a single word.
   const gap = rows.findIndex((row, i) => i > 0 && row.line > rows[i - 1].line + 1);
   const hasTitle = gap > 0 && gap <= TITLE_ROWS_MAX && rows[gap + 1]?.line === rows[gap].line + 1 &&

@@ -40,8 +40,13 @@ Deno.test("table mode: the header is the row with the columns that the user name
   assertEquals(warnings.length, 1);
 });
 
-Deno.test("table mode: the type line of PowerShell is not the header of a single column", async () => {
-  await assertPairs('#TYPE Selected.X\r\n"Name"\r\n"a"\r\n', [[null, '{"Name":"a"}']], TABLE);
+Deno.test("table mode: a comment or a fence is not the header of a single column", async () => {
+  const files = [
+    '#TYPE Selected.X\r\n"Name"\r\n"a"\r\n',
+    "# a\n# b\nName\na\n",
+    "```csv\nName\na\n```\n",
+  ];
+  for (const file of files) await assertPairs(file, [[null, '{"Name":"a"}']], TABLE);
 });
 
 Deno.test("csv: units, totals, notes and placeholders cause a warning", async () => {
