@@ -53,9 +53,16 @@ function reportIncomplete(errors: readonly KafkaError[]): number {
   return errors.length === 0 ? ExitCode.OK : ExitCode.FAILED;
 }
 
-/** For callers that may not describe the offsets topic: a fenced broker may or may not have been a coordinator. */
+/** If the offsets topic is hidden, a fenced broker may or may not have been a coordinator. */
 async function warnOfFencedBrokers({ cluster }: MonitoredCluster): Promise<void> {
-  const fenced = (await readNodes(cluster)).nodes.filter(({ isUp }) => !isUp).map(({ id }) => id);
+  const { nodes } = await readNodes(cluster).catch((error) => {
+    // Brokers before Kafka 4.0 cannot list fenced brokers.
+    if (error instanceof KafkaError && error.errorName === "UNSUPPORTED_VERSION") {
+      return { nodes: [] };
+    }
+    throw error;
+  });
+  const fenced = nodes.filter(({ isUp }) => !isUp).map(({ id }) => id);
   if (fenced.length > 0) {
     complain(`The list may be incomplete: broker ${fenced.join(", ")} is down.`);
   }

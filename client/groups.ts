@@ -93,7 +93,7 @@ export interface GroupListing {
   readonly groups: readonly ListedGroup[];
   /** Brokers whose groups are missing. */
   readonly unavailableCoordinators: readonly number[];
-  /** False if the caller may not describe the offsets topic, so that an offline coordinator would go unnoticed. */
+  /** False if the offsets topic is missing or hidden from the caller, so that an offline coordinator would go unnoticed. */
   readonly isVerified: boolean;
 }
 
@@ -103,7 +103,8 @@ export async function listAvailableGroups(
   { states, types }: GroupFilter,
   monitor?: BrokerMonitor,
 ): Promise<GroupListing> {
-  const { brokers, topics } = await cluster.retrying(() => cluster.metadata([OFFSETS_TOPIC]));
+  // Naming the offsets topic would log a denial for every caller that may not describe it.
+  const { brokers, topics } = await cluster.retrying(() => cluster.metadata(null));
   const responded = new Set<number>();
   const lists = await Promise.all(brokers.map(async ({ nodeId: id, host, port }) => {
     const node = { id, host, port };
@@ -120,7 +121,9 @@ export async function listAvailableGroups(
     if (groups !== null) responded.add(id);
     return groups ?? [];
   }));
-  const offsetsTopic = topics.find(({ errorCode }) => errorCode === ErrorCode.NONE);
+  const offsetsTopic = topics.find(({ name, errorCode }) =>
+    name === OFFSETS_TOPIC && errorCode === ErrorCode.NONE
+  );
   // If the placement of the coordinators is unknown, any broker may be one.
   const partitions = offsetsTopic?.partitions
     .map(({ leaderId: leader, replicaNodes: replicas }) => ({ leader, replicas })) ??
@@ -128,7 +131,7 @@ export async function listAvailableGroups(
   return {
     groups: merged(lists),
     unavailableCoordinators: unavailableCoordinators(partitions, responded),
-    isVerified: !topics.some(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED),
+    isVerified: offsetsTopic !== undefined,
   };
 }
 
