@@ -2,7 +2,7 @@
  * Tracks which records of a file are in the topic, across the attempts of an import. Records are identified by their
  * ordinals, which stay the same if the user fixes a record in place or saves the file in another encoding.
  */
-import { crc32c, crc32cAppend } from "../../lib/crc32c.ts";
+import { crc32c } from "../../lib/crc32c.ts";
 import {
   type Anchor,
   type Checkpoint,
@@ -38,12 +38,14 @@ export interface LedgerEntry extends Position {
 
 const checksum = (text: string) => crc32c(encoder.encode(text)) >>> 0;
 
-function contentBytes(content: FileContent): Uint8Array {
-  return content instanceof Uint8Array ? content : encoder.encode(content?.json ?? "");
+function contentChecksum(content: FileContent): number {
+  if (content === null) return 0;
+  return content instanceof Uint8Array ? crc32c(content) : checksum(content.json);
 }
 
+/** The shift keeps an equal key and value from canceling each other out. */
 export function fingerprint({ key, value }: FileRecord): number {
-  return crc32cAppend(crc32c(contentBytes(key)), contentBytes(value)) & FINGERPRINT_MASK;
+  return ((contentChecksum(key) >>> 8) ^ contentChecksum(value)) & FINGERPRINT_MASK;
 }
 
 /** The index of the first range that ends at or after `ordinal`. */
