@@ -137,6 +137,7 @@ export const importCommand: Command = {
         target: await findTarget(destination.cluster, topic),
         read: (chunks: AsyncIterable<Uint8Array>) => readRecordFile(chunks, readOptions),
         keepPartitions: args.has("keep-partitions"),
+        discardTimestampsName: OPTION_NAMES.discardTimestamps,
       };
       if (args.has("dry-run")) {
         await requireWriteAccess(destination.cluster, topic);

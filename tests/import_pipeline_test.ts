@@ -258,3 +258,23 @@ Deno.test("import: a dry run rejects the same records as the broker", async () =
   assertEquals([plan.records, plan.rejected], [report.written, report.rejected]);
   assert(report.written > 1 && report.rejected > 3);
 });
+
+Deno.test("import: warns once if retention would delete records because of their timestamps", async () => {
+  await using stage = await Stage.open();
+  const lines = [Date.now() - 3_600_000, -1, 1e12, 1e12]
+    .map((timestamp) => JSON.stringify({ key: "k", value: "1", timestamp }));
+  const cases: [Record<string, string>, number[]][] = [
+    [{}, [3]],
+    [{ "retention.ms": "600000", "cleanup.policy": "compact,delete" }, [1]],
+    [{ "retention.ms": "-1" }, []],
+    [{ "cleanup.policy": "compact" }, []],
+    [{ "message.timestamp.type": "LogAppendTime" }, []],
+  ];
+  for (const [configs, expected] of cases) {
+    await stage.newTopic(1, configs);
+    for (const dryRun of [true, false]) {
+      const { report } = await stage.run(lines, { dryRun });
+      assertEquals(report.warnings.map(({ line }) => line), expected, JSON.stringify(configs));
+    }
+  }
+});

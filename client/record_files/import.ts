@@ -25,6 +25,9 @@ const KEYLESS_RUN_RECORDS = 1_000;
  */
 const UNCHECKED_BYTES_MAX = 16 * 1024 * 1024;
 
+/** Newer records are not checked against retention, so that live input needs no DescribeConfigs request. */
+const UNCHECKED_AGE_MS_MAX = 60_000;
+
 const SCHEMA_PREFIX_BYTES = 5;
 const UNDERSCORE = 0x5f;
 
@@ -48,6 +51,8 @@ export interface ImportOptions {
   readonly partition?: number;
   readonly keepPartitions?: boolean;
   readonly compression?: CompressionId;
+  /** How messages spell the option that discards timestamps. */
+  readonly discardTimestampsName?: string;
   readonly clock: Clock;
   readonly turns: Pick<Turns, "next">;
   readonly onRejected?: (problem: ImportProblem) => void;
@@ -76,7 +81,11 @@ export class RecordImport {
   private readonly stopped = new AbortController();
   private readonly ledger: ImportLedger;
   private writer: ImportWriter | null = null;
+  /** Set in a dry run that predicts rejections. */
   private rules: TopicRules | null = null;
+  private loadedRules: Promise<TopicRules | null> | null = null;
+  /** A record older than this needs a check against retention. */
+  private checkedAgeMs = UNCHECKED_AGE_MS_MAX;
   private schemas: ImportSchemas | null = null;
   private lastOrdinal = 0;
 
@@ -124,7 +133,7 @@ export class RecordImport {
     const { report, ledger } = this;
     if (dryRun) {
       if (this.options.predictsRejections === false) return;
-      this.rules = await TopicRules.load(cluster, topic);
+      this.rules = await this.loadRules();
       if (this.rules !== null) return;
       const message = "The records were not checked against the topic's configs, because that " +
         "requires the DescribeConfigs permission";
@@ -238,7 +247,8 @@ export class RecordImport {
     }
     if (this.ledger.isWritten(ordinal, partition)) return this.skipWritten(ordinal);
     const { key, value, headers } = serialized;
-    const timestamp = source.timestamp ?? Math.round(clock.now());
+    const nowMs = Math.round(clock.now());
+    const timestamp = source.timestamp ?? nowMs;
     const record = {
       key,
       value,
@@ -251,6 +261,9 @@ export class RecordImport {
       state: "queued" as const,
     };
     if (this.rules !== null && !await this.passes(this.rules, record)) return;
+    if (timestamp >= 0 && nowMs - timestamp > this.checkedAgeMs) {
+      await this.checkRetention(line, nowMs - timestamp);
+    }
     report.records++;
     if (value === null) report.tombstones++;
     if (this.writer !== null) return this.writer.add(record);
@@ -261,9 +274,24 @@ export class RecordImport {
 
   /** Throws `RejectedRecordError`. */
   private async checkSize(record: SerializedRecord): Promise<void> {
-    const { cluster, topic, compression } = this.options;
-    const rules = await cluster.retrying(() => TopicRules.load(cluster, topic));
-    rules?.checkSize({ ...record, timestamp: 0 }, compression);
+    (await this.loadRules())?.checkSize({ ...record, timestamp: 0 }, this.options.compression);
+  }
+
+  private loadRules(): Promise<TopicRules | null> {
+    const { cluster, topic } = this.options;
+    return this.loadedRules ??= cluster.retrying(() => TopicRules.load(cluster, topic));
+  }
+
+  /** Warns about the first record that retention may delete as soon as it is written. */
+  private async checkRetention(line: number, ageMs: number): Promise<void> {
+    const retentionMs = (await this.loadRules())?.retentionMs ?? Infinity;
+    this.checkedAgeMs = ageMs > retentionMs ? Infinity : retentionMs;
+    if (ageMs <= retentionMs) return;
+    const { discardTimestampsName = "takhin import --discard-timestamps" } = this.options;
+    const message = `The timestamp is older than the topic's retention.ms (${retentionMs}), so ` +
+      "the broker may delete such records right after the import. Increase retention.ms, or use " +
+      discardTimestampsName;
+    this.report.warn("retention", line, message);
   }
 
   /** Predicts the broker's verdict in a dry run. */

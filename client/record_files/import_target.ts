@@ -44,6 +44,8 @@ export class TopicRules {
   readonly validation: SchemaValidation;
   private readonly isCompacted: boolean;
   readonly bytesMax: number;
+  /** The age of a record's own timestamp at which retention may delete it; Infinity if it never does. */
+  readonly retentionMs: number;
   /** Null if the broker sets the timestamps. */
   private readonly timestampLimits: readonly [beforeMs: number, afterMs: number] | null;
 
@@ -59,6 +61,9 @@ export class TopicRules {
     this.timestampLimits = configs.get("message.timestamp.type") === "LogAppendTime"
       ? null
       : [limit("message.timestamp.before.max.ms"), limit("message.timestamp.after.max.ms")];
+    const expires = this.timestampLimits !== null && limit("retention.ms") >= 0 &&
+      configs.get("cleanup.policy")?.includes("delete");
+    this.retentionMs = expires ? limit("retention.ms") : Infinity;
   }
 
   /** Returns null if the principal may not describe the topic's configs. */

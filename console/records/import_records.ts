@@ -122,6 +122,7 @@ export async function createImport(
       keepPartitions,
       read: (chunks) => readRecordFile(chunks, readOptions),
       openSchemas: () => openSchemas(surface, topic, query),
+      discardTimestampsName: OPTION_NAMES.discardTimestamps,
       clock: surface.clock,
       turns: new Turns(surface),
     });

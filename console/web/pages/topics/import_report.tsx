@@ -42,7 +42,9 @@ export function ImportNotes({ report }: { readonly report: ImportReport }) {
     <>
       {alreadyWritten > 0 && <p>{text.alreadyWritten(alreadyWritten)}</p>}
       {skipped > 0 && <p>{text.skipped(skipped)}</p>}
-      {warnings.map((warning, index) => <NodeNotice key={index} notice={warning} />)}
+      {warnings.map((warning, index) => (
+        <NodeNotice key={index} notice={{ ...warning, message: withLabels(warning.message) }} />
+      ))}
       {refused > 0 && (
         <>
           <p className="warn">{text.rejected(refused)}</p>
