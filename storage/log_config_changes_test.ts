@@ -274,6 +274,7 @@ const ELSEWHERE: { readonly [N in TopicConfigName]?: string } = {
   "leader.replication.throttled.replicas": "broker/fetch/replication_test.ts",
   "min.insync.replicas": "cluster/partition_test.ts",
   "takhin.encryption": "storage/encryption/encrypted_log_test.ts",
+  "takhin.schemas.first.id": "registry/store/write_safety_test.ts",
   "unclean.leader.election.enable": "cluster/controller/partitions_test.ts",
 };
 

@@ -33,6 +33,11 @@ export interface ProducerEntry {
   isFromSnapshot: boolean;
 }
 
+/** Whether the log may hold batches that the producer can retry and the entry does not list. */
+export function isIncomplete({ isFromSnapshot, batches }: ProducerEntry): boolean {
+  return isFromSnapshot && batches.length > 0 && batches.length < BATCHES_RETAINED;
+}
+
 export function producedBatch(batch: BatchView): ProducedBatch {
   return {
     firstSequence: batch.baseSequence,

@@ -6,6 +6,7 @@
 import { type BatchView, CorruptBatchError } from "../protocol/records/batch.ts";
 import {
   BATCHES_RETAINED,
+  isIncomplete,
   type ProducedBatch,
   producedBatch,
   type ProducerEntry,
@@ -25,9 +26,8 @@ export function recallBatches(
   entry: ProducerEntry | undefined,
   segments: Iterable<Segment>,
 ): boolean {
-  if (entry?.isFromSnapshot !== true || entry.epoch !== batch.producerEpoch) return false;
+  if (entry?.epoch !== batch.producerEpoch || !isIncomplete(entry)) return false;
   const { batches } = entry;
-  if (batches.length === 0 || batches.length === BATCHES_RETAINED) return false;
   if (batch.baseSequence === batches.at(-1)!.lastSequence + 1) return false;
   const earlier = batchesBefore(batches[0].firstOffset, batch.producerId, entry.epoch, segments);
   entry.batches = [...earlier, ...batches].slice(-BATCHES_RETAINED);

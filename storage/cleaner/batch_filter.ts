@@ -32,6 +32,8 @@ export interface KnownProducer {
    * keeps the very last one, and after a crash takes a repeated one before it for out of order.
    */
   readonly lastOffsets: readonly number[];
+  /** Set if the producer can also retry earlier batches, which a producer snapshot does not list. */
+  readonly isIncomplete?: boolean;
 }
 
 export interface FilterRules {

@@ -14,9 +14,10 @@ import { type CompressionId, decompress } from "../../protocol/records/compressi
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
 import { RecordCursor } from "../../protocol/records/record_cursor.ts";
 import { BatchCipher } from "../encryption/batch_cipher.ts";
+import { BATCHES_RETAINED } from "../producer_entry.ts";
 import { segmentPaths } from "../segment.ts";
 import { type AbortedTransaction, readTransactionIndex } from "../transaction_index.ts";
-import { BatchFilter } from "./batch_filter.ts";
+import { BatchFilter, type KnownProducer } from "./batch_filter.ts";
 import { CleanedSegment } from "./cleaned_segment.ts";
 import { CleanedTransactions } from "./cleaned_transactions.ts";
 import type { CleaningJob, CleaningResult, SourceSegment } from "./cleaning.ts";
@@ -103,7 +104,7 @@ class LogCleaning {
     const filter = new BatchFilter({
       map,
       transactions: new CleanedTransactions(this.abortedTransactions),
-      producers: new Map(job.producers.map((last) => [last.producerId, last])),
+      producers: this.completeProducers(),
       endOffset: job.firstUncleanableOffset,
       nowMs: job.nowMs,
       deleteRetentionMs: job.deleteRetentionMs,
@@ -124,6 +125,35 @@ class LogCleaning {
       mapUtilization,
       elapsedMs: clock.monotonic() - startMs,
     };
+  }
+
+  /** After a restart, finds the other batches that each producer can retry, so that their headers are kept. */
+  private completeProducers(): Map<number, KnownProducer> {
+    const producers = new Map(this.job.producers.map((each) => [each.producerId, each]));
+    const incomplete = this.job.producers.filter(({ isIncomplete }) => isIncomplete);
+    const earlier = new Map(incomplete.map(({ producerId }) => [producerId, [] as number[]]));
+    const endOffset = incomplete.reduce(
+      (end, { lastOffsets }) => Math.max(end, lastOffsets[0]),
+      -1,
+    );
+    for (const segment of this.job.segments) {
+      if (segment.baseOffset >= endOffset) break;
+      this.reader.read(segment, 0, ({ producerId, producerEpoch, lastOffset, isControl }) => {
+        const found = earlier.get(producerId);
+        if (found === undefined || isControl) return true;
+        const known = producers.get(producerId)!;
+        if (producerEpoch !== known.producerEpoch || lastOffset >= known.lastOffsets[0]) {
+          return true;
+        }
+        if (found.push(lastOffset) + known.lastOffsets.length > BATCHES_RETAINED) found.shift();
+        return true;
+      });
+    }
+    for (const known of incomplete) {
+      const lastOffsets = [...earlier.get(known.producerId)!, ...known.lastOffsets];
+      producers.set(known.producerId, { ...known, lastOffsets });
+    }
+    return producers;
   }
 
   /** Maps the keys of the dirty part, as far as the map has room. */

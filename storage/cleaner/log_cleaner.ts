@@ -16,6 +16,7 @@ import { type EncryptionKeys, NO_KEYS } from "../encryption/encryption_keys.ts";
 import type { PartitionLog } from "../log.ts";
 import type { LogDirectory } from "../log_directory.ts";
 import type { Segment } from "../segment.ts";
+import { isIncomplete } from "../producer_entry.ts";
 import { type CleanableRange, cleanableRange, needsCleaning } from "./cleanable.ts";
 import type { CleanerSettings } from "./cleaner_settings.ts";
 import {
@@ -252,10 +253,11 @@ export class LogCleaner {
       firstDirtyOffset,
       firstDirtyPosition: firstDirty?.indexes.lookup(firstDirtyOffset).position ?? 0,
       firstUncleanableOffset,
-      producers: [...log.producerState.entries].map(([producerId, { epoch, batches }]) => ({
+      producers: [...log.producerState.entries].map(([producerId, entry]) => ({
         producerId,
-        producerEpoch: epoch,
-        lastOffsets: batches.map(({ lastOffset }) => lastOffset),
+        producerEpoch: entry.epoch,
+        lastOffsets: entry.batches.map(({ lastOffset }) => lastOffset),
+        isIncomplete: isIncomplete(entry),
       })),
       nowMs: this.context.clock.now(),
       deleteRetentionMs: config.deleteRetentionMs,

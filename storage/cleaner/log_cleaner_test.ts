@@ -116,6 +116,26 @@ Deno.test("log cleaner: what a producer may repeat after a kill is recognised, t
   assertEquals(recovered.logEndOffset, 7);
 });
 
+Deno.test("log cleaner: retries are recognized if the log is compacted between a restart and the retry", async () => {
+  const first = started();
+  const written = first.open("t", 0, COMPACTED);
+  first.clock.advance(2000);
+  const options = { producerId: 9, producerEpoch: 0, timestamp: first.clock.now() };
+  const sent = [0, 1, 2, 3, 4, 5].map((baseSequence) =>
+    keyedBatch([`a=${baseSequence}`], { ...options, baseSequence })
+  );
+  for (const { bytes } of sent) written.appendAsLeader(bytes.slice(), 0, "client");
+  first.endTurn();
+  fill(first, written, "-=1");
+  const node = started(await first.restarted());
+  const log = node.open("t", 0, COMPACTED);
+  log.raiseHighWatermark(Infinity);
+  await pass(node);
+  assertEquals(texts(log), ["5 a=5", "6 -=1"]);
+  const again = sent.slice(1).map(({ bytes }) => log.appendAsLeader(bytes, 0, "client"));
+  assertEquals(again.map(({ firstOffset }) => firstOffset), [1, 2, 3, 4, 5]);
+});
+
 Deno.test("log cleaner: a cleaner offset beyond the log end is dropped, and the whole log is compacted", async () => {
   const node = new TestManager();
   node.files.putText(CHECKPOINT, "0\n1\nt 0 99\n");
