@@ -29,7 +29,7 @@ const quota = { entity: { user: "app" }, values: { producer_byte_rate: 1000 } };
 /** Every operation of the console's API, in an order in which each finds what it needs. */
 const API: Readonly<Record<string, Wish>> = {
   "post /topics": { needs: "admin", body: { name: "t" } },
-  "post /topics/{topic}/records": { needs: "write", body: { records: [{ value: null }] } },
+  "post /topics/{topic}/records": { needs: "write", body: { records: [{ value: { data: "a" } }] } },
   "post /topics/{topic}/import": {
     ...{ needs: "write", type: "application/jsonl", body: { value: { data: "a" } } },
   },
@@ -38,6 +38,8 @@ const API: Readonly<Record<string, Wish>> = {
   "post /topics/{topic}/resend": { needs: "write", query: DRY, body: {} },
   "get /topics/{topic}/records": { needs: "read" },
   "get /topics/{topic}/records/{partition}/{offset}": { needs: "read" },
+  "get /topics/{topic}/records/{partition}/{offset}/{part}": { needs: "read" },
+  "get /schemas/{id}/messages": { needs: "view", status: 404 },
   "post /topics/{topic}/export": { needs: "read", body: {} },
   "post /topics/{topic}/searches": { needs: "read", body: {} },
   "get /searches/{id}": { needs: "read" },
@@ -67,6 +69,7 @@ const API: Readonly<Record<string, Wish>> = {
   },
   "get /me": { needs: "view" },
   "get /cluster": { needs: "view" },
+  "get /availability": { needs: "view" },
   "get /history": { needs: "view" },
   "get /clients": { needs: "view" },
   "get /transactions": { needs: "view" },
@@ -87,6 +90,7 @@ const API: Readonly<Record<string, Wish>> = {
 const PLACES: Readonly<Record<string, string>> = {
   ...{ topic: "t", partition: "0", offset: "0", group: "g", kind: "topic", name: "t" },
   ...{ user: "alice", transactionalId: "nobody" },
+  part: "value",
 };
 
 /** What else is served beside it. */
@@ -178,7 +182,8 @@ Deno.test("roles: every operation of the API is for those whom its document name
   for (const role of [...ROLES.toReversed(), null]) {
     let id = "none";
     for (const [operation, wish] of Object.entries(API)) {
-      const path = operation.replace(/\{(\w+)\}/g, (_, name) => name === "id" ? id : PLACES[name]);
+      const path = operation.replace("/schemas/{id}", "/schemas/1")
+        .replace(/\{(\w+)\}/g, (_, name) => name === "id" ? id : PLACES[name]);
       const answer = await node.ask(path.replace(" ", " /api/v1"), wish, role);
       requireRight(wish, role, answer, operation);
       if (operation.endsWith("/searches") && answer.status === 201) id = JSON.parse(answer.text).id;

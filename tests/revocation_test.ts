@@ -51,10 +51,12 @@ Deno.test("revocation: the tests cover every declared streaming route", () => {
     ...OPERATIONS.filter((each) => each.contentType ?? each.bodyTypes).map(({ path }) => path),
   ];
   // Search and the exports need data, so they have a separate test. Both exports share their implementation.
+  // The download of a key or value is read completely before the response starts.
   assertEquals(streaming.sort(), [
     "/searches/{id}/export",
     "/topics/{topic}/export",
     "/topics/{topic}/import",
+    "/topics/{topic}/records/{partition}/{offset}/{part}",
     "Search",
     "Tail",
     "Watch",
