@@ -19,27 +19,11 @@ import {
   warnIfImplausible,
 } from "./read_metadata.ts";
 import { type FileRecord, RecordFileError, type SkipReason } from "./types.ts";
+import { CSV_COLUMNS } from "./write.ts";
 
-const COLUMNS = [
-  "topic",
-  "partition",
-  "offset",
-  "timestamp",
-  "key_encoding",
-  "key",
-  "value_encoding",
-  "value",
-  "headers",
-  "timestamp_type",
-  "tombstone",
-  "transaction",
-  "time",
-  "key_message",
-  "value_message",
-  "key_original",
-  "value_original",
-];
-const COLUMN_BY_SPELLING = new Map(COLUMNS.map((name) => [name.replace("_", ""), name]));
+const COLUMN_BY_SPELLING = new Map<string, string>(
+  CSV_COLUMNS.map((name) => [name.replace("_", ""), name]),
+);
 
 /** Other tables use these names for data, so they have their special meaning only in an export. */
 const EXPORT_ONLY_COLUMNS = ["time", "transaction"];

@@ -148,7 +148,9 @@ function headerName(header: JsonFields): Uint8Array {
     throw lossyProblem(subject);
   }
   const base64 = header.get("nameBase64");
-  return compactContent({ subject, json, base64, envelope: null }) ?? new Uint8Array(0);
+  const name = compactContent({ subject, json, base64, envelope: null });
+  if (name === null) throw new RecordProblem('A header has no name. Add "name".');
+  return name;
 }
 
 function invalidHeaders(): RecordProblem {

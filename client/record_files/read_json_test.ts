@@ -107,6 +107,7 @@ Deno.test("json: a record that would lose or alter data is rejected", async () =
     ['{"value":"\\udc80"}', "surrogate"],
     ['{"valueBase64":"?"}', "base64"],
     ['{"value":"a","headers":["a"]}', "headers"],
+    ['{"value":"a","headers":[{"value":"b"}]}', "no name"],
     ['{"value":"a","partition":-1}', "partition"],
     ['{"value":"a","timestamp":1.5}', "timestamp"],
     ['{"value":"C:\\dir"}', "write a backslash as"],

@@ -39,7 +39,7 @@ export interface ExportWriter {
 }
 
 /** Scripts address columns by position, so new ones go at the end. */
-const CSV_COLUMNS = [
+export const CSV_COLUMNS = [
   "topic",
   "partition",
   "offset",
