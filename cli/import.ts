@@ -92,8 +92,8 @@ function printPlan({ detected, preview, records, tombstones, rejected }: ImportR
   );
 }
 
-function exitCodeOf({ records, rejected, skipped, alreadyWritten }: ImportReport): number {
-  if (rejected > 0) return ExitCode.FAILED;
+function exitCodeOf({ records, hasRejections, skipped, alreadyWritten }: ImportReport): number {
+  if (hasRejections) return ExitCode.FAILED;
   if (records + skipped + alreadyWritten > 0) return ExitCode.OK;
   throw new InputError("the file contains no records");
 }

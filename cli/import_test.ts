@@ -1,6 +1,7 @@
 import { readValues } from "../broker/testing/records.ts";
 import { createTopic, TestBroker } from "../broker/testing/test_broker.ts";
 import { fetchRecords } from "../client/reader.ts";
+import { MISSING_RANGES_MAX } from "../client/record_files/import_ledger.ts";
 import { formatOriginal } from "../client/record_files/original.ts";
 import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
 import { run } from "./testing/run.ts";
@@ -78,6 +79,16 @@ Deno.test("import: --resume writes only the rejected records after they are fixe
   const [, token] = /--resume (\S+)/.exec(err)!;
   assertEquals([code, (await site.import(file('{"value":"b"}'), "--resume", token)).code], [1, 0]);
   assertEquals(await site.values(), ["a", "c", "b"]);
+});
+
+Deno.test("import: --resume fails if its token could not list all rejected records", async () => {
+  await using site = await start();
+  const file = (field: string) =>
+    `{"value":"a"}\n{"${field}":"b"}\n`.repeat(MISSING_RANGES_MAX + 2) + '{"value":"c"}\n';
+  const [, token] = /--resume (\S+)/.exec((await site.import(file("vlaue"))).err)!;
+  const { code, err } = await site.import(file("value"), "--resume", token);
+  assertMatch(err, /import those from a separate file/);
+  assertEquals(code, 1);
 });
 
 Deno.test("produce --schema: selects a Protobuf message, and can put the ID in a header", async () => {

@@ -160,7 +160,7 @@ export const produce: Command = {
       }, input.chunks());
       printOutcome(pass, topic);
       if (pass.failure !== null) throw pass.failure;
-      return rejected === 0 ? ExitCode.OK : ExitCode.FAILED;
+      return pass.report.hasRejections ? ExitCode.FAILED : ExitCode.OK;
     });
   },
 };

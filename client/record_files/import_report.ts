@@ -48,6 +48,11 @@ export class ImportReport {
     return this.unconfirmed.reduce((sum, { records }) => sum + records, 0);
   }
 
+  /** Whether this import rejected records, or an earlier one did and its resume token could not list them. */
+  get hasRejections(): boolean {
+    return this.rejected > 0 || this.warnings.some(({ code }) => code === "untrackedRejections");
+  }
+
   /** The broker's rejections arrive after those of later lines. */
   reject(problem: ImportProblem): void {
     this.rejected++;

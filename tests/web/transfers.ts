@@ -85,6 +85,20 @@ export const TRANSFERS: Scenarios = {
     assertEquals(await valuesIn(stage, "people"), ['{"id":"007","name":"Zoë Müller","age":31}']);
   },
 
+  "the warnings of a complete import stay on the screen": async (stage) => {
+    await createTopic(stage, "expired");
+    const page = await stage.page("topics/expired");
+    await chooseInMenu(page, "Import records…");
+    await inDialog(page, async (dialog) => {
+      await chooseFile(dialog, Buffer.from("value,timestamp\na,2020-01-01T00:00:00Z\n"));
+      await button(dialog, "Import").click();
+      await sees(dialog, "1 record written.");
+      await sees(dialog, /older than the topic's retention\.ms/);
+      assertEquals(await button(dialog, "Resume…").count(), 0);
+      await button(dialog, "Close").last().click();
+    });
+  },
+
   "an import whose response is lost still reports what it wrote": async (stage) => {
     await createTopic(stage, "lost");
     const page = await stage.page("topics/lost");

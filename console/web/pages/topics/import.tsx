@@ -1,4 +1,4 @@
-/** Imports a record file: first a preview, then the upload, then its outcome if anything is missing. */
+/** Imports a record file: first a preview, then the upload, then its outcome unless all went well. */
 import { useEffect, useRef, useState } from "react";
 import type { ImportReport } from "../../../api/transfers.ts";
 import {
@@ -167,6 +167,10 @@ interface Outcome {
 /** Navigating away stops an import. Its outcome is shown the next time that the dialog opens for the topic. */
 let unseenOutcome: Outcome | null = null;
 
+function isComplete({ report, error, isFinal }: ImportResult): boolean {
+  return isFinal && error === null && report?.refused === 0;
+}
+
 function useImport(topic: string, onComplete: (written: number) => void, onEnd: () => void) {
   const [upload, setUpload] = useState<Upload | null>(null);
   const [outcome, setOutcome] = useState(unseenOutcome?.topic === topic ? unseenOutcome : null);
@@ -192,8 +196,8 @@ function useImport(topic: string, onComplete: (written: number) => void, onEnd: 
     controller.abort();
     setUpload(null);
     onEnd();
-    const { report, error, isFinal } = result;
-    if (isFinal && error === null && report?.refused === 0) return onComplete(report.written);
+    const { report } = result;
+    if (isComplete(result) && report?.warnings.length === 0) return onComplete(report.written);
     setOutcome(unseenOutcome = { topic, options, result, wasStopped });
   };
   const stop = () => {
@@ -246,7 +250,9 @@ export function ImportRecords({ topic, onClose, onDone }: ImportRecordsProps) {
       foot={
         <>
           <Button onClick={onClose}>{text.close}</Button>
-          <Button kind="main" onClick={resume}>{text.resume}</Button>
+          {!isComplete(outcome.result) && (
+            <Button kind="main" onClick={resume}>{text.resume}</Button>
+          )}
         </>
       }
     >
