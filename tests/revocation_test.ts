@@ -48,7 +48,7 @@ Deno.test("revocation: the tests cover every declared streaming route", () => {
   const methods = file_takhin_console_v1_console.services.flatMap(({ methods }) => methods);
   const streaming = [
     ...methods.filter(({ methodKind }) => methodKind !== "unary").map(({ name }) => name),
-    ...OPERATIONS.filter((each) => each.contentType ?? each.bodyTypes).map(({ path }) => path),
+    ...OPERATIONS.filter((each) => each.contentTypes ?? each.bodyTypes).map(({ path }) => path),
   ];
   // Search and the exports need data, so they have a separate test. Both exports share their implementation.
   // The download of a key or value is read completely before the response starts.

@@ -34,7 +34,7 @@ export const Acl = z.strictObject({
     example: "orders",
   }),
   patternType: z.enum(["literal", "prefixed"]),
-  principal: z.string().regex(/^[^:]+:.+$/).max(1_000).meta({ example: "User:app" }),
+  principal: z.string().regex(/^[^:]+:[\s\S]+$/).max(1_000).meta({ example: "User:app" }),
   host: z.string().min(1).max(255).meta({ description: "An address, or `*` for all" }),
   operation: z.enum(OPERATIONS),
   permission: z.enum(["allow", "deny"]),

@@ -31,7 +31,7 @@ export const PartitionIndex = z.number().int().min(0).max(0x7fffffff).meta({ exa
 /** How queries write a number. */
 export function queryInteger(min: number, max: number) {
   return z.preprocess(
-    (text) => typeof text === "string" && /^-?\d{1,15}$/.test(text) ? Number(text) : text,
+    (text) => typeof text === "string" && /^-?\d{1,16}$/.test(text) ? Number(text) : text,
     z.number().int().min(min).max(max),
   );
 }

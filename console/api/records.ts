@@ -187,38 +187,52 @@ export const NewContent = z.strictObject({
 }).meta({ id: "NewContent" });
 export type NewContent = z.infer<typeof NewContent>;
 
-/** Reports each of `fields` that is omitted although there is no source to copy it from. */
-function requiredWithout(source: string, ...fields: string[]) {
-  return (given: { readonly [field: string]: unknown }, context: z.RefinementCtx) => {
+/** Requires `fields` unless there is a source to copy them from, in validation and in the OpenAPI document. */
+function requiredWithout<T extends z.ZodObject>(
+  source: string,
+  fields: readonly string[],
+  object: T,
+  meta: z.GlobalMeta = {},
+): T {
+  return object.superRefine((given, context) => {
     if (given[source] !== undefined) return;
     for (const field of fields.filter((field) => given[field] === undefined)) {
       context.addIssue({ code: "custom", path: [field], message: "It is missing" });
     }
-  };
+  }).meta({ ...meta, anyOf: [{ required: fields }, { required: [source] }] });
 }
 
-export const NewHeader = z.strictObject({
-  name: z.string().optional().meta({ description: "Required without `sourceIndex`" }),
-  value: NewContent.nullable().optional().meta({ description: "Required without `sourceIndex`" }),
-  sourceIndex: z.number().int().min(0).optional().meta({
-    description: "The header of `source` from which an omitted name or value is copied",
+export const NewHeader = requiredWithout(
+  "sourceIndex",
+  ["name", "value"],
+  z.strictObject({
+    name: z.string().optional().meta({ description: "Required without `sourceIndex`" }),
+    value: NewContent.nullable().optional().meta({ description: "Required without `sourceIndex`" }),
+    sourceIndex: z.number().int().min(0).optional().meta({
+      description: "The header of `source` from which an omitted name or value is copied",
+    }),
   }),
-}).superRefine(requiredWithout("sourceIndex", "name", "value"));
+);
 export type NewHeader = z.infer<typeof NewHeader>;
 
-export const NewRecord = z.strictObject({
-  source: z.strictObject({ partition: PartitionIndex, offset: Offset }).optional().meta({
-    description: "A record of the same topic. If `key`, `value` or `headers` is omitted, it is " +
-      "copied from that record byte for byte",
+export const NewRecord = requiredWithout(
+  "source",
+  ["value"],
+  z.strictObject({
+    source: z.strictObject({ partition: PartitionIndex, offset: Offset }).optional().meta({
+      description: "A record of the same topic. If `key`, `value` or `headers` is omitted, it is " +
+        "copied from that record byte for byte",
+    }),
+    key: NewContent.nullable().optional(),
+    value: NewContent.nullable().optional().meta({
+      description: "Null writes a tombstone. Required without `source`",
+    }),
+    headers: z.array(NewHeader).max(1_000).optional(),
+    partition: PartitionIndex.optional().meta({ description: "By the key, unless given" }),
+    timestamp: Timestamp.min(0).optional().meta({ description: "Now, unless given" }),
   }),
-  key: NewContent.nullable().optional(),
-  value: NewContent.nullable().optional().meta({
-    description: "Null writes a tombstone. Required without `source`",
-  }),
-  headers: z.array(NewHeader).max(1_000).optional(),
-  partition: PartitionIndex.optional().meta({ description: "By the key, unless given" }),
-  timestamp: Timestamp.min(0).optional().meta({ description: "Now, unless given" }),
-}).superRefine(requiredWithout("source", "value")).meta({ id: "NewRecord" });
+  { id: "NewRecord" },
+);
 export type NewRecord = z.infer<typeof NewRecord>;
 
 export const ProduceQuery = z.strictObject({ ...dryRunQuery });

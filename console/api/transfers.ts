@@ -18,7 +18,8 @@ export const ImportId = z.string().regex(/^[\w-]{1,64}$/, {
   error: "Use 1 to 64 letters, digits, hyphens and underscores",
 });
 
-const ColumnName = z.string().min(1).max(1_000);
+/** The limit on the size of a URL bounds these. */
+const ColumnName = z.string().min(1);
 const MessageName = z.string().min(1).max(1_000);
 
 export const ImportQuery = z.strictObject({
@@ -30,7 +31,9 @@ export const ImportQuery = z.strictObject({
   id: ImportId.optional().meta({
     description: "Your name for this import, to read its progress from `GET /imports/{id}`",
   }),
-  resume: z.string().max(16_000).optional().meta({
+  resume: z.string().regex(/^[\w-]+$/, { error: "This is not a resume token; copy it again" }).max(
+    16_000,
+  ).optional().meta({
     description: "`resume` of an earlier import of this file: write only the missing records",
   }),
   keepPartitions: QueryFlag.optional().meta({
@@ -56,7 +59,7 @@ export const ImportQuery = z.strictObject({
     description: "true: write each row as one JSON object",
   }),
   keyColumn: ColumnName.optional().meta({ description: "With `table`: the column of the key" }),
-  types: queryList(z.string().max(1_000)).optional().meta({
+  types: queryList(z.string()).optional().meta({
     description: "With `table`: `COLUMN:TYPE`, with the type string (default), number, boolean " +
       "or json; repeat for each column",
   }),

@@ -87,7 +87,8 @@ function described(operation: Operation, schemas: Schemas): Json {
   const { tag, summary, description, role, answer, status = 200 } = operation;
   const parameters = parametersOf(operation, schemas);
   const json = (schema: Json) => ({ "application/json": { schema } });
-  const { contentType } = operation;
+  const { contentTypes = ["application/json"], failure } = operation;
+  const error = failure === undefined ? ApiError : z.union([ApiError, failure]);
   return {
     tags: [tag],
     operationId: operationId(operation),
@@ -98,13 +99,13 @@ function described(operation: Operation, schemas: Schemas): Json {
     responses: {
       [status]: {
         description: "Done",
-        content: contentType === undefined
-          ? json(schemas.of(answer, "output"))
-          : { [contentType]: { schema: schemas.of(answer, "output") } },
+        content: Object.fromEntries(
+          contentTypes.map((type) => [type, { schema: schemas.of(answer, "output") }]),
+        ),
       },
       default: {
         description: "An error, with its remedy",
-        content: json(schemas.of(ApiError, "output")),
+        content: json(schemas.of(error, "output")),
       },
     },
   };

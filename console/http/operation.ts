@@ -31,8 +31,10 @@ interface Declared<
   /** 200 unless given. */
   readonly status?: 200 | 201;
   readonly answer: Answer;
-  /** What is answered, if that is not JSON. */
-  readonly contentType?: string;
+  /** A more detailed body that some error responses have in place of `ApiError`. */
+  readonly failure?: z.ZodType;
+  /** The media types of the response, if it is not JSON. */
+  readonly contentTypes?: readonly string[];
   /** May throw `Problem`, `KafkaError` and `ConnectionError`. */
   run(
     input: {

@@ -68,7 +68,7 @@ function readOptionsOf(query: ImportQuery, contentType: string): ReadOptions {
   } catch (error) {
     if (!(error instanceof TextEncodingError || error instanceof InvalidOptionError)) throw error;
     const field = error instanceof InvalidOptionError ? error.option : "encoding";
-    throw new Problem(400, "INVALID_REQUEST", `${field}: ${error.message}.`, field);
+    throw new Problem(409, "INVALID_REQUEST", `${field}: ${error.message}.`, field);
   }
 }
 
@@ -105,7 +105,7 @@ export async function createImport(
   const { cluster, topic, target, query, contentType } = request;
   const { dryRun, prefix: isPrefix, resume: resumeToken, keepPartitions } = query;
   if (isPrefix && !dryRun) {
-    throw new Problem(400, "INVALID_REQUEST", "prefix: It requires dryRun=true.", "prefix");
+    throw new Problem(409, "INVALID_REQUEST", "prefix: It requires dryRun=true.", "prefix");
   }
   const readOptions = {
     ...readOptionsOf(query, contentType),

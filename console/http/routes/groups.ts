@@ -21,8 +21,17 @@ import { operation } from "../operation.ts";
 
 const tag = "Groups";
 const path = "/groups/{group}";
+
+/** A Kafka string has at most 32,767 bytes, and error messages quote the ID. */
+const GROUP_ID_BYTES_MAX = 32_600;
+
 const params = z.strictObject({
-  group: z.string().min(1).max(32_767).meta({ description: "The group's id", example: "billing" }),
+  group: z.string().min(1).refine(
+    (id) => new TextEncoder().encode(id).length <= GROUP_ID_BYTES_MAX,
+    {
+      error: `The group ID has more than ${GROUP_ID_BYTES_MAX} bytes`,
+    },
+  ).meta({ description: "The group's id", example: "billing" }),
 });
 
 const list = operation({

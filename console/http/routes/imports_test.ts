@@ -111,7 +111,7 @@ Deno.test("import API: a dry run previews a prefix and names the causes of error
   await site.post(legacy, "", { headers: { "content-type": "text/csv; charset=windows-1252" } });
   assertEquals(await site.values(), ["Zoë Müller"]);
   for (const query of ["prefix=true", "encoding=x", "keyColumn=id", "table=true&types=id"]) {
-    assertEquals((await site.post("", query)).status, 400, query);
+    assertEquals((await site.post("", query)).status, 409, query);
   }
 });
 

@@ -66,7 +66,7 @@ const download = operation({
   role: "read",
   params: recordParams.extend({ part: RecordPart }),
   query: DownloadQuery,
-  contentType: "application/octet-stream",
+  contentTypes: ["application/octet-stream"],
   answer: z.string(),
   async run({ params: { topic, part, ...position }, query: { decoded = false } }, context) {
     const { bytes, extension } = await downloadPart(context, topic, position, part, decoded);

@@ -120,7 +120,7 @@ const exportFound = operation({
   role: "read",
   params,
   query: ExportQuery,
-  contentType: "application/jsonl",
+  contentTypes: ["application/jsonl", "text/csv"],
   answer: z.string(),
   async run({ params: { id }, query }, context) {
     const { job, request } = searchesOf(context.surface).find(id, context.asker);
@@ -142,7 +142,7 @@ const exportTopic = operation({
   params: z.object({ topic: TopicName }),
   query: ExportQuery,
   body: ExportRequest,
-  contentType: "application/jsonl",
+  contentTypes: ["application/jsonl", "text/csv"],
   answer: z.string(),
   run: ({ params: { topic }, query, body }, context) => exported(context, topic, body, query),
 });

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { TopicName } from "../../api/common.ts";
 import {
+  ImportFailure,
   ImportId,
   ImportQuery,
   ImportReport,
@@ -51,6 +52,7 @@ const importAll = operation({
   query: ImportQuery,
   bodyTypes: ["application/jsonl", "application/json", "text/csv", "application/octet-stream"],
   answer: ImportReport,
+  failure: ImportFailure,
   async run({ params: { topic }, query }, { surface, asker, cluster, request }) {
     const headers = request?.headers ?? new Headers();
     requireAcceptableType(headers);
