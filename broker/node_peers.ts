@@ -92,7 +92,7 @@ export class NodePeers {
     this.clientConnections = new BrokerConnections({ connect, image, listener });
   }
 
-  /** Opens a further connection to a broker, for whoever must not keep others waiting. */
+  /** Opens a dedicated connection to a broker, for requests that must not block the shared one. */
   openBroker(address: Address): Promise<PeerConnection> {
     return this.clientConnections.open(address);
   }

@@ -35,7 +35,7 @@ export interface ClusterOptions {
   /** How connections are made; over the machine's own network unless given. */
   readonly connect?: Connect;
   /**
-   * Opens connections for a client inside a broker's process. They must fail by themselves once the
+   * Opens connections for a client inside a broker's process. They must fail automatically once the
    * other broker is fenced, because such a client does not poll the metadata to find that out.
    */
   readonly open?: (address: Address) => Promise<PeerConnection>;

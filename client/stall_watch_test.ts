@@ -48,7 +48,7 @@ Deno.test("stall watch: an overdue request is abandoned only once its broker is 
   assertEquals([cluster.checks, cluster.disconnected], [2, ["a"]]);
 });
 
-Deno.test("hedge: a candidate that hangs or is unreachable is passed over", async () => {
+Deno.test("hedge: a candidate that hangs or is unreachable is skipped", async () => {
   const clock = new ManualClock();
   const tried: string[] = [];
   const attempt = (name: string) => {

@@ -27,7 +27,7 @@ Deno.test("json source: indented JSON is navigated and minified like its parsed 
   }));
 });
 
-Deno.test("json source: the same texts are valid as for JSON.parse", () => {
+Deno.test("json source: accepts the same inputs as JSON.parse", () => {
   const edit = fc.constantFrom("", ...'{}[]",:\\ \t\n0-.eu');
   fc.assert(
     fc.property(fc.json({ maxDepth: 2 }), fc.nat(), fc.nat(1), edit, (json, at, removed, edit) => {

@@ -22,7 +22,7 @@ export function encodingCandidates(bytes: Uint8Array): EncodingCandidate[] {
   const encodings = isolated * 2 >= high ? [...LATIN, ...NON_LATIN] : [...NON_LATIN, ...LATIN];
   const candidates: EncodingCandidate[] = [];
   for (const encoding of encodings) {
-    // The excerpt may end within a character, which a streaming decoder leaves out.
+    // A streaming decoder omits an incomplete character at the end of the excerpt.
     const text = new TextDecoder(encoding).decode(bytes, { stream: true });
     if (IMPLAUSIBLE.test(text) || candidates.some((other) => other.text === text)) continue;
     candidates.push({ encoding, text });

@@ -6,8 +6,8 @@ import { offsetsAt, partitionsOf } from "../records/starts.ts";
 import type { PartitionRange } from "./partition_scan.ts";
 
 /**
- * Records have the times that producers give them, so one may come after others that are newer. Nobody knows how
- * late it can be: what comes within this time is found, and so is all in partitions whose rest is not larger.
+ * Producers set timestamps, so a record can follow newer ones by an unbounded delay. A search finds records that are
+ * late by up to this time, and all late records of a partition whose remainder is no larger.
  */
 const LATE_MS = 5 * 60 * 1000;
 const REST_BYTES = 64 * 1024 * 1024;

@@ -1,4 +1,4 @@
-/** How schemas and settings look to clients. What is empty is left out. */
+/** The response bodies for schemas and configs. Empty fields are omitted. */
 import type { TaggedEntity } from "../schemas/parsed_schema.ts";
 import type { Config } from "../core/settings.ts";
 import type { RegisteredSchema, StoredSchema } from "../core/state.ts";

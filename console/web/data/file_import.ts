@@ -45,7 +45,7 @@ async function resultOf(response: Response): Promise<ImportResult> {
   const isJson = response.headers.get("content-type")?.includes("json") ?? false;
   const body: Partial<ImportFailure> = isJson ? await response.clone().json() : {};
   const report = body.written === undefined ? null : body as ImportFailure;
-  // A reverse proxy that answers in the node's place does not know what the node has written.
+  // A 5xx response without a report may come from a reverse proxy, which cannot know what was written.
   const isFinal = report !== null || response.status < 500;
   return { report, error: await errorOf(response), isFinal };
 }

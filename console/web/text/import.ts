@@ -1,4 +1,4 @@
-/** The texts of the import dialog. */
+/** The labels and messages of the import dialog. */
 import { count } from "../format.ts";
 import { counted, texts } from "../text.ts";
 
