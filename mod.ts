@@ -8,9 +8,9 @@ const problem = runtimeProblem();
 if (problem !== null) throw new Error(problem);
 
 // Loaded only then: an older runtime has not all that a broker is made of.
-const { Broker } = await import("./broker/broker.ts");
-const { startNode: startBroker } = await import("./nodes/start_node.ts");
-const { Cluster, startCluster } = await import("./nodes/start_cluster.ts");
+const { Broker } = await import("./server/broker.ts");
+const { startNode: startBroker } = await import("./server/start_node.ts");
+const { Cluster, startCluster } = await import("./server/local_cluster/start_cluster.ts");
 const { ListenError } = await import("./broker/network/server.ts");
 
 type Broker = InstanceType<typeof Broker>;
@@ -18,7 +18,7 @@ type Cluster = InstanceType<typeof Cluster>;
 type ListenError = InstanceType<typeof ListenError>;
 
 export { Broker, Cluster, ListenError, startBroker, startCluster };
-export type { BrokerListener } from "./broker/broker.ts";
-export type { StartOptions } from "./nodes/start_node.ts";
-export type { ClusterOptions } from "./nodes/start_cluster.ts";
+export type { BrokerListener } from "./server/broker.ts";
+export type { StartOptions } from "./server/start_node.ts";
+export type { ClusterOptions } from "./server/local_cluster/start_cluster.ts";
 export { ConfigError } from "./config/parse.ts";

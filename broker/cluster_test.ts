@@ -4,7 +4,7 @@ import { ZERO_UUID } from "../protocol/codec/uuid.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { DescribeQuorum } from "../protocol/messages/55_describe_quorum.ts";
 import { DirectoryUnusableError } from "../storage/log_directory.ts";
-import { startBroker } from "./start_broker.ts";
+import { startBroker } from "../server/start_broker.ts";
 import { TestCluster, type TestNode } from "./testing/test_cluster.ts";
 
 /** The quorum as a node tells it; asked again, as clients do, while another one takes the lead. */

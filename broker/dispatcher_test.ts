@@ -25,7 +25,7 @@ import type {
 import { hasVersion, parseVersions } from "../protocol/schema/versions.ts";
 import { API_TABLE, type ApiEntry } from "./api_table.ts";
 import { makeProcessor } from "./dispatcher.ts";
-import { NodeCounts } from "./metrics/node_counts.ts";
+import { NodeCounts } from "./metrics/node_counters.ts";
 import { Client } from "./network/client.ts";
 import { CloseConnectionError, type Outcome } from "./network/connection.ts";
 import type { Services } from "./services.ts";

@@ -21,7 +21,7 @@ import type { Decoded } from "../protocol/schema/schema.ts";
 import type { LeaderAndEpoch, RaftListener } from "../raft/raft_listener.ts";
 import type { LogDirectory } from "../storage/log_directory.ts";
 import type { ControllerChannel } from "./controller_channel.ts";
-import { registrationLost } from "./node_failure.ts";
+import { registrationLost } from "../server/node_failure.ts";
 
 /** The pause after a heartbeat whose answer is not the one that is waited for, in milliseconds. */
 const AGAIN_MS = 10;

@@ -18,17 +18,17 @@ import type { Authorizer } from "../security/authorizer.ts";
 import type { LogManager } from "../storage/log_manager.ts";
 import type { AutoTopics } from "./auto_topics.ts";
 import type { ControllerChannel } from "./controller_channel.ts";
-import type { InternalTopicMonitor } from "./internal_topic_monitor.ts";
+import type { InternalTopicMonitor } from "../server/internal_topic_monitor.ts";
 import type { LogArea } from "./configs/loggers.ts";
 import type { FetchSessions } from "./fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "./fetch/waiting_fetch.ts";
-import type { NodeCounts } from "./metrics/node_counts.ts";
+import type { NodeCounts } from "./metrics/node_counters.ts";
 import type { AccessLog } from "./rights/access_log.ts";
 import type { AuditLog } from "./rights/audit.ts";
 import type { ProducerIds } from "./producer_ids.ts";
 import type { ValidatedTopics } from "./produce/validated_topics.ts";
 import type { AddPartitionsToTxnManager } from "./transactions/add_partitions_to_txn_manager.ts";
-import type { ReportKind, Reports } from "./surface/report_exchange.ts";
+import type { ReportKind, Reports } from "../server/host/report_exchange.ts";
 import type { ClientTelemetry } from "./telemetry/client_telemetry.ts";
 
 /** The versions of an API that clients may use. */

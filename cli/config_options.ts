@@ -1,6 +1,6 @@
 /** The options by which a command is given a node's configuration. */
 import { checkNodeConfig, type IgnoredKey } from "../broker/configs/node_config.ts";
-import { checkStart } from "../broker/start_broker.ts";
+import { checkStart } from "../server/start_broker.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
 import { ConfigError } from "../config/parse.ts";
 import type { Arguments, Options } from "../lib/args.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
 import { ConfigError } from "../config/parse.ts";
 import { testdataPath } from "../lib/testdata.ts";
-import { startNode } from "../nodes/start_node.ts";
+import { startNode } from "../server/start_node.ts";
 import { run } from "./testing/run.ts";
 
 type Configs = Readonly<Record<string, string>>;

@@ -3,7 +3,7 @@
  * the data directory, which must not hold passwords or the keys that encrypt it.
  */
 import { brokerConfigKey } from "../config/broker_config.ts";
-import type { Configs } from "../nodes/node_configs.ts";
+import type { Configs } from "../server/local_cluster/node_configs.ts";
 
 export interface SplitConfigs {
   /** What may be written to a file: each secret is replaced by references to its variables. */

@@ -1,6 +1,6 @@
 /** A single node, until it is told to stop. */
-import type { Broker } from "../broker/broker.ts";
-import { NoQuorumError } from "../broker/catch_up.ts";
+import type { Broker } from "../server/broker.ts";
+import { NoQuorumError } from "../server/catch_up.ts";
 import { ListenError } from "../broker/network/server.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { ConfigError } from "../config/parse.ts";
@@ -8,8 +8,8 @@ import { systemFiles } from "../lib/files.ts";
 import { JobAbortedError } from "../lib/jobs.ts";
 import type { LogOutput } from "../lib/log_output.ts";
 import { notifyServiceManager } from "../lib/service_manager.ts";
-import { isOfSingleNode, knownCluster } from "../nodes/cluster_folder.ts";
-import { startNode, type StartOptions } from "../nodes/start_node.ts";
+import { isOfSingleNode, knownCluster } from "../server/local_cluster/cluster_directory.ts";
+import { startNode, type StartOptions } from "../server/start_node.ts";
 import { MalformedFileError } from "../storage/files_format.ts";
 import { DirectoryUnusableError } from "../storage/log_directory.ts";
 import { DamagedLogError } from "../storage/recovery/damage.ts";

@@ -1,5 +1,5 @@
 /** The console: the page at `/`, the REST API below `/api/v1`, and the same by gRPC. */
-import type { Mount } from "../broker/surface.ts";
+import type { Mount } from "../server/service_host.ts";
 
 export const CONSOLE: Mount = {
   path: "",

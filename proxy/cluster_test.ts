@@ -1,4 +1,4 @@
-import type { Asker } from "../broker/surface.ts";
+import type { Asker } from "../server/service_host.ts";
 import { TestCluster } from "../broker/testing/test_cluster.ts";
 import { assertEquals } from "../lib/assert.ts";
 import { RestProxy } from "./proxy.ts";

@@ -1,5 +1,5 @@
 /** The caller's client, with the monitor that fails its reads promptly if a broker is dead or hung. */
-import type { Surface } from "../broker/surface.ts";
+import type { Surface } from "../server/service_host.ts";
 import { type MonitoredCluster, requireOffsets } from "../client/availability.ts";
 import { BrokerMonitor } from "../client/broker_monitor.ts";
 import { EARLIEST, LATEST } from "../client/reader.ts";

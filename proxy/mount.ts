@@ -1,5 +1,5 @@
 /** Where a node has the REST proxy. */
-import type { Mount } from "../broker/surface.ts";
+import type { Mount } from "../server/service_host.ts";
 
 export const PROXY: Mount = {
   path: "/proxy",

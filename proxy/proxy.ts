@@ -1,5 +1,5 @@
 /** The REST proxy of a node: both versions of the API. */
-import type { Mounted, Surface, Visit } from "../broker/surface.ts";
+import type { Mounted, Surface, Visit } from "../server/service_host.ts";
 import { App, type Route } from "./http/app.ts";
 import { documentRoute } from "./http/openapi.ts";
 import { Services } from "./services.ts";

@@ -1,7 +1,7 @@
 /** What the operations of the proxy share on a node. */
 import type { ClusterClient } from "../client/cluster.ts";
 import { ProducerIdentities } from "../client/producer_identity.ts";
-import type { Surface } from "../broker/surface.ts";
+import type { Surface } from "../server/service_host.ts";
 import { ConsumerInstances } from "./v2/consumer_instances.ts";
 
 export class Services implements AsyncDisposable {

@@ -1,5 +1,5 @@
 /** Describes changes of the registry for the audit log, without the schemas and settings themselves. */
-import type { Surface } from "../broker/surface.ts";
+import type { Surface } from "../server/service_host.ts";
 import { RegistryError } from "./core/errors.ts";
 import type { Change } from "./core/records.ts";
 

@@ -1,5 +1,5 @@
 /** The schema registry: below `/registry` of the node's HTTP address, and on one of its own as Confluent's has it. */
-import type { Mount, SchemaValidator, Surface } from "../broker/surface.ts";
+import type { Mount, SchemaValidator, Surface } from "../server/service_host.ts";
 
 export const REGISTRY: Mount = {
   path: "/registry",

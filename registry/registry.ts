@@ -1,5 +1,5 @@
 /** A schema registry: what `_schemas` holds, and changes of it that any node may make. */
-import type { Surface } from "../broker/surface.ts";
+import type { Surface } from "../server/service_host.ts";
 import { mayPass } from "../client/cluster.ts";
 import { OneAtATime } from "../lib/one_at_a_time.ts";
 import { KafkaError } from "../protocol/errors.ts";

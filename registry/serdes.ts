@@ -2,7 +2,7 @@
  * Records whose data begins with the id of its schema, as Confluent's serializers write them: for whoever shows or
  * sends records. A newer form has the schema's GUID in a header, and nothing before the data.
  */
-import type { Surface } from "../broker/surface.ts";
+import type { Surface } from "../server/service_host.ts";
 import { RegistryError } from "./core/errors.ts";
 import type { Reference } from "./core/guid.ts";
 import { findByGuid, findById, isAmbiguous } from "./core/queries.ts";

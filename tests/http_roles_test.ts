@@ -1,8 +1,8 @@
 /** What each role may do by HTTP, on a node with all that it serves. */
-import { ROLES } from "../broker/surface.ts";
+import { ROLES } from "../server/service_host.ts";
 import { run } from "../cli/testing/run.ts";
 import { assert, assertEquals } from "../lib/assert.ts";
-import { startNode } from "../nodes/start_node.ts";
+import { startNode } from "../server/start_node.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";
 
 type Role = typeof ROLES[number];

@@ -2,7 +2,7 @@
 import { ClusterClient } from "../client/cluster.ts";
 import { assertEquals } from "../lib/assert.ts";
 import { systemRandom } from "../lib/random.ts";
-import { ReservedPorts } from "../nodes/free_ports.ts";
+import { ReservedPorts } from "../server/local_cluster/free_ports.ts";
 import { type LogLine, type NodeOptions, NodeProcess } from "./support/node_process.ts";
 import { pause } from "./support/pause.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";

@@ -34,9 +34,9 @@ const LAYERS: Record<string, readonly string[]> = {
     "client",
   ],
   client: ["lib", "protocol", "peers", "security"],
-  registry: ["lib", "protocol", "config", "client", "broker/surface.ts"],
-  proxy: ["lib", "protocol", "config", "client", "registry", "broker/surface.ts"],
-  console: ["lib", "protocol", "config", "client", "registry", "broker/surface.ts"],
+  registry: ["lib", "protocol", "config", "client", "server/service_host.ts"],
+  proxy: ["lib", "protocol", "config", "client", "registry", "server/service_host.ts"],
+  console: ["lib", "protocol", "config", "client", "registry", "server/service_host.ts"],
   nodes: ["lib", "protocol", "config", "storage", "broker", "registry", "proxy", "console"],
   cli: [
     "lib",
@@ -234,7 +234,7 @@ function checkImport(path: string, layer: string, specifier: string): void {
   if (LAYERS[layer].includes(target)) return; // A single file is all that it may see of a layer.
   // Tests have a whole node beside them.
   if (
-    !isProduct(path, layer) && LAYERS[layer].includes("broker/surface.ts") &&
+    !isProduct(path, layer) && LAYERS[layer].includes("server/service_host.ts") &&
     targetLayer === "broker"
   ) return;
   const assertions = path.endsWith("_test.ts") && targetLayer === "lib";

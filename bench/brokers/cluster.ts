@@ -3,8 +3,8 @@ import { Producer } from "../../client/producer.ts";
 import { requireNoError } from "../../client/cluster.ts";
 import { systemFiles } from "../../lib/files.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { planCluster } from "../../nodes/cluster_plan.ts";
-import { portOf } from "../../nodes/node_configs.ts";
+import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
+import { portOf } from "../../server/local_cluster/node_configs.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { Broker, type BrokerKind, type Configs } from "./broker.ts";
 

@@ -3,7 +3,7 @@
  * Arguments: the data folder. It says where it listens; a line on its standard input makes it say
  * what it has measured since the last one, as JSON.
  */
-import { startBroker } from "../../broker/start_broker.ts";
+import { startBroker } from "../../server/start_broker.ts";
 import { makeLogOutput } from "../../lib/log_output.ts";
 
 const TICK_MS = 1;

@@ -6,8 +6,8 @@ import { isSecurityKey } from "../../config/security_keys.ts";
 import { requireHonored } from "../../config/security_rules.ts";
 import { silentLog } from "../../lib/log_output.ts";
 import type { ListenerSpec } from "../network/listeners.ts";
-import { NodeSecurity } from "../node_security.ts";
-import type { World } from "../world.ts";
+import { NodeSecurity } from "../../server/node_security.ts";
+import type { World } from "../../server/environment.ts";
 import { type Endpoint, endpointsOf } from "./endpoints.ts";
 import { IgnoredSettings } from "./ignored_settings.ts";
 

@@ -12,7 +12,7 @@ import { type DescribeOptions, describeResource, SharedEntries } from "../config
 import { inSteps } from "../in_steps.ts";
 import { ResourceCounter } from "../repeated_resources.ts";
 import { Access } from "../rights/access.ts";
-import { reportAnswer, reportAskedBy } from "../surface/report_exchange.ts";
+import { reportAnswer, reportAskedBy } from "../../server/host/report_exchange.ts";
 
 const KNOWN_TYPES: readonly number[] = Object.values(ConfigResourceType)
   .filter((type) => type !== ConfigResourceType.UNKNOWN);

@@ -15,7 +15,7 @@ import type { Client } from "../network/client.ts";
 import type { Transport } from "../network/connection.ts";
 import { hasLogins, type ListenerSpec } from "../network/listeners.ts";
 import { TlsTransport } from "../network/tls_transport.ts";
-import type { World } from "../world.ts";
+import type { World } from "../../server/environment.ts";
 import type { LoginLog } from "./login_log.ts";
 
 const CLIENT_AUTH_MODES: readonly ClientAuth[] = ["required", "requested", "none"];

@@ -12,7 +12,7 @@ import {
   type SecurityFailure,
 } from "../../security/secure_connect.ts";
 import { hasLogins, hasTls, peerListeners } from "../network/listeners.ts";
-import type { World } from "../world.ts";
+import type { World } from "../../server/environment.ts";
 import { PeerFailureLog } from "./peer_failure_log.ts";
 
 /** What other nodes are asked as. */

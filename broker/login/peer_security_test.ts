@@ -13,7 +13,7 @@ import { ClientConnection } from "../../peers/connection.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { LogRecorder } from "../testing/log_recorder.ts";
 import { type Configs, TestBroker } from "../testing/test_broker.ts";
-import type { World } from "../world.ts";
+import type { World } from "../../server/environment.ts";
 import { PeerSecurity } from "./peer_security.ts";
 
 const TLS_FAILED = "TLS handshake with a peer failed";

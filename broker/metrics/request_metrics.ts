@@ -6,7 +6,7 @@ import { Fetch, type FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import type { Api, Decoded, Draft, Message } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";
-import { codesOf, type CountCodes } from "./answered_errors.ts";
+import { codesOf, type CountCodes } from "./response_errors.ts";
 
 /** The lowest code, UNKNOWN_SERVER_ERROR, has the first place. */
 const ERROR_CODE_MIN = -1;

@@ -9,9 +9,9 @@ import type { Clock } from "../../lib/clock.ts";
 import { errorCodeOf, type FileSystem } from "../../lib/files.ts";
 import { type LogFields, type LogOutput, makeLogOutput } from "../../lib/log_output.ts";
 import { RotatingFile } from "../../lib/rotating_file.ts";
-import { AuditDrops } from "./audit_drops.ts";
+import { AuditDrops } from "../../server/audit/audit_drops.ts";
 import { AuditLimiter } from "./audit_limiter.ts";
-import { AuditTopic } from "./audit_topic.ts";
+import { AuditTopic } from "../../server/audit/audit_topic.ts";
 
 /** How large the file becomes before a new one begins. */
 const FILE_BYTES_MAX = 100 * 1024 * 1024;

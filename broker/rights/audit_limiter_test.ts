@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "../../lib/assert.ts";
 import { ManualClock } from "../../lib/clock.ts";
 import { LogRecorder } from "../testing/log_recorder.ts";
-import { AuditBacklog } from "./audit_backlog.ts";
+import { AuditBacklog } from "../../server/audit/audit_backlog.ts";
 import { AuditLimiter, SUMMARY_MS } from "./audit_limiter.ts";
 
 function limiter() {

@@ -8,7 +8,7 @@ import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user
 import { makeApiKey } from "../../security/api_keys.ts";
 import { userNamed } from "../../security/principal.ts";
 import { saltPassword, SCRAM_SHA_256 } from "../../security/sasl/scram_keys.ts";
-import type { Broker } from "../broker.ts";
+import type { Broker } from "../../server/broker.ts";
 
 /** Only turns a hang into a failure; no test depends on it. */
 const HANG_MS = 20_000;

@@ -1,6 +1,6 @@
 /** A node in the test's own process: on a free port, with a data folder that goes with it. */
-import type { Broker } from "../broker.ts";
-import { startBroker, type StartOptions } from "../start_broker.ts";
+import type { Broker } from "../../server/broker.ts";
+import { startBroker, type StartOptions } from "../../server/start_broker.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";

@@ -2,8 +2,8 @@
 import { MemoryFiles } from "../../lib/memory_files.ts";
 import type { Connect } from "../../lib/sockets.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
-import type { Broker } from "../broker.ts";
-import { startBroker } from "../start_broker.ts";
+import type { Broker } from "../../server/broker.ts";
+import { startBroker } from "../../server/start_broker.ts";
 import { LogRecorder } from "./log_recorder.ts";
 import { MemoryNetwork } from "./simulation/memory_network.ts";
 import type { Configs } from "./test_broker.ts";

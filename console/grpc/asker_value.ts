@@ -1,6 +1,6 @@
 /** Who makes a call, as its handlers find it. */
 import { type ContextValues, createContextKey, createContextValues } from "@connectrpc/connect";
-import type { Asker } from "../../broker/surface.ts";
+import type { Asker } from "../../server/service_host.ts";
 
 const KEY = createContextKey<Asker | null>(null, { description: "who makes the call" });
 

@@ -7,7 +7,7 @@ import {
   universalServerResponseToFetch,
 } from "@connectrpc/connect/protocol";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
-import type { Asker, Surface } from "../../broker/surface.ts";
+import type { Asker, Surface } from "../../server/service_host.ts";
 import type { Operation } from "../http/operation.ts";
 import { OPERATIONS } from "../http/routes/mod.ts";
 import { valuesFor } from "./asker_value.ts";

@@ -1,7 +1,7 @@
 /** The services of `takhin.console.v1`. */
 import type { DescService } from "@bufbuild/protobuf";
 import type { ConnectRouter, HandlerContext } from "@connectrpc/connect";
-import type { Surface } from "../../broker/surface.ts";
+import type { Surface } from "../../server/service_host.ts";
 import type { Operation } from "../http/operation.ts";
 import { askerOf } from "./asker_value.ts";
 import { connectError } from "./errors.ts";

@@ -1,7 +1,7 @@
 /** Calls whose answers go on: records as they are written, what a search finds, and numbers of the node. */
 import { fromJson, type JsonValue } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
-import type { Surface } from "../../broker/surface.ts";
+import type { Surface } from "../../server/service_host.ts";
 import type { LiveMessage, LiveRecords } from "../api/live.ts";
 import { RecordFilter, SearchRequest as SearchRequestJson } from "../api/searches.ts";
 import { Encoding } from "../api/records.ts";

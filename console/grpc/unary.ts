@@ -10,7 +10,7 @@ import {
   toJson,
 } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
-import type { Surface } from "../../broker/surface.ts";
+import type { Surface } from "../../server/service_host.ts";
 import { ApiContext } from "../http/context.ts";
 import type { Operation } from "../http/operation.ts";
 import { runOperation } from "../http/run_operation.ts";

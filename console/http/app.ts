@@ -6,7 +6,7 @@ import {
   type Place,
   type Surface,
   type Visit,
-} from "../../broker/surface.ts";
+} from "../../server/service_host.ts";
 import { API_DOCS_FOLDER, ASSETS_FOLDER } from "../assets.ts";
 import { Assets } from "./assets.ts";
 import type { GrpcHandlers } from "../grpc/handlers.ts";

@@ -1,5 +1,5 @@
 /** Who asks for an operation, and what it works with. */
-import type { Asker, Surface } from "../../broker/surface.ts";
+import type { Asker, Surface } from "../../server/service_host.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 
 export class ApiContext implements Disposable {

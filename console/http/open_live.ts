@@ -1,5 +1,5 @@
 /** The WebSocket `/live`, which tells of changes to what the REST API answers. */
-import type { Asker, Surface } from "../../broker/surface.ts";
+import type { Asker, Surface } from "../../server/service_host.ts";
 import type { Subscribe } from "../api/live.ts";
 import { Live } from "../live/live.ts";
 import { ApiContext } from "./context.ts";

@@ -1,5 +1,5 @@
 /** What somebody is told of over a WebSocket. */
-import type { Asker, Surface } from "../../broker/surface.ts";
+import type { Asker, Surface } from "../../server/service_host.ts";
 import type { Receiver } from "./outlet.ts";
 
 export interface Channel {

@@ -1,5 +1,5 @@
 /** Translates between the REST API and the import pipeline: options in, reports and errors out. */
-import type { Surface } from "../../broker/surface.ts";
+import type { Surface } from "../../server/service_host.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import { RecordImport } from "../../client/record_files/import.ts";
 import { formatHintOf, tableOptions } from "../../client/record_files/import_options.ts";

@@ -1,5 +1,5 @@
 /** Records of a topic as this node shows them to somebody. */
-import type { Asker, Surface } from "../../broker/surface.ts";
+import type { Asker, Surface } from "../../server/service_host.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import { type Mask, masksForRole } from "../../config/mask_fields.ts";
 import { renderData } from "../../registry/schemas/payload.ts";

@@ -1,5 +1,5 @@
 /** Streams all records that a search matches as an HTTP response body. */
-import { type Asker, includes, type Role, type Surface } from "../../broker/surface.ts";
+import { type Asker, includes, type Role, type Surface } from "../../server/service_host.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { blockedPartitions, type ExportOptions, ExportText } from "./export_text.ts";
 import { type OpenScan, openScan } from "./open_scan.ts";

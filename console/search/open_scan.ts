@@ -1,5 +1,5 @@
 /** Begins to search a topic for somebody. */
-import type { Asker, Surface } from "../../broker/surface.ts";
+import type { Asker, Surface } from "../../server/service_host.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { ExportFormat } from "../../client/record_files/write.ts";
 import { pause } from "../../lib/clock.ts";

@@ -1,5 +1,5 @@
 /** Plans a search from its request, and from the masks and partition sizes that this node knows. */
-import type { Asker, Surface } from "../../broker/surface.ts";
+import type { Asker, Surface } from "../../server/service_host.ts";
 import type { SearchRequest } from "../api/searches.ts";
 import { masksFor } from "../records/view_of.ts";
 import { sizeOf } from "../state/log_sizes.ts";

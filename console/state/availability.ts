@@ -1,5 +1,5 @@
 /** Which brokers and partitions are unavailable now. Every open page polls this for its banner. */
-import type { Asker, Surface } from "../../broker/surface.ts";
+import type { Asker, Surface } from "../../server/service_host.ts";
 import { ascending } from "../../client/availability.ts";
 import { requireNoError } from "../../client/cluster.ts";
 import type { Steps } from "../../lib/pacer.ts";

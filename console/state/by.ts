@@ -1,5 +1,5 @@
 /** On whose behalf something is looked up or changed. */
-import type { Asker, Surface } from "../../broker/surface.ts";
+import type { Asker, Surface } from "../../server/service_host.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 
 export interface By {

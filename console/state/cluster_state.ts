@@ -1,5 +1,5 @@
 /** What the console finds out about the whole cluster, for everybody who looks at it. */
-import type { Surface } from "../../broker/surface.ts";
+import type { Surface } from "../../server/service_host.ts";
 import { BrokerMonitor } from "../../client/broker_monitor.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import { ProducerIdentities } from "../../client/producer_identity.ts";

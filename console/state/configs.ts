@@ -1,6 +1,6 @@
 /** Settings of topics, brokers, groups and others: read, searched, changed. */
 import { type ClusterClient, mayPass, type Node, requireNoError } from "../../client/cluster.ts";
-import type { Surface } from "../../broker/surface.ts";
+import type { Surface } from "../../server/service_host.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../config/internal_topics.ts";
 import { defaultTopicValue, topicConfigKey } from "../../config/topic/topic_config.ts";

@@ -1,5 +1,5 @@
 /** Groups as lists show them. */
-import type { Asker, Surface, TopicImage } from "../../broker/surface.ts";
+import type { Asker, Surface, TopicImage } from "../../server/service_host.ts";
 import { ascending } from "../../client/availability.ts";
 import type { Steps } from "../../lib/pacer.ts";
 import { DescribeGroups } from "../../protocol/messages/15_describe_groups.ts";

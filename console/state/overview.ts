@@ -1,5 +1,5 @@
 /** The cluster as a whole: its nodes with their disks, how much there is, and what is wrong. */
-import { type Asker, isInternalTopic, type Surface } from "../../broker/surface.ts";
+import { type Asker, isInternalTopic, type Surface } from "../../server/service_host.ts";
 import { ifAvailable } from "../../client/availability.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { atMost } from "../../lib/clock.ts";

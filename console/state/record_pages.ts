@@ -1,5 +1,5 @@
 /** Pages of a topic's records: from a place on, or the newest first. */
-import type { Surface, TopicImage } from "../../broker/surface.ts";
+import type { Surface, TopicImage } from "../../server/service_host.ts";
 import { partitionsUnavailableError } from "../../client/availability.ts";
 import { type ClusterClient, mayPass } from "../../client/cluster.ts";
 import type { Steps } from "../../lib/pacer.ts";

@@ -1,6 +1,6 @@
 /** Records of a topic, as the API shows them: a page, or one of them whole. */
 import type { z } from "zod";
-import type { TopicImage } from "../../broker/surface.ts";
+import type { TopicImage } from "../../server/service_host.ts";
 import { ascending, availableOffsets, type MonitoredCluster } from "../../client/availability.ts";
 import { Turns } from "../../lib/turns.ts";
 import { KafkaError } from "../../protocol/errors.ts";

@@ -1,5 +1,5 @@
 /** The schema registry as the produce API uses it. The registry's code is loaded on first use. */
-import type { Asker, Surface } from "../../broker/surface.ts";
+import type { Asker, Surface } from "../../server/service_host.ts";
 import { RegistryError } from "../../registry/core/errors.ts";
 import { SchemaDataError } from "../../registry/schemas/parsed_schema.ts";
 import type { RegisteredSchema, Serdes } from "../../registry/serdes.ts";

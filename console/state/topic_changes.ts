@@ -1,5 +1,5 @@
 /** Changes to topics: planned, then done. */
-import type { Surface, TopicImage } from "../../broker/surface.ts";
+import type { Surface, TopicImage } from "../../server/service_host.ts";
 import { ascending } from "../../client/availability.ts";
 import { requireNoError } from "../../client/cluster.ts";
 import { pause } from "../../lib/clock.ts";

@@ -4,7 +4,7 @@ import {
   isInternalTopic,
   type Surface,
   type TopicImage,
-} from "../../broker/surface.ts";
+} from "../../server/service_host.ts";
 import { mapInSteps, type Steps } from "../../lib/pacer.ts";
 import type { SortOrder } from "../api/common.ts";
 import type { Topic, TOPIC_SORTS, Topics } from "../api/topics.ts";

@@ -1,6 +1,6 @@
 /** Finds the operation that a request asks for, and writes its answer. */
 import { type Context, Hono } from "hono";
-import type { Surface, Visit } from "../../broker/surface.ts";
+import type { Surface, Visit } from "../../server/service_host.ts";
 import { Call } from "./call.ts";
 import { HttpError, httpErrorOf, internalError, notFound } from "./errors.ts";
 import { jsonBody } from "./json_text.ts";

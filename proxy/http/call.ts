@@ -1,6 +1,6 @@
 /** A request to the proxy, as its operations see it. */
 import type { ClusterClient } from "../../client/cluster.ts";
-import type { Surface, Visit } from "../../broker/surface.ts";
+import type { Surface, Visit } from "../../server/service_host.ts";
 import { decodeBody, parseBody, readBody } from "./body.ts";
 import { notFound, payloadError } from "./errors.ts";
 import { Links } from "./links.ts";

@@ -2,7 +2,7 @@
 import type { Call } from "../http/call.ts";
 import { badRequest, HttpError, unprocessable } from "../http/errors.ts";
 import { parseExactJson } from "../../lib/exact_json.ts";
-import type { Asker, Surface } from "../../broker/surface.ts";
+import type { Asker, Surface } from "../../server/service_host.ts";
 import type { Record as KafkaRecord } from "../../protocol/records/read.ts";
 import type {
   EncodeOptions,

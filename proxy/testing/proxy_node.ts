@@ -1,6 +1,6 @@
 /** A node with the REST proxy, asked by HTTP. */
 import { type Configs, TestBroker } from "../../broker/testing/test_broker.ts";
-import type { Mount, Role } from "../../broker/surface.ts";
+import type { Mount, Role } from "../../server/service_host.ts";
 import { PROXY } from "../mount.ts";
 
 export interface Answer {

@@ -4,7 +4,7 @@ import { type Assigned, GroupMember, type Polled } from "../../client/group_memb
 import { originTopics } from "../../client/dead_letters.ts";
 import { type NotedOffset, partitionName } from "../../client/group_offsets.ts";
 import type { StartPosition } from "../../client/reader.ts";
-import { type Asker, includes, ReadDeniedError, type Surface } from "../../broker/surface.ts";
+import { type Asker, includes, ReadDeniedError, type Surface } from "../../server/service_host.ts";
 import { appliesToTopic, type Mask, masksForRole } from "../../config/mask_fields.ts";
 import { OneAtATime } from "../../lib/one_at_a_time.ts";
 import type { Format } from "./media_types.ts";

@@ -1,4 +1,4 @@
-import type { Asker } from "../../broker/surface.ts";
+import type { Asker } from "../../server/service_host.ts";
 import { assertEquals } from "../../lib/assert.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 import { ConsumerInstance } from "./consumer_instance.ts";

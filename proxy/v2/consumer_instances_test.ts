@@ -1,4 +1,4 @@
-import type { Asker } from "../../broker/surface.ts";
+import type { Asker } from "../../server/service_host.ts";
 import { TestBroker } from "../../broker/testing/test_broker.ts";
 import { assertEquals, assertThrows } from "../../lib/assert.ts";
 import { ManualClock } from "../../lib/clock.ts";

@@ -1,4 +1,4 @@
-import type { Asker } from "../../broker/surface.ts";
+import type { Asker } from "../../server/service_host.ts";
 import { fetchRecords } from "../../client/reader.ts";
 import { assertEquals, assertMatch } from "../../lib/assert.ts";
 import { Call } from "../http/call.ts";

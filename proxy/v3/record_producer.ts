@@ -1,6 +1,6 @@
 /** Writes records of version 3 of the API, and says what became of each. */
 import type { ClusterClient } from "../../client/cluster.ts";
-import type { Asker } from "../../broker/surface.ts";
+import type { Asker } from "../../server/service_host.ts";
 import type { Written } from "../../client/record_writer.ts";
 import { httpErrorOf, internalError, partitionNotFound } from "../http/errors.ts";
 import { plainBytes } from "../records/plain.ts";

@@ -1,6 +1,6 @@
 /** The registry's HTTP interface, as Confluent's registry has it. */
 import { Hono } from "hono";
-import type { Mounted, Surface } from "../../broker/surface.ts";
+import type { Mounted, Surface } from "../../server/service_host.ts";
 import { BodyAbortedError } from "../../lib/body_aborted.ts";
 import { VERSION } from "../../lib/version.ts";
 import { RegistryError } from "../core/errors.ts";

@@ -2,7 +2,7 @@
  * What somebody may do with schemas: as much as with the topic `_schemas`, by his role and by ACLs. Reading it is
  * reading schemas, writing to it is registering them, and so on.
  */
-import { type Asker, includes, type Role, type Surface } from "../../broker/surface.ts";
+import { type Asker, includes, type Role, type Surface } from "../../server/service_host.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { AUDIT_REQUEST } from "../audit.ts";

@@ -1,6 +1,6 @@
 /** What the routes of the registry have in common: a request, its place and who sends it. */
 import type { Context, Hono } from "hono";
-import type { Asker, Surface } from "../../broker/surface.ts";
+import type { Asker, Surface } from "../../server/service_host.ts";
 import { invalidVersion, RegistryError } from "../core/errors.ts";
 import { withoutAlias } from "../core/queries.ts";
 import type { Decision } from "../core/registering.ts";

@@ -1,4 +1,4 @@
-import type { Broker } from "../../broker/broker.ts";
+import type { Broker } from "../../server/broker.ts";
 import { inside } from "../../broker/testing/cluster_simulation/invariants.ts";
 import { SecuredBroker } from "../../broker/testing/secured_broker.ts";
 import { TestBroker } from "../../broker/testing/test_broker.ts";

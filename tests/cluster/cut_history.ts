@@ -2,7 +2,7 @@
  * Runs a history of a cluster whose links are cut and whose disks fill up. It needs a network and mounts of its own;
  * its argument is the options.
  */
-import { nodeFolder } from "../../nodes/node_configs.ts";
+import { nodeFolder } from "../../server/local_cluster/node_configs.ts";
 import { mountDisk } from "./disks.ts";
 import { type HistoryOptions, hurtCluster } from "./history.ts";
 import { ClusterNetwork } from "./network.ts";

@@ -4,7 +4,7 @@
  */
 import { assertEquals } from "../../lib/assert.ts";
 import { formatProperties } from "../../lib/properties.ts";
-import type { Configs } from "../../nodes/node_configs.ts";
+import type { Configs } from "../../server/local_cluster/node_configs.ts";
 import { javaCommand } from "../compat/nodes.ts";
 import { mustRun } from "../compat/processes.ts";
 import { RunningProgram } from "../compat/running_program.ts";

@@ -2,8 +2,8 @@
 import { ClusterClient } from "../../client/cluster.ts";
 import { systemFiles } from "../../lib/files.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { planCluster } from "../../nodes/cluster_plan.ts";
-import type { Configs } from "../../nodes/node_configs.ts";
+import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
+import type { Configs } from "../../server/local_cluster/node_configs.ts";
 import { pause } from "../support/pause.ts";
 import type { ClusterNetwork } from "./network.ts";
 import { type ClusterNode, startNode } from "./node.ts";

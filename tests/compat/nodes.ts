@@ -6,7 +6,7 @@ import { formatProperties } from "../../lib/properties.ts";
 import { joinPath } from "../../lib/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
-import { ReservedPorts } from "../../nodes/free_ports.ts";
+import { ReservedPorts } from "../../server/local_cluster/free_ports.ts";
 import { cached, CLASS_PATH, ownFile, PROJECT } from "./paths.ts";
 import { mustRun } from "./processes.ts";
 import { RunningProgram } from "./running_program.ts";

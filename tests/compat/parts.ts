@@ -108,7 +108,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: console,
     lane: "beside",
     seconds: { small: 60, full: 120 },
-    protects: ["console/", "tests/web/", "broker/http/", "broker/surface"],
+    protects: ["console/", "tests/web/", "server/http/", "server/host"],
   },
   registry: {
     run: registry,

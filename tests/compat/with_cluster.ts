@@ -13,7 +13,7 @@
  */
 import { systemFiles } from "../../lib/files.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { planCluster } from "../../nodes/cluster_plan.ts";
+import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import { type ClusterNode, startNode } from "../cluster/node.ts";
 import { TemporaryFolder } from "../support/temporary_folder.ts";
 

@@ -6,7 +6,7 @@ import { TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 import { assertEquals } from "../../lib/assert.ts";
 import { systemFiles } from "../../lib/files.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { planCluster } from "../../nodes/cluster_plan.ts";
+import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";

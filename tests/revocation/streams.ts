@@ -5,7 +5,7 @@ import {
   createGrpcTransport,
   createGrpcWebTransport,
 } from "@connectrpc/connect-node";
-import type { Mount } from "../../broker/surface.ts";
+import type { Mount } from "../../server/service_host.ts";
 import { type AuthHeaders, Credentials } from "../../broker/testing/credentials.ts";
 import { SECURED } from "../../broker/testing/secured_broker.ts";
 import { type Configs, TestBroker } from "../../broker/testing/test_broker.ts";

@@ -1,7 +1,7 @@
 /** Follows docs/security.md with a shell and real processes, replacing only hosts, ports and paths. */
 import { assert, assertEquals } from "../../lib/assert.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { ReservedPorts } from "../../nodes/free_ports.ts";
+import { ReservedPorts } from "../../server/local_cluster/free_ports.ts";
 import { NodeProcess } from "./node_process.ts";
 import { programCommand } from "./program.ts";
 import { TemporaryFolder } from "./temporary_folder.ts";

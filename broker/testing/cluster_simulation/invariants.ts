@@ -11,8 +11,8 @@ import type { RaftNode } from "../../../raft/raft_node.ts";
 import type { PartitionLog } from "../../../storage/log.ts";
 import type { LogConfig } from "../../../storage/log_config.ts";
 import { bytesOf } from "../../../storage/testing/test_log.ts";
-import type { Broker } from "../../broker.ts";
-import { applyStoredConfigs } from "../../stored_configs.ts";
+import type { Broker } from "../../../server/broker.ts";
+import { applyStoredConfigs } from "../../../server/dynamic_configs.ts";
 import type { World } from "../simulation/world.ts";
 import type { Machine } from "./machine.ts";
 

@@ -2,8 +2,8 @@
 import { JobAbortedError } from "../../../lib/jobs.ts";
 import { type DiskOperation, FileSystemError, MemoryFiles } from "../../../lib/memory_files.ts";
 import { SeededRandom } from "../../../lib/random.ts";
-import type { Broker } from "../../broker.ts";
-import { startBroker } from "../../start_broker.ts";
+import type { Broker } from "../../../server/broker.ts";
+import { startBroker } from "../../../server/start_broker.ts";
 import { LogRecorder } from "../log_recorder.ts";
 import type { World } from "../simulation/world.ts";
 import type { DiskFailure } from "./io_errors.ts";

@@ -9,7 +9,7 @@ import {
 } from "../../../cluster/image/metadata_image.ts";
 import { decodeMetadataRecord } from "../../../protocol/metadata_records/mod.ts";
 import { readRecords } from "../../../protocol/records/read.ts";
-import type { Broker } from "../../broker.ts";
+import type { Broker } from "../../../server/broker.ts";
 import { inside } from "./invariants.ts";
 import type { Place } from "./roaming_client.ts";
 

@@ -6,7 +6,7 @@ import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { CreatePartitions } from "../../../protocol/messages/37_create_partitions.ts";
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
-import type { Broker } from "../../broker.ts";
+import type { Broker } from "../../../server/broker.ts";
 import { batchOf, valuesIn } from "../records.ts";
 import { ADMIN_TIMEOUT_MS, type AdminClient } from "./admin_client.ts";
 import { batchesIn, inside } from "./invariants.ts";

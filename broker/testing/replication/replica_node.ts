@@ -23,7 +23,7 @@ import { WaitingFetches } from "../../fetch/waiting_fetch.ts";
 import { fetch } from "../../handlers/01_fetch.ts";
 import { listOffsets } from "../../handlers/02_list_offsets.ts";
 import { offsetForLeaderEpoch } from "../../handlers/23_offset_for_leader_epoch.ts";
-import { NodeCounts } from "../../metrics/node_counts.ts";
+import { NodeCounts } from "../../metrics/node_counters.ts";
 import { Client } from "../../network/client.ts";
 import type { Services } from "../../services.ts";
 

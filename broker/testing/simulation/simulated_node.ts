@@ -4,8 +4,8 @@
  */
 import { MemoryFiles } from "../../../lib/memory_files.ts";
 import { SeededRandom } from "../../../lib/random.ts";
-import type { Broker } from "../../broker.ts";
-import { startBroker } from "../../start_broker.ts";
+import type { Broker } from "../../../server/broker.ts";
+import { startBroker } from "../../../server/start_broker.ts";
 import { LogRecorder } from "../log_recorder.ts";
 import { KILL_POINTS, type KillPoint, KillPoints, type WatchedLife } from "./kill_points.ts";
 import { MemoryNetwork } from "./memory_network.ts";

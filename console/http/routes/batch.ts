@@ -1,5 +1,5 @@
 /** Several operations in one request. */
-import type { Surface } from "../../../broker/surface.ts";
+import type { Surface } from "../../../server/service_host.ts";
 import { BatchRequest, BatchResponse } from "../../api/batch.ts";
 import { ApiContext } from "../context.ts";
 import { type Operation, operation } from "../operation.ts";

@@ -1,6 +1,6 @@
 /** Transactions of all coordinators. */
 import { z } from "zod";
-import type { Surface } from "../../../broker/surface.ts";
+import type { Surface } from "../../../server/service_host.ts";
 import { unavailableCoordinators } from "../../../client/availability.ts";
 import type { ClusterClient, Node } from "../../../client/cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";

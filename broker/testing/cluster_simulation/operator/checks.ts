@@ -1,7 +1,7 @@
 /** What must hold after any operator action, once the faults have ended. */
 import { imageRecords } from "../../../../cluster/image/image_records.ts";
 import type { MetadataImage } from "../../../../cluster/image/metadata_image.ts";
-import type { Broker } from "../../../broker.ts";
+import type { Broker } from "../../../../server/broker.ts";
 import { BrokenPromiseError } from "../../simulation/world.ts";
 import { inside, Invariants } from "../invariants.ts";
 import { IN_SYNC_MIN, type Machine } from "../machine.ts";

@@ -1,0 +1,41 @@
+/** Audits what an HTTP or gRPC client does, or is denied, outside the handlers of Kafka's APIs. */
+import { truncate } from "../../lib/log_limits.ts";
+import type { LogFields } from "../../lib/log_output.ts";
+import { type Principal, principalText } from "../../security/principal.ts";
+import type { Services } from "../../broker/services.ts";
+import { NAME_BYTES_MAX } from "../../broker/rights/change_event.ts";
+
+interface Caller {
+  readonly principal: Principal;
+  readonly host: string;
+  readonly role: string;
+}
+
+export class SurfaceAudit {
+  constructor(
+    private readonly services: Pick<Services, "audit" | "accessLog">,
+    private readonly caller: Caller,
+  ) {}
+
+  private origin(request: string): LogFields {
+    const { principal, host } = this.caller;
+    const name = truncate(principalText(principal), NAME_BYTES_MAX);
+    return { principal: name, host, listener: "HTTP", request };
+  }
+
+  /** Records a change that was, or may have been, applied. `fields` must not contain secrets. */
+  changed(request: string, fields: LogFields): void {
+    const { audit } = this.services;
+    if (audit.hasChanges) audit.change("change", { ...this.origin(request), ...fields });
+  }
+
+  /** Logs an authorization failure. `fields` must be short. */
+  denied(request: string, fields: LogFields): void {
+    this.services.accessLog.log({ ...this.origin(request), ...fields });
+  }
+
+  /** Logs that the caller's role does not allow a request. */
+  roleDenied(request: string): void {
+    this.denied(request, { rule: `Role:${this.caller.role}` });
+  }
+}

@@ -1,0 +1,399 @@
+/** A running node: broker and controller in one process. `start_broker.ts` makes one. */
+import { markRecovered } from "../cluster/controller/partitions.ts";
+import { requireKnownLevels } from "../cluster/features.ts";
+import { isActive, type MetadataImage } from "../cluster/image/metadata_image.ts";
+import { ReplicaManager } from "../cluster/replica_manager.ts";
+import { BrokerConfig } from "../config/broker_config.ts";
+import { membershipOf } from "../config/membership.ts";
+import { afterSockets, inLaterTurn } from "../lib/clock.ts";
+import { descriptorLimit } from "../lib/descriptor_limit.ts";
+import { hostPort } from "../lib/ip_address.ts";
+import { Pacer } from "../lib/pacer.ts";
+import { KafkaError } from "../protocol/errors.ts";
+import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
+import type { LogManager } from "../storage/log_manager.ts";
+import { answerOwn } from "../broker/answer.ts";
+import { advertisedAddress, type BrokerListener } from "../broker/advertised_address.ts";
+import { catchUp } from "./catch_up.ts";
+import { shareDescriptors } from "./descriptor_budget.ts";
+import { makeProcessor } from "../broker/dispatcher.ts";
+import { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
+import { makeRefuser } from "../broker/login/refuse_request.ts";
+import { listenWhenFree } from "../broker/network/held_ports.ts";
+import { interBrokerListener, type ListenerSpec } from "../broker/network/listeners.ts";
+import { type BoundListener, Server } from "../broker/network/server.ts";
+import { type OpenDirectories } from "./open_directories.ts";
+import { requireNoneReplaced } from "./missing_directories.ts";
+import { NodeCoordinators } from "./node_coordinators.ts";
+import { failureUnreported, fatalLoss, metadataLost } from "./node_failure.ts";
+import { NodeControl } from "./node_control.ts";
+import { NodeEncryption } from "./node_encryption.ts";
+import { NodeMetadata } from "./node_metadata.ts";
+import { NodePeers } from "./node_peers.ts";
+import type { NodeSecurity } from "./node_security.ts";
+import { makeLogManager } from "./node_storage.ts";
+import { Observation, type Observed } from "./monitoring/monitoring.ts";
+import { NodeQuotas } from "../broker/quotas/node_quotas.ts";
+import { nodeServices } from "./node_services.ts";
+import { Surface } from "./service_host.ts";
+import { applyStoredConfigs, concernNode, warnIfMinIsrOverridden } from "./dynamic_configs.ts";
+import type { World } from "./environment.ts";
+
+export type { BrokerListener };
+
+export class Broker {
+  /** What is long leaves the event loop to clients now and then. */
+  private readonly pacer: Pacer;
+  private readonly logs: LogManager;
+  private readonly encryption: NodeEncryption;
+  private readonly peers: NodePeers;
+  private readonly metadata: NodeMetadata;
+  private readonly control: NodeControl;
+  private readonly replicas: ReplicaManager;
+  private readonly coordinators: NodeCoordinators;
+  private readonly waitingFetches: WaitingFetches;
+  private readonly quotas: NodeQuotas;
+  private readonly observation: Observation;
+  private readonly observed: Observed;
+  private readonly server: Server;
+  /** For what is served by HTTP. */
+  readonly surface: Surface;
+  private bound: readonly BoundListener[] = [];
+  private closing: Promise<void> | null = null;
+  private readonly failed = Promise.withResolvers<Error>();
+  /** Why the node cannot go on, or null. */
+  failure: Error | null = null;
+
+  /** Use `startBroker`. */
+  constructor(
+    private readonly config: BrokerConfig,
+    private readonly specs: readonly ListenerSpec[],
+    private readonly directories: OpenDirectories,
+    private readonly world: World,
+    private readonly security: NodeSecurity,
+  ) {
+    const { clock, areas } = world;
+    const { nodeId, logDirectories } = directories;
+    const { segmentFiles, connections, httpConnections } = shareDescriptors(descriptorLimit());
+    const later = (run: () => void) => afterSockets(clock, run);
+    const pacer = this.pacer = new Pacer(clock, later);
+    const { state, counts } = this.observation = new Observation(config, world);
+    const { cipher } = this.encryption = new NodeEncryption(config, world);
+    const ofLogs = { nodeId, config, directories: logDirectories, world, state, cipher };
+    const logs = this.logs = makeLogManager({ ...ofLogs, openFilesMax: segmentFiles });
+    logs.onDirectoryOffline(() => this.followOffline());
+    this.peers = new NodePeers({
+      ...{ nodeId, config, world, security },
+      image: () => this.metadata.loader.image,
+      controllerAddress: (id) => this.metadata.raft.addressOf(id),
+    });
+    const onLost = (error: unknown) => this.fail(metadataLost(directories, error));
+    const { controllers } = this.peers;
+    const ofMetadata = { config, directories, world, pacer, logs, controllers, onLost };
+    this.metadata = new NodeMetadata({ ...ofMetadata, onFatal: (error) => this.fail(error) });
+    const { loader } = this.metadata;
+    const { channel, lifecycle, producerIds } = this.control = new NodeControl({
+      ...{ config, directories, world },
+      metadata: this.metadata,
+      peers: this.peers,
+      answerHere: (api, body) => answerOwn(api, body, services),
+      logStartOffset: (topic) => this.replicas.find(topic, 0)?.log.logStartOffset,
+      onUnreported: (timeoutMs) => this.fail(failureUnreported(timeoutMs)),
+      onFatal: (error) => this.fail(error),
+    });
+    const replicas = this.replicas = new ReplicaManager({
+      nodeId,
+      config,
+      logs,
+      clock,
+      logger: areas.of("storage"),
+      pacer,
+      later,
+      assign: (assignments) => lifecycle.assign(assignments),
+      brokerEpoch: () => lifecycle.brokerEpoch,
+      isInSession: () => lifecycle.isInSession,
+      brokers: this.peers.brokers,
+      alterPartition: (request) => channel.ask(AlterPartition, request),
+      traffic: counts.topics,
+    });
+    this.coordinators = new NodeCoordinators({
+      nodeId,
+      config,
+      world,
+      pacer,
+      logs,
+      replicas,
+      image: () => loader.image,
+      producerIds,
+      peers: this.peers,
+    });
+    this.waitingFetches = new WaitingFetches(clock, replicas);
+    this.quotas = new NodeQuotas({ config, specs, clock, logger: areas.of("quota") });
+    security.follow(loader);
+    const { control, coordinators, directories: { clusterId } } = this;
+    const services = nodeServices({
+      ...{ nodeId, clusterId, config, world, pacer, logs, replicas, control, coordinators, counts },
+      metadata: this.metadata,
+      waitingFetches: this.waitingFetches,
+      quotas: this.quotas.managers,
+      rights: security.rights,
+      surface: () => this.surface,
+    });
+    security.refuse = makeRefuser(services);
+    const process = makeProcessor(services);
+    this.surface = new Surface({
+      ...{ services, process, peers: this.peers },
+      listener: interBrokerListener(config),
+    });
+    const server = this.server = new Server({
+      config,
+      clock,
+      logger: areas.of("network"),
+      rates: this.quotas.connections,
+      mayPipeline: () => !this.quotas.managers.areEnabled,
+      unanswered: counts.requests.produce,
+      descriptors: connections,
+      process,
+      security,
+      listen: world.listen,
+    });
+    const advertisedNames = () => this.listeners.map(({ host }) => host);
+    const { surface } = this;
+    const { brokers } = this.peers;
+    const parts = { services, brokers, server, security, loader, surface };
+    this.observed = { ...parts, httpConnections, advertisedNames };
+  }
+
+  /** Binds, recovers, registers, and begins to serve. Called once, by `startBroker`. */
+  async start(signal?: AbortSignal): Promise<void> {
+    const { clock, areas, connect } = this.world;
+    const waiting = { clock, logger: areas.of("network"), connect, signal };
+    this.bound = await listenWhenFree(() => this.server.bind(this.specs), waiting);
+    this.observation.open(this.observed);
+    const { loader, raft } = this.metadata;
+    this.logs.announceOffline();
+    await raft.start(this.endpoints("controller"));
+    this.security.start(this.metadata.controller);
+    this.server.start("controller");
+    if (raft.leaderAndEpoch.leaderId !== this.nodeId) await this.catchUp(signal);
+    requireNoneReplaced(loader.image, this.nodeId, this.logs.directories);
+    this.applyConfigs(loader.image);
+    warnIfMinIsrOverridden(this.config, this.world.logger);
+    this.quotas.applyImage(loader.image);
+    const { isBroker, isController } = membershipOf(this.config, this.nodeId);
+    loader.onImage((image, changes) => {
+      this.quotas.applyImage(image);
+      if (concernNode(changes.configs, this.nodeId)) this.applyConfigs(image);
+      this.control.internalTopics.check();
+      if (changes.brokers) this.peers.onImage(image);
+    });
+    this.control.internalTopics.check();
+    if (isController) await this.control.lifecycle.registerController(this.endpoints("controller"));
+    if (isBroker) await this.serveClients(signal);
+    this.security.rights.audit.topic?.begin(this.surface.ownClient("audit"));
+    this.observation.state.become("running");
+  }
+
+  private async serveClients(signal?: AbortSignal): Promise<void> {
+    const { loader, controller, raft } = this.metadata;
+    const { lifecycle } = this.control;
+    requireKnownLevels(loader.image);
+    await lifecycle.registerBroker(this.endpoints("broker"));
+    // What this node has to do is known here once its registration is.
+    await raft.reached(lifecycle.brokerEpoch + 1);
+    this.observation.state.become("recovering");
+    await this.recover(signal);
+    if (this.replicas.hasLostRecords) await lifecycle.withdrawCleanShutdown();
+    lifecycle.requireRegistered(loader.image);
+    this.replicas.start(loader.image);
+    loader.onImage((image, changes) => {
+      // An exception in an image listener makes the node exit.
+      lifecycle.requireRegistered(image);
+      this.replicas.applyImage(image, changes);
+      this.coordinators.onImage(image, changes);
+      if (changes.brokers && image.brokers.get(this.nodeId)?.fenced) lifecycle.beatNow();
+    });
+    await this.logs.start();
+    this.encryption.start();
+    await this.replicas.directoriesReported();
+    await lifecycle.unfence();
+    if (controller.isActive) {
+      // After a controller failover, the next ISR update of each partition reports the recovery.
+      await controller.decide((context) => markRecovered(this.nodeId, context)).catch((error) => {
+        if (!(error instanceof KafkaError && error.errorName === "NOT_CONTROLLER")) throw error;
+      });
+    }
+    this.coordinators.start();
+    this.server.start("broker");
+  }
+
+  private catchUp(signal?: AbortSignal): Promise<void> {
+    const { config, control, metadata: { raft }, world: { areas } } = this;
+    const logger = areas.of("controller");
+    return catchUp({ config, controller: control.channel, raft, logger, signal });
+  }
+
+  /** Recovers what the last stop left. Throws `JobAbortedError` once the signal is aborted. */
+  private async recover(signal?: AbortSignal): Promise<void> {
+    const stop = () => this.logs.stopRecovery();
+    signal?.addEventListener("abort", stop);
+    if (signal?.aborted) stop();
+    await this.replicas.recover(this.metadata.loader.image);
+    signal?.removeEventListener("abort", stop);
+  }
+
+  private endpoints(role: ListenerSpec["role"]) {
+    return this.bound.filter(({ spec }) => spec.role === role).map((listener) => ({
+      ...advertisedAddress(listener),
+      securityProtocol: listener.spec.securityProtocol,
+    }));
+  }
+
+  private applyConfigs(image: MetadataImage): void {
+    applyStoredConfigs(this.config, image, this.nodeId);
+    this.logs.reconfigureCleaner();
+    this.cordonDirectories();
+  }
+
+  private cordonDirectories(): void {
+    const cordoned = this.config.list("cordoned.log.dirs");
+    for (const directory of this.directories.logDirectories) {
+      directory.isCordoned = cordoned.includes("*") || cordoned.includes(directory.path);
+    }
+    this.control.lifecycle.reportCordoned();
+  }
+
+  /** A directory has failed: the controller is to know, unless the node must end. */
+  private followOffline(): void {
+    const loss = fatalLoss(this.directories);
+    if (loss !== null) this.fail(loss);
+    else this.control.lifecycle.reportOffline();
+  }
+
+  /** The node cannot go on: it ends at once, as by a crash (where Kafka halts). */
+  private fail(error: Error): void {
+    if (this.failure !== null) return;
+    this.failure = error;
+    if (this.closing !== null) return;
+    this.world.logger.error("the node stops", { error: error.message });
+    // Whoever found out is to end first what it is doing.
+    inLaterTurn(() => {
+      this.abandon();
+      this.failed.resolve(error);
+    });
+  }
+
+  /** Fulfils, if ever, when the node has ended because it cannot go on, with the reason. */
+  get ended(): Promise<Error> {
+    return this.failed.promise;
+  }
+
+  get nodeId(): number {
+    return this.directories.nodeId;
+  }
+
+  get clusterId(): string {
+    return this.directories.clusterId;
+  }
+
+  /** Where clients reach the node, the controller's listeners left out. */
+  get listeners(): BrokerListener[] {
+    return this.bound.filter(({ spec }) => spec.role === "broker").map(advertisedAddress);
+  }
+
+  /** The same as clients take it (`bootstrap.servers`): `127.0.0.1:9092`. */
+  get bootstrapServers(): string {
+    return this.listeners.map(({ host, port }) => hostPort(host, port)).join(",");
+  }
+
+  /** Where metrics and health are served by HTTP, such as `http://127.0.0.1:8080`; null for nowhere. */
+  get httpUrl(): string | null {
+    return this.observation.url;
+  }
+
+  /** Reads keys, certificates and logins again: their files have changed. */
+  renewKeys(): void {
+    this.security.reconfigure();
+    this.encryption.renew();
+  }
+
+  /** What the node bound, for those who run it. */
+  get boundAddresses(): string[] {
+    return this.bound.map(({ spec, port }) => `${spec.name}://${spec.host || "*"}:${port}`);
+  }
+
+  /**
+   * Stops in order: answers what is under way, hands over, closes the logs. Fulfils once done; rejects
+   * where meanwhile something failed without which the node cannot be.
+   */
+  close(): Promise<void> {
+    return this.closing ??= this.closeInOrder();
+  }
+
+  /** Whether there are other brokers, as far as is known. */
+  private get hasOthers(): boolean {
+    const { image } = this.metadata.loader;
+    return image.brokers.keys().some((id) => id !== this.nodeId && isActive(image, id));
+  }
+
+  private async closeInOrder(): Promise<void> {
+    this.observation.state.become("stopping");
+    // Others take over while this node still serves; with nobody there, clients are served to the end.
+    const isAlone = !this.hasOthers;
+    if (!isAlone) await this.control.lifecycle.shutDown();
+    await this.observation.closeMounts();
+    this.surface.close();
+    await this.security.rights.audit.topic?.finish();
+    this.server.stopListening("broker");
+    this.security.stop();
+    this.quotas.close();
+    this.waitingFetches.stop();
+    await this.coordinators.close();
+    await this.server.drain("broker");
+    this.replicas.close();
+    if (isAlone) await this.control.lifecycle.shutDown(true);
+    this.control.stop();
+    this.encryption.stop();
+    await this.logs.close(this.control.lifecycle.brokerEpoch);
+    await this.metadata.snapshots.close();
+    // The quorum works with this node until it has handed over.
+    await this.metadata.raft.close();
+    this.server.stopListening();
+    this.server.closeAll();
+    this.peers.close();
+    await this.observation.close();
+    this.release();
+    if (this.failure !== null) throw this.failure;
+  }
+
+  /** The same, for `await using broker = await startBroker()`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  private release(): void {
+    this.directories.release();
+    this.world.onReleased?.();
+  }
+
+  /** Lets go of everything at once, as a crash would: for tests, and after a failed start. */
+  abandon(): void {
+    this.closing ??= Promise.resolve();
+    this.surface.close();
+    this.server.stopListening();
+    this.security.stop();
+    this.server.closeAll();
+    this.quotas.close();
+    this.waitingFetches.stop();
+    this.coordinators.abandon();
+    this.control.stop();
+    this.replicas.stop();
+    this.encryption.stop();
+    this.logs.abandon();
+    void this.metadata.snapshots.close();
+    this.metadata.raft.abandon();
+    this.peers.close();
+    this.observation.abandon();
+    this.release();
+  }
+}

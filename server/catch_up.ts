@@ -1,0 +1,61 @@
+/** A node that starts in a cluster first learns what that has decided while it was away. */
+import type { BrokerConfig } from "../config/broker_config.ts";
+import { JobAbortedError } from "../lib/jobs.ts";
+import type { LogOutput } from "../lib/log_output.ts";
+import { KafkaError } from "../protocol/errors.ts";
+import { DescribeQuorum } from "../protocol/messages/55_describe_quorum.ts";
+import type { RaftNode } from "../raft/raft_node.ts";
+import { CLUSTER_METADATA_TOPIC } from "../storage/topic_partition.ts";
+import type { ControllerChannel } from "../broker/controller_channel.ts";
+
+const TIMEOUT_KEY = "initial.broker.registration.timeout.ms";
+
+/** There is no leader of the metadata quorum, or it cannot be reached. */
+export class NoQuorumError extends Error {
+  override name = "NoQuorumError";
+}
+
+export interface CatchUpOptions {
+  readonly config: BrokerConfig;
+  readonly controller: Pick<ControllerChannel, "ask">;
+  readonly raft: Pick<RaftNode, "reached" | "takePlace" | "voters" | "logEndOffset">;
+  readonly logger: LogOutput;
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Fulfils once this node knows all that was committed when it asked, and has its vote. Throws `NoQuorumError` where no leader
+ * answers in time, `JobAbortedError` where the start is given up.
+ */
+export async function catchUp(options: CatchUpOptions): Promise<void> {
+  const { signal } = options;
+  const aborted = Promise.withResolvers<never>();
+  const abort = () => aborted.reject(new JobAbortedError("the start was given up"));
+  signal?.addEventListener("abort", abort);
+  if (signal?.aborted) abort();
+  try {
+    await Promise.race([followLeader(options), aborted.promise]);
+  } finally {
+    signal?.removeEventListener("abort", abort);
+  }
+}
+
+async function followLeader({ config, controller, raft, logger }: CatchUpOptions): Promise<void> {
+  const voters = raft.voters.map(({ id }) => id).join();
+  const isNew = raft.logEndOffset === 0 && raft.voters.length > 0;
+  logger.info("looking for the leader of the metadata quorum", isNew ? { newVoters: voters } : {});
+  const timeoutMs = config.number(TIMEOUT_KEY);
+  const topics = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
+  try {
+    const quorum = await controller.ask(DescribeQuorum, { topics }, timeoutMs);
+    await raft.reached(quorum.topics[0].partitions[0].highWatermark);
+    await raft.takePlace();
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    const needed = isNew ? "all" : "a majority";
+    throw new NoQuorumError(
+      `controller.quorum.voters: no leader of the metadata quorum answers within ${timeoutMs} ms ` +
+        `(${TIMEOUT_KEY}); start ${needed} of the voters, and see that they reach each other`,
+    );
+  }
+}

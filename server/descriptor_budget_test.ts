@@ -1,0 +1,14 @@
+import { assert, assertEquals } from "../lib/assert.ts";
+import { shareDescriptors } from "./descriptor_budget.ts";
+
+Deno.test("descriptor shares: files and connections together leave some for everything else", () => {
+  for (const limit of [150, 256, 1024, 4096, 1_000_000]) {
+    const { segmentFiles, connections, httpConnections } = shareDescriptors(limit);
+    assertEquals(limit - segmentFiles - connections - 3 * httpConnections, 64);
+    assert(segmentFiles >= 28 && connections >= 28 && httpConnections >= 8);
+  }
+});
+
+Deno.test("descriptor shares: a few clients are served however low the limit is", () => {
+  assert(shareDescriptors(64).connections > 0);
+});

@@ -1,0 +1,48 @@
+/** The configs of a node that are altered at run time: they stand in the metadata. */
+import {
+  configResourceKey,
+  ConfigResourceType,
+  configsOf,
+  type MetadataImage,
+} from "../cluster/image/metadata_image.ts";
+import type { BrokerConfig } from "../config/broker_config.ts";
+import type { LogOutput } from "../lib/log_output.ts";
+import { applicableValues } from "../broker/configs/broker_changes.ts";
+
+/** The name under which those of all nodes are stored. */
+const ALL_NODES = "";
+
+/** Whether changed configs, by their keys in an image, concern a node. */
+export function concernNode(changed: { has(key: string): boolean }, nodeId: number): boolean {
+  return [ALL_NODES, String(nodeId)].some((name) =>
+    changed.has(configResourceKey(ConfigResourceType.BROKER, name))
+  );
+}
+
+export function applyStoredConfigs(
+  config: BrokerConfig,
+  image: MetadataImage,
+  nodeId: number,
+): void {
+  const stored = (name: string) => configsOf(image, ConfigResourceType.BROKER, name);
+  config.setDynamic(
+    applicableValues(stored(ALL_NODES), false),
+    applicableValues(stored(String(nodeId)), true),
+  );
+}
+
+/**
+ * Warns if the stored minimum differs from the one in the configuration file. Unlike other dynamic configs, the
+ * cluster stores this one automatically when it first starts, so the operator may not know that it exists.
+ */
+export function warnIfMinIsrOverridden(config: BrokerConfig, logger: LogOutput): void {
+  const text = config.given.get("min.insync.replicas");
+  const effective = config.number("min.insync.replicas");
+  if (text === undefined || Number(text) === effective) return;
+  const configured = Number(text);
+  logger.warn("min.insync.replicas in the configuration is overridden by the cluster-wide value", {
+    configured,
+    effective,
+    remedy: `run "takhin cluster set-min-isr ${configured}", or update the configuration`,
+  });
+}

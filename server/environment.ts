@@ -1,0 +1,30 @@
+/** What a node meets outside itself, as parameters: tests have their own. */
+import type { Clock } from "../lib/clock.ts";
+import type { FileSystem } from "../lib/files.ts";
+import type { LogAreas } from "../lib/log_areas.ts";
+import type { RootLog } from "../lib/log_output.ts";
+import type { Random } from "../lib/random.ts";
+import type { Connect, Listen } from "../lib/sockets.ts";
+import type { LogArea } from "../broker/configs/loggers.ts";
+import type { Mount } from "./host/http_service.ts";
+import type { OpenSchemaValidator } from "./host/schema_validator.ts";
+
+export interface World {
+  readonly files: FileSystem;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: RootLog;
+  /** The same log, for what belongs to one area of the node. */
+  readonly areas: LogAreas<LogArea>;
+  /** The machine's own network unless given. */
+  readonly listen?: Listen;
+  readonly connect?: Connect;
+  /** Where HTTP is served unless the config says; if that cannot be had, it is not. */
+  readonly httpAddress?: string;
+  /** What is served there beside metrics and health. */
+  readonly mounts?: readonly Mount[];
+  /** What knows of schemas, for topics that ask for them. */
+  readonly openSchemaValidator?: OpenSchemaValidator;
+  /** Called when the node's folders are not used any more. */
+  readonly onReleased?: () => void;
+}

@@ -1,0 +1,103 @@
+/**
+ * Checks the reads of HTTP and gRPC callers. Every route gets its records through a connection that is wrapped
+ * here, whichever broker leads the partition, so a route that does not apply `takhin.mask.fields` cannot read a
+ * masked topic (ADR 19).
+ */
+import { SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
+import { appliesToTopic, masksForRole } from "../../config/mask_fields.ts";
+import type { PeerConnection } from "../../peers/peer_connections.ts";
+import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import { Produce } from "../../protocol/messages/00_produce.ts";
+import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
+import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
+import { SurfaceAudit } from "../audit/http_audit.ts";
+import type { Services } from "../../broker/services.ts";
+import type { Asker } from "./caller.ts";
+import { explainDecryptionFailures } from "./decryption_failures.ts";
+import { ReadDeniedError } from "./read_denied.ts";
+
+export interface FetchGuardOptions {
+  readonly services: Services;
+  readonly asker: Asker;
+  /** True only for code that masks every record before it leaves the node. */
+  readonly appliesMasks: boolean;
+}
+
+export class FetchGuard implements PeerConnection {
+  constructor(
+    private readonly connection: PeerConnection,
+    private readonly options: FetchGuardOptions,
+  ) {}
+
+  get isClosed(): boolean {
+    return this.connection.isClosed;
+  }
+
+  async request<Q extends Fields, S extends Fields>(
+    api: Api<Q, S>,
+    version: number,
+    body: Draft<Message<Q>>,
+  ): Promise<Decoded<Message<S>>> {
+    const { services, asker, appliesMasks } = this.options;
+    if (!appliesMasks && (api.key === Fetch.key || api.key === ShareFetch.key)) {
+      this.requireUnmasked(api.key, body as Draft<typeof Fetch.request>);
+    }
+    if (api.key === Produce.key) {
+      this.requireSchemasUntouched(body as Draft<typeof Produce.request>);
+    }
+    const response = await this.connection.request(api, version, body);
+    return explainDecryptionFailures(services, asker, api.key, response);
+  }
+
+  private requireUnmasked(apiKey: number, request: Draft<typeof Fetch.request>): void {
+    const { services: { config, image }, asker } = this.options;
+    const masks = masksForRole(config, asker.role);
+    if (masks.length === 0) return;
+    // A session returns records of topics that the request does not name.
+    if (apiKey !== Fetch.key || (request.sessionId ?? 0) !== 0) {
+      throw new ReadDeniedError(
+        "Fetch sessions are not available while takhin.mask.fields is set.",
+      );
+    }
+    // The version decides whether the name or the ID is sent, so both are checked.
+    for (const { topic = "", topicId = ZERO_UUID } of request.topics ?? []) {
+      const nameOfId = topicId === ZERO_UUID ? "" : image.topicsById.get(topicId)?.name;
+      // The leader may know a topic that this node's metadata does not have yet.
+      if (nameOfId === undefined) throw new KafkaError("UNKNOWN_TOPIC_ID");
+      for (const name of [topic, nameOfId]) {
+        if (name !== "" && masks.some((mask) => appliesToTopic(mask, name))) {
+          this.logDenial("Fetch", "READ", name);
+          throw ReadDeniedError.masked(`Topic ${name}`);
+        }
+      }
+    }
+  }
+
+  /** A record in the registry's topic can replace a schema, and so rename a masked field. */
+  private requireSchemasUntouched({ topicData = [] }: Draft<typeof Produce.request>): void {
+    const { services: { config, image }, asker } = this.options;
+    const schemasId = image.topicsByName.get(SCHEMAS_TOPIC)?.id;
+    const isTarget = topicData.some(({ name, topicId }) =>
+      name === SCHEMAS_TOPIC || (schemasId !== undefined && topicId === schemasId)
+    );
+    if (!isTarget || masksForRole(config, asker.role).length === 0) return;
+    this.logDenial("Produce", "WRITE", SCHEMAS_TOPIC);
+    throw new ReadDeniedError(
+      `Writing to ${SCHEMAS_TOPIC} could bypass takhin.mask.fields. Use the schema registry's API, ` +
+        "or a role that takhin.mask.exempt.role exempts.",
+    );
+  }
+
+  private logDenial(request: string, operation: string, topic: string): void {
+    const { services, asker } = this.options;
+    const resource = `Topic:${topic}`;
+    new SurfaceAudit(services, asker)
+      .denied(request, { operation, resource, rule: "takhin.mask.fields" });
+  }
+
+  close(): void {
+    this.connection.close();
+  }
+}

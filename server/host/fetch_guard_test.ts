@@ -1,0 +1,47 @@
+import { fetchBatches } from "../../client/fetch.ts";
+import { assertEquals, assertRejects } from "../../lib/assert.ts";
+import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { ANONYMOUS } from "../../security/principal.ts";
+import { type Asker, ReadDeniedError } from "../service_host.ts";
+import { TestCluster } from "../../broker/testing/test_cluster.ts";
+
+const CALLER: Asker = {
+  principal: ANONYMOUS,
+  role: "write",
+  host: "127.0.0.1",
+  port: 1,
+  clientId: "http",
+};
+
+Deno.test("fetch guard: a masked topic needs a masking client, by name or ID and on every broker", async () => {
+  const configs = { "takhin.mask.fields": "orders:email", "takhin.mask.exempt.role": "admin" };
+  await using cluster = await TestCluster.start(2, () => configs);
+  const { surface } = cluster.nodes[0].broker!;
+  using exempt = surface.clientOf({ ...CALLER, role: "admin" });
+  using masking = surface.clientOf(CALLER, { appliesMasks: true });
+  using plain = surface.clientOf(CALLER);
+  await exempt.ask(CreateTopics, {
+    topics: ["orders", "other"].map((name) => ({ name, numPartitions: 2, replicationFactor: 1 })),
+  });
+  const allowed = [[exempt, "orders"], [masking, "orders"], [plain, "other"]] as const;
+  for (const [client, topic] of allowed) {
+    for (const partition of [0, 1]) {
+      const read = () => fetchBatches(client, topic, new Map([[partition, 0]]), { maxWaitMs: 0 });
+      assertEquals((await client.retrying(read)).size, 1);
+    }
+  }
+  const { topicId } = await plain.topic("orders");
+  const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }];
+  const requests = [
+    [{ topics: [{ topic: "orders", partitions }] }, 12],
+    [{ topics: [{ topicId, partitions }] }, undefined],
+    [{ topics: [{ topic: "other", topicId, partitions }] }, undefined],
+    [{ topics: [], sessionId: 7, sessionEpoch: 1 }, undefined],
+  ] as const;
+  for (const node of await plain.nodes()) {
+    for (const [request, version] of requests) {
+      await assertRejects(() => plain.askNode(node, Fetch, request, version), ReadDeniedError);
+    }
+  }
+});

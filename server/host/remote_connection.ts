@@ -1,0 +1,116 @@
+/**
+ * A connection to another node in the name of somebody who is known here only: rights, quotas and audit are
+ * applied on this side, and the other node is asked as by this one.
+ */
+import { ConnectionError } from "../../peers/connection.ts";
+import type { PeerConnection } from "../../peers/peer_connections.ts";
+import { completed } from "../../protocol/codec/complete.ts";
+import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
+import { Produce } from "../../protocol/messages/00_produce.ts";
+import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import { failed, throttled } from "../../broker/answer.ts";
+import type { RequestContext } from "../../broker/api_handler.ts";
+import { apiEntry, protectedHandler } from "../../broker/api_table.ts";
+import type { Client } from "../../broker/network/client.ts";
+import { messageBytes } from "../../broker/network/response.ts";
+import { RequestThrottle } from "../../broker/quotas/request_throttle.ts";
+import type { Services } from "../../broker/services.ts";
+import { whileMuted } from "./local_connection.ts";
+
+export interface RemoteConnectionOptions {
+  readonly connection: PeerConnection;
+  /** Takes the connection back, to be used again. */
+  readonly release: (connection: PeerConnection) => void;
+  readonly client: () => Client;
+  readonly services: Services;
+}
+
+export class RemoteConnection implements PeerConnection {
+  constructor(private readonly options: RemoteConnectionOptions) {}
+
+  private underWay = 0;
+  private isOver = false;
+
+  get isClosed(): boolean {
+    return this.isOver || this.options.connection.isClosed;
+  }
+
+  async request<Q extends Fields, S extends Fields>(
+    api: Api<Q, S>,
+    version: number,
+    body: Draft<Message<Q>>,
+  ): Promise<Decoded<Message<S>>> {
+    if (this.isOver) throw new ConnectionError("the connection is closed");
+    const { connection, services } = this.options;
+    const client = this.options.client();
+    const { handler: own } = apiEntry(api.key)!;
+    const request = completed(api.request, body);
+    const throttle = this.throttleOf(api, version, request as Draft<Message>, client);
+    const context: RequestContext = {
+      services,
+      client,
+      clientId: client.clientId,
+      version,
+      throttle,
+      isElsewhere: true,
+    };
+    const handler = protectedHandler({
+      ...own,
+      handle: async (request) => {
+        this.underWay++;
+        try {
+          const wanted = throttle === null ? request : withinQuota(api, request, throttle);
+          const answer = await connection.request(api, version, wanted as Draft<Message<Q>>);
+          if (api.key === Fetch.key) {
+            throttle?.fetchedElsewhere(messageBytes(api.response, version, answer));
+          }
+          return answer;
+        } finally {
+          this.underWay--;
+        }
+      },
+    });
+    let answer: Draft<Message> | null;
+    try {
+      const answering = handler.handle(request, context);
+      throttle?.handled();
+      answer = await answering;
+    } catch (error) {
+      if (connection.isClosed) throw error;
+      answer = failed(handler, error, request, context);
+    }
+    if (throttle !== null) answer = throttled(own, throttle, answer);
+    await whileMuted(client, services.clock);
+    return completed(api.response, (answer ?? {}) as Draft<Message<S>>);
+  }
+
+  /** The quotas of whoever asks; null where there are none, and for the node itself. */
+  private throttleOf(
+    { key, request: message }: Api,
+    version: number,
+    request: Draft<Message>,
+    client: Client,
+  ): RequestThrottle | null {
+    const { quotas, clock } = this.options.services;
+    if (!quotas.areEnabled || client.isNode) return null;
+    // The size of others does not count.
+    const bytes = key === Produce.key ? messageBytes(message, version, request) : 0;
+    return new RequestThrottle(quotas, client, client.clientId, bytes, clock);
+  }
+
+  close(): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    const { connection, release } = this.options;
+    // What is still asked would hold up whoever comes next.
+    if (this.underWay > 0) connection.close();
+    else release(connection);
+  }
+}
+
+/** A fetch asks for no more than its client may have at once. */
+function withinQuota<T extends object>({ key }: Api, request: T, throttle: RequestThrottle): T {
+  if (key !== Fetch.key) return request;
+  const { maxBytes } = request as { maxBytes?: number };
+  return { ...request, maxBytes: Math.min(maxBytes!, throttle.fetchBytesMax) };
+}

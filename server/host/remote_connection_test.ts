@@ -1,0 +1,64 @@
+/** Somebody who asks one node by HTTP for what another one has. */
+import { requireNoError } from "../../client/cluster.ts";
+import { assert, assertEquals } from "../../lib/assert.ts";
+import { Produce } from "../../protocol/messages/00_produce.ts";
+import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { AlterClientQuotas } from "../../protocol/messages/49_alter_client_quotas.ts";
+import { userNamed } from "../../security/principal.ts";
+import { batchOfSize } from "../../broker/testing/records.ts";
+import { TestCluster } from "../../broker/testing/test_cluster.ts";
+
+const TOPIC = "orders";
+/** Only the current second counts, so that nobody waits for long. */
+const WINDOWS = { "quota.window.num": "2" };
+const BYTES_PER_SECOND = 1_000;
+/** So much in a second is too much, by a little. */
+const BATCH_BYTES = 1_050;
+
+Deno.test("quotas count for what is asked of one node and done by another", async () => {
+  await using cluster = await TestCluster.start(2, () => WINDOWS);
+  const { surface } = cluster.nodes[0].broker!;
+  using node = surface.ownClient("test");
+  const assignments = [{ partitionIndex: 0, brokerIds: [2] }];
+  await node.retrying(async () => {
+    const topic = { name: TOPIC, numPartitions: -1, replicationFactor: -1, assignments };
+    const { topics } = await node.ask(CreateTopics, { topics: [topic], timeoutMs: 10_000 });
+    requireNoError(topics[0].errorCode, topics[0].errorMessage);
+  });
+  const { entries } = await node.ask(AlterClientQuotas, {
+    entries: [{
+      entity: [{ entityType: "user", entityName: "bob" }],
+      ops: ["producer_byte_rate", "consumer_byte_rate"].map((key) => ({
+        key,
+        value: BYTES_PER_SECOND,
+      })),
+    }],
+  });
+  requireNoError(entries[0].errorCode);
+  const asked = { role: "admin", host: "127.0.0.1", port: 1, clientId: "console" } as const;
+  using bob = surface.clientOf({ ...asked, principal: userNamed("bob") });
+  using alice = surface.clientOf({ ...asked, principal: userNamed("alice") });
+  const { topicId } = await bob.retrying(() => bob.topic(TOPIC));
+  const partitionData = [{ index: 0, records: batchOfSize(BATCH_BYTES) }];
+  const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 }];
+  for (const [client, isThrottled] of [[alice, false], [bob, true]] as const) {
+    const written = await client.retrying(async () => {
+      const answer = await client.askLeader(TOPIC, 0, Produce, {
+        acks: -1,
+        timeoutMs: 10_000,
+        topicData: [{ name: TOPIC, topicId, partitionData }],
+      });
+      requireNoError(answer.responses[0].partitionResponses[0].errorCode);
+      return answer;
+    });
+    assertEquals(written.throttleTimeMs > 0, isThrottled);
+    const read = await client.askLeader(TOPIC, 0, Fetch, {
+      sessionEpoch: -1,
+      maxBytes: 1_000_000,
+      topics: [{ topic: TOPIC, topicId, partitions }],
+    });
+    assert(read.responses[0].partitions[0].records !== null);
+    assertEquals(read.throttleTimeMs > 0, isThrottled);
+  }
+});

@@ -1,0 +1,98 @@
+/** What each role may ask: what is not listed here is for `admin`. */
+import { KafkaError } from "../../protocol/errors.ts";
+import { Produce } from "../../protocol/messages/00_produce.ts";
+import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
+import { Metadata } from "../../protocol/messages/03_metadata.ts";
+import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
+import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
+import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
+import { JoinGroup } from "../../protocol/messages/11_join_group.ts";
+import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
+import { LeaveGroup } from "../../protocol/messages/13_leave_group.ts";
+import { SyncGroup } from "../../protocol/messages/14_sync_group.ts";
+import { DescribeGroups } from "../../protocol/messages/15_describe_groups.ts";
+import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
+import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
+import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
+import { OffsetForLeaderEpoch } from "../../protocol/messages/23_offset_for_leader_epoch.ts";
+import { AddPartitionsToTxn } from "../../protocol/messages/24_add_partitions_to_txn.ts";
+import { AddOffsetsToTxn } from "../../protocol/messages/25_add_offsets_to_txn.ts";
+import { EndTxn } from "../../protocol/messages/26_end_txn.ts";
+import { TxnOffsetCommit } from "../../protocol/messages/28_txn_offset_commit.ts";
+import { DescribeAcls } from "../../protocol/messages/29_describe_acls.ts";
+import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
+import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts";
+import { ListPartitionReassignments } from "../../protocol/messages/46_list_partition_reassignments.ts";
+import { DescribeClientQuotas } from "../../protocol/messages/48_describe_client_quotas.ts";
+import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
+import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
+import { DescribeProducers } from "../../protocol/messages/61_describe_producers.ts";
+import { DescribeTransactions } from "../../protocol/messages/65_describe_transactions.ts";
+import { ListTransactions } from "../../protocol/messages/66_list_transactions.ts";
+import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
+import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
+import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
+import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
+import type { Api } from "../../protocol/schema/schema.ts";
+import { includes, type Role } from "./caller.ts";
+
+const MAY: Readonly<Record<Exclude<Role, "admin">, readonly { readonly key: number }[]>> = {
+  view: [
+    ListOffsets,
+    Metadata,
+    OffsetFetch,
+    FindCoordinator,
+    DescribeGroups,
+    ListGroups,
+    ApiVersions,
+    OffsetForLeaderEpoch,
+    DescribeAcls,
+    DescribeConfigs,
+    DescribeLogDirs,
+    ListPartitionReassignments,
+    DescribeClientQuotas,
+    DescribeQuorum,
+    DescribeCluster,
+    DescribeProducers,
+    DescribeTransactions,
+    ListTransactions,
+    ConsumerGroupDescribe,
+    ListConfigResources,
+    DescribeTopicPartitions,
+  ],
+  // Who reads as a member of a group changes nothing but what this group does.
+  read: [Fetch, JoinGroup, Heartbeat, LeaveGroup, SyncGroup, ConsumerGroupHeartbeat],
+  write: [
+    Produce,
+    OffsetCommit,
+    InitProducerId,
+    AddPartitionsToTxn,
+    AddOffsetsToTxn,
+    EndTxn,
+    TxnOffsetCommit,
+  ],
+};
+
+const byKey = new Map(
+  Object.entries(MAY).flatMap(([role, apis]) => apis.map(({ key }) => [key, role as Role])),
+);
+
+/** The least role that may ask this. */
+function roleFor({ key }: Api, body: object): Role {
+  // It may make a topic.
+  if (key === Metadata.key && "allowAutoTopicCreation" in body && body.allowAutoTopicCreation) {
+    return "write";
+  }
+  return byKey.get(key) ?? "admin";
+}
+
+/** Throws CLUSTER_AUTHORIZATION_FAILED where the role does not allow this, whatever other rights do. */
+export function requireRole(role: Role, api: Api, body: object): void {
+  const needed = roleFor(api, body);
+  if (includes(role, needed)) return;
+  throw new KafkaError(
+    "CLUSTER_AUTHORIZATION_FAILED",
+    `This needs the role "${needed}"; the key that was used has "${role}"`,
+  );
+}

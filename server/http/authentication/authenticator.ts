@@ -1,0 +1,289 @@
+/**
+ * Who somebody is that comes by HTTP, and whether he may come at all: by an API key, by one of the cluster's own
+ * logins, by a certificate, or because he is on the node's own machine.
+ */
+import { apiKeyConfig } from "../../../config/api_keys.ts";
+import type { BrokerConfig } from "../../../config/broker_config.ts";
+import type { Clock, Timer } from "../../../lib/clock.ts";
+import type { Random } from "../../../lib/random.ts";
+import { ApiKeyError, holderOf, type KeyHolder } from "../../../security/api_keys.ts";
+import type { DirectLogins } from "../../../security/direct_logins.ts";
+import { ANONYMOUS, type Principal, principalText } from "../../../security/principal.ts";
+import { REVOCATION_GRACE_MS, Revocations, validityCheck } from "../../../security/revocations.ts";
+import {
+  LoginRefusedError,
+  type Proven,
+  type RevocationCheck,
+} from "../../../security/sasl/exchange.ts";
+import { TooManyLoginsError } from "../../../security/sasl/hash_queue.ts";
+import type { LoginLog } from "../../../broker/login/login_log.ts";
+import { Client } from "../../../broker/network/client.ts";
+import type { Asker, Role } from "../../host/caller.ts";
+import { cookiesOf, type Credentials, CredentialsError, credentialsOf } from "./credentials.ts";
+import { HTTP_LISTENER } from "../https_listeners.ts";
+import { LoginThrottle } from "./login_throttle.ts";
+import { PasswordCache } from "./password_cache.ts";
+import type { Exchange, Place, Visitor } from "../request_origin.ts";
+import { refusal } from "../responses.ts";
+import { Sessions } from "./sessions.ts";
+import type { StoredKeys } from "./stored_api_keys.ts";
+
+/** How long the log need not tell again that somebody came, and of how many it is remembered. */
+const TOLD_MS = 10 * 60 * 1000;
+const TOLD_MAX = 1_000;
+
+/** How long a client had better wait that asks for too much, in seconds. */
+const RETRY_S = 5;
+
+export interface AdmissionOptions {
+  readonly config: BrokerConfig;
+  readonly nodeId: number;
+  /** Whether access rights count. */
+  readonly hasRights: boolean;
+  /** Where API keys are looked up while the configuration does not have the cluster's yet. */
+  readonly storedKeys: StoredKeys;
+  readonly isStarting: () => boolean;
+  readonly logins: DirectLogins;
+  readonly log: LoginLog;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** Who somebody has proved to be. */
+export interface Identity {
+  readonly principal: Principal;
+  readonly role: Role;
+  /** Covers expiry as well. */
+  readonly revocation: RevocationCheck;
+}
+
+const isRefusal = (error: unknown): error is Error =>
+  error instanceof LoginRefusedError || error instanceof ApiKeyError ||
+  error instanceof CredentialsError;
+
+export class Admission {
+  readonly sessions: Sessions;
+  private readonly throttle: LoginThrottle;
+  private readonly passwords: PasswordCache;
+  private readonly revocations: Revocations;
+  /** Logins that are being checked: who shows the same at the same time waits for one check. */
+  private readonly checking = new Map<string, Promise<Proven>>();
+  /** Who came last, and when that was told. */
+  private readonly told = new Map<string, number>();
+
+  constructor(readonly options: AdmissionOptions) {
+    const { config, clock, random } = options;
+    const failureDelayMs = () => config.number("connection.failed.authentication.delay.ms");
+    this.sessions = new Sessions({ clock, random });
+    this.throttle = new LoginThrottle(clock, failureDelayMs);
+    this.passwords = new PasswordCache(clock, random);
+    this.revocations = new Revocations(clock);
+  }
+
+  /** Whether somebody may do everything without saying who he is. */
+  isOpenTo({ isLocal }: Visitor): boolean {
+    const { config, hasRights } = this.options;
+    const needed = config.text("takhin.http.auth");
+    return needed === "none" || (needed === "remote" && isLocal && !hasRights);
+  }
+
+  /** Who makes a request; or the answer that refuses it. The request is aborted if its credential is revoked. */
+  async admit(
+    request: Request,
+    { visitor, exchange }: Pick<Place, "visitor" | "exchange">,
+  ): Promise<Asker | Response> {
+    let identity: Identity | null;
+    try {
+      const credentials = credentialsOf(request.headers, this.options.nodeId);
+      identity = credentials === null ? null : await this.identify(credentials, visitor);
+      identity ??= this.byCertificate(visitor);
+    } catch (error) {
+      return await this.refused(request, visitor, error);
+    }
+    if (identity === null && !this.isOpenTo(visitor)) {
+      return unauthorized(request, "This needs a login: an API key, or a user with his password.");
+    }
+    visitor.onAuthenticated?.();
+    if (identity !== null && exchange !== undefined) this.abortOnRevocation(identity, exchange);
+    const { host, port } = visitor;
+    return { ...identity ?? { principal: ANONYMOUS, role: "admin" }, host, port, clientId: "http" };
+  }
+
+  /**
+   * Routes end their streams with an error of their own protocol (`Surface.watchAccess`). This ends the rest:
+   * routes that do not, clients that have stopped reading, and uploads.
+   */
+  private abortOnRevocation({ revocation }: Identity, exchange: Exchange): void {
+    let grace: Timer | null = null;
+    const unwatch = this.revocations.watch(revocation, () => {
+      grace = this.options.clock.schedule(REVOCATION_GRACE_MS, () => exchange.abort());
+    });
+    void exchange.ended.then(() => {
+      unwatch();
+      grace?.cancel();
+    });
+  }
+
+  /** A connection can outlast the certificate that was valid at its handshake. */
+  private byCertificate({ principal }: Visitor): Identity | null {
+    if (principal === null) return null;
+    const expiresMs = principal.certificateExpiresMs ?? null;
+    const revocation = validityCheck(undefined, expiresMs, this.options.clock);
+    if (revocation() !== null) throw new CredentialsError("the client certificate has expired");
+    return { principal, role: "admin", revocation };
+  }
+
+  /** Null for what does not count, as if nothing was shown. Throws where `isRefusal` is true of the error. */
+  async identify(credentials: Credentials, visitor: Visitor): Promise<Identity | null> {
+    const { logins } = this.options;
+    switch (credentials.kind) {
+      case "key":
+        return await this.byKey(credentials.key, credentials.isCookie, visitor);
+      case "session": {
+        const session = this.sessions.find(credentials.id);
+        return session && { ...session, role: "admin" };
+      }
+      case "password":
+        // Where nobody has a password, programs may have one all the same.
+        if (!logins.takePasswords && this.isOpenTo(visitor)) return null;
+        return this.asUser(await this.byPassword(credentials, visitor), "password", visitor);
+      case "token":
+        if (!logins.takeTokens && this.isOpenTo(visitor)) return null;
+        return this.asUser(await this.byToken(credentials.token, visitor), "token", visitor);
+    }
+  }
+
+  /** Ends the browser session, and the streams that were opened with its cookies. */
+  async logOut(request: Request, { host }: Visitor): Promise<void> {
+    const { key, sessionId } = cookiesOf(request.headers, this.options.nodeId);
+    if (sessionId !== null) this.sessions.end(sessionId);
+    const holder = key === null ? null : await this.cookieKeyHolder(key);
+    if (holder !== null) this.sessions.endKeyCookie(host, holder.name);
+  }
+
+  /** Throws `ApiKeyError`. */
+  private async keyHolder(key: string): Promise<KeyHolder> {
+    const { config, clock, storedKeys, isStarting } = this.options;
+    const stored = isStarting() ? await storedKeys.get() : null;
+    const valueOf = (name: string) =>
+      config.value(apiKeyConfig(name)) ?? (isStarting() ? stored?.get(name) : null) ?? null;
+    return holderOf(key, valueOf, clock.now());
+  }
+
+  /** Null for an invalid key: a browser goes on sending what it was given once. */
+  private async cookieKeyHolder(key: string): Promise<KeyHolder | null> {
+    try {
+      return await this.keyHolder(key);
+    } catch (error) {
+      if (error instanceof ApiKeyError) return null;
+      throw error;
+    }
+  }
+
+  private async byKey(key: string, isCookie: boolean, visitor: Visitor): Promise<Identity | null> {
+    const holder = await (isCookie ? this.cookieKeyHolder(key) : this.keyHolder(key));
+    if (holder === null) return null;
+    const { name, principal, role, expiresMs } = holder;
+    const logout = isCookie ? this.sessions.keyCookieLogout(visitor.host, name) : null;
+    const check = () => logout?.() ?? holder.revocation();
+    this.tell(principal, "API key", visitor);
+    return { principal, role, revocation: validityCheck(check, expiresMs, this.options.clock) };
+  }
+
+  private async byPassword(
+    { user, password }: { readonly user: string; readonly password: string },
+    { host }: Visitor,
+  ): Promise<Proven> {
+    const { logins } = this.options;
+    const cached = this.passwords.find(host, user, password);
+    if (cached !== null) return cached;
+    const proven = await this.shared([host, user, password], () => {
+      const check = () => logins.logIn(user, password);
+      return this.throttle.password(host, user, logins.hasUser(user), check);
+    });
+    this.passwords.add(host, user, password, proven);
+    return proven;
+  }
+
+  private byToken(token: string, { host }: Visitor): Promise<Proven> {
+    return this.shared([host, token], async () => {
+      try {
+        return await this.options.logins.token(token);
+      } catch (error) {
+        if (isRefusal(error)) await this.throttle.rejection(host);
+        throw error;
+      }
+    });
+  }
+
+  private shared(shown: readonly string[], check: () => Promise<Proven>): Promise<Proven> {
+    const key = JSON.stringify(shown);
+    let checking = this.checking.get(key);
+    if (checking === undefined) {
+      this.checking.set(key, checking = check());
+      const end = () => void this.checking.delete(key);
+      checking.then(end, end);
+    }
+    return checking;
+  }
+
+  /** Users have the rights that ACLs give them, and no role that limits these. */
+  private asUser(proven: Proven, how: string, visitor: Visitor): Identity {
+    const revocation = validityCheck(proven.revocation, proven.expiresMs, this.options.clock);
+    // The credential may have been revoked while it was being checked.
+    const reason = revocation();
+    if (reason !== null) throw new LoginRefusedError(reason);
+    this.tell(proven.principal, how, visitor);
+    return { principal: proven.principal, role: "admin", revocation };
+  }
+
+  private clientOf({ host, port }: Visitor, principal = ANONYMOUS): Client {
+    const client = new Client(host, port, HTTP_LISTENER, "broker");
+    client.identify(principal);
+    return client;
+  }
+
+  /** Each request shows who makes it: the log has it now and then. */
+  private tell(principal: Principal, how: string, visitor: Visitor): void {
+    const key = `${visitor.host} ${principalText(principal)}`;
+    const nowMs = this.options.clock.monotonic();
+    if (nowMs - (this.told.get(key) ?? -Infinity) < TOLD_MS) return;
+    this.told.delete(key);
+    if (this.told.size >= TOLD_MAX) this.told.delete(this.told.keys().next().value!);
+    this.told.set(key, nowMs);
+    this.options.log.loggedIn(this.clientOf(visitor, principal), how);
+  }
+
+  /** The answer to somebody whose login failed, after a while. Throws what is no refusal. */
+  async refused(request: Request, visitor: Visitor, error: unknown): Promise<Response> {
+    const { log } = this.options;
+    try {
+      if (!isRefusal(error)) throw error;
+      // A login that failed has waited already.
+      if (!(error instanceof LoginRefusedError)) await this.throttle.rejection(visitor.host);
+      log.refused(this.clientOf(visitor), "HTTP", error.message);
+      const message = error instanceof LoginRefusedError
+        ? error.told ?? "The login is not valid."
+        : `${error.message}.`;
+      return unauthorized(request, message);
+    } catch (other) {
+      if (!(other instanceof TooManyLoginsError)) throw other;
+      log.refused(this.clientOf(visitor), "HTTP", other.message);
+      return refusal(429, other.message, { "retry-after": String(RETRY_S) });
+    }
+  }
+}
+
+/** Browsers ask for a password themselves where Basic is offered: not while a page asks for it. */
+function unauthorized({ headers }: Request, message: string): Response {
+  const isOfPage = (headers.get("sec-fetch-mode") ?? "navigate") !== "navigate";
+  const offers = isOfPage ? [] : ['Basic realm="takhin", charset="UTF-8"'];
+  return refusal(
+    401,
+    message,
+    [...offers, 'Bearer realm="takhin"'].map((offer) => [
+      "www-authenticate",
+      offer,
+    ]),
+  );
+}

@@ -1,0 +1,80 @@
+/**
+ * Limits password guessing by address, across user names. An address's attempts are checked one at a time, and each
+ * failure delays the next. Users take turns, and unknown names have a queue of their own, so a client that guesses
+ * cannot fill the queue of a valid user behind the same address.
+ */
+import { type Clock, pause } from "../../../lib/clock.ts";
+import { OneAtATime } from "../../../lib/one_at_a_time.ts";
+import { TooManyLoginsError } from "../../../security/sasl/hash_queue.ts";
+
+/** Of one address: attempts for one user name, and attempts for all unknown names. */
+const ATTEMPTS_MAX = 50;
+
+/** Of one address: existing users with an attempt in progress. */
+const USERS_MAX = 1_000;
+
+/** A bounded queue for each key; an empty one is deleted. */
+class Queues {
+  private readonly queues = new Map<string, { readonly work: OneAtATime; length: number }>();
+
+  constructor(private readonly lengthMax: number) {}
+
+  isFull(key: string): boolean {
+    return (this.queues.get(key)?.length ?? 0) >= this.lengthMax;
+  }
+
+  async run<T>(key: string, work: () => Promise<T>): Promise<T> {
+    if (this.isFull(key)) throw new TooManyLoginsError();
+    let queue = this.queues.get(key);
+    if (queue === undefined) this.queues.set(key, queue = { work: new OneAtATime(), length: 0 });
+    queue.length++;
+    try {
+      return await queue.work.run(work);
+    } finally {
+      if (--queue.length === 0) this.queues.delete(key);
+    }
+  }
+}
+
+export class LoginThrottle {
+  private readonly byUser = new Queues(ATTEMPTS_MAX);
+  private readonly existing = new Queues(USERS_MAX);
+  private readonly unknown = new Queues(ATTEMPTS_MAX);
+
+  constructor(private readonly clock: Clock, private readonly failureDelayMs: () => number) {}
+
+  /** Runs `check` when its turn comes. Rejects as `check` does, or with `TooManyLoginsError`. */
+  password<T>(host: string, user: string, exists: boolean, check: () => Promise<T>): Promise<T> {
+    return this.byUser.run(`${host} ${user}`, async () => {
+      // While unknown names get 429, so do incorrect passwords: the status must not reveal which users exist.
+      const isOverloaded = this.unknown.isFull(host);
+      if (isOverloaded && !exists) {
+        await this.delay();
+        throw new TooManyLoginsError();
+      }
+      try {
+        return await (exists ? this.existing : this.unknown).run(host, () => this.slowly(check));
+      } catch (error) {
+        throw isOverloaded ? new TooManyLoginsError() : error;
+      }
+    });
+  }
+
+  /** Delays the rejection of a credential that cannot be guessed. Rejects with `TooManyLoginsError`. */
+  rejection(host: string): Promise<void> {
+    return this.unknown.run(host, () => this.delay());
+  }
+
+  private async slowly<T>(check: () => Promise<T>): Promise<T> {
+    try {
+      return await check();
+    } catch (error) {
+      await this.delay();
+      throw error;
+    }
+  }
+
+  private delay(): Promise<void> {
+    return pause(this.clock, this.failureDelayMs());
+  }
+}

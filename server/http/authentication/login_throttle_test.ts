@@ -1,0 +1,39 @@
+import { assertEquals } from "../../../lib/assert.ts";
+import { ManualClock } from "../../../lib/clock.ts";
+import { SeededRandom } from "../../../lib/random.ts";
+import { userNamed } from "../../../security/principal.ts";
+import { settle } from "../../../broker/testing/test_connection.ts";
+import { LoginThrottle } from "./login_throttle.ts";
+import { PasswordCache } from "./password_cache.ts";
+
+const DELAY_MS = 100;
+
+Deno.test("login throttle: an address gets one guess per delay, and users take turns", async () => {
+  const clock = new ManualClock();
+  const throttle = new LoginThrottle(clock, () => DELAY_MS);
+  const checked: string[] = [];
+  const guess = (host: string, user: string) =>
+    throttle.password(host, user, true, () => {
+      checked.push(`${host} ${user}`);
+      return Promise.reject(new Error("incorrect"));
+    }).catch(() => {});
+  for (let i = 0; i < 100; i++) guess("a", "admin");
+  for (const [host, user] of [["a", "alice"], ["a", "bob"], ["b", "admin"]]) guess(host, user);
+  for (const expected of [["a admin", "b admin"], ["a alice"], ["a bob"], ["a admin"]]) {
+    await settle();
+    assertEquals(checked.splice(0), expected);
+    clock.advance(DELAY_MS);
+  }
+});
+
+Deno.test("password cache: it answers a limited number of guesses, and only at the same address", () => {
+  const clock = new ManualClock();
+  const cache = new PasswordCache(clock, new SeededRandom(1));
+  const proven = { principal: userNamed("alice"), expiresMs: null };
+  cache.add("a", "alice", "p", proven);
+  assertEquals([cache.find("a", "alice", "p"), cache.find("b", "alice", "p")], [proven, null]);
+  for (let i = 0; i < 1_000; i++) assertEquals(cache.find("a", "alice", `guess-${i}`), null);
+  assertEquals(cache.find("a", "alice", "p"), null);
+  clock.advance(100);
+  assertEquals(cache.find("a", "alice", "p"), proven);
+});

@@ -1,0 +1,50 @@
+/** Who may read the node's own routes, metrics and health, and who may see names in them. */
+import { javaAddress } from "../../../lib/ip_address.ts";
+import { AclOperation, CLUSTER_NAME, ResourceType } from "../../../security/acl.ts";
+import type { Authorizer } from "../../../security/authorizer.ts";
+import type { Admission } from "./authenticator.ts";
+import type { HttpHandler, HttpRoutes } from "../http_server.ts";
+import type { Place } from "../request_origin.ts";
+
+/** What those ask who only want to know whether a node is there: load balancers, and who starts it anew. */
+const FOR_ALL = ["/health/live", "/health/ready", "/health/in-sync"];
+
+/** Unless `showsNames` is true, the response must not name a topic, a group or a user. */
+export type ViewerHandler = (
+  request: Request,
+  place: Place,
+  showsNames: boolean,
+) => Response | Promise<Response>;
+
+export interface ViewerRoutes {
+  readonly authorizer: Authorizer | null;
+  readonly handlers: ReadonlyMap<string, ViewerHandler>;
+}
+
+/**
+ * Requires authentication if `takhin.http.auth` is `required`. With an authorizer, names are shown only to
+ * principals that may describe the cluster, for whom DescribeLogDirs and ListGroups list all names too.
+ */
+export function forViewers(
+  { authorizer, handlers }: ViewerRoutes,
+  admission: Admission,
+): HttpRoutes {
+  const { config } = admission.options;
+  const guarded = (handler: ViewerHandler): HttpHandler => async (request, place) => {
+    const isRequired = config.text("takhin.http.auth") === "required";
+    if (!isRequired && authorizer === null) return await handler(request, place, true);
+    const asker = await admission.admit(request, place);
+    if (asker instanceof Response) return isRequired ? asker : await handler(request, place, false);
+    const showsNames = authorizer?.rightsOf(asker.principal, javaAddress(asker.host))
+      .permits(AclOperation.DESCRIBE, ResourceType.CLUSTER, CLUSTER_NAME) ?? true;
+    return await handler(request, place, showsNames);
+  };
+  const open = (handler: ViewerHandler): HttpHandler => (request, place) =>
+    handler(request, place, false);
+  return new Map(
+    Array.from(handlers, ([path, handler]) => [
+      path,
+      FOR_ALL.includes(path) ? open(handler) : guarded(handler),
+    ]),
+  );
+}

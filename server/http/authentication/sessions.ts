@@ -1,0 +1,76 @@
+/** Who has logged in with a browser by name and password: the browser keeps an id in place of these. */
+import type { Clock } from "../../../lib/clock.ts";
+import type { Random } from "../../../lib/random.ts";
+import type { Principal } from "../../../security/principal.ts";
+import { validityCheck } from "../../../security/revocations.ts";
+import type { RevocationCheck } from "../../../security/sasl/exchange.ts";
+
+/** How many sessions there may be; the oldest ends for another one. */
+const SESSIONS_MAX = 1_000;
+
+/** How long a session lasts, in milliseconds. */
+const SESSION_MS_MAX = 12 * 60 * 60 * 1000;
+
+const ID_BYTES = 24;
+
+const ENDED = "the session has ended";
+
+interface Session {
+  readonly principal: Principal;
+  /** Covers logout, expiry, and the credential with which the session was started. */
+  readonly revocation: RevocationCheck;
+}
+
+export interface SessionsOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+export class Sessions {
+  private readonly known = new Map<string, Session>();
+  /** Browsers that hold an API key in a cookie, by address and key name. They have no session ID. */
+  private readonly keyCookies = new Map<string, { hasLoggedOut: boolean }>();
+
+  constructor(private readonly options: SessionsOptions) {}
+
+  /** Returns the id. `credential` checks what the user logged in with, including its expiry. */
+  begin(principal: Principal, credential: RevocationCheck): string {
+    const { clock, random } = this.options;
+    const id = random.bytes(ID_BYTES).toHex();
+    if (this.known.size >= SESSIONS_MAX) this.end(this.known.keys().next().value!);
+    const check = () => this.known.has(id) ? credential() : ENDED;
+    const revocation = validityCheck(check, clock.now() + SESSION_MS_MAX, clock);
+    this.known.set(id, { principal, revocation });
+    return id;
+  }
+
+  find(id: string): Session | null {
+    const session = this.known.get(id);
+    if (session?.revocation() === null) return session;
+    this.end(id);
+    return null;
+  }
+
+  end(id: string): void {
+    this.known.delete(id);
+  }
+
+  /** Reports the next logout of a browser at `host` that has this API key in its cookie. */
+  keyCookieLogout(host: string, keyName: string): RevocationCheck {
+    const { keyCookies } = this;
+    const id = `${host} ${keyName}`;
+    const state = keyCookies.get(id) ?? { hasLoggedOut: false };
+    keyCookies.delete(id);
+    if (keyCookies.size >= SESSIONS_MAX) keyCookies.delete(keyCookies.keys().next().value!);
+    keyCookies.set(id, state);
+    return () => state.hasLoggedOut ? ENDED : null;
+  }
+
+  /** Ends the streams that were opened with the cookie. The key itself stays valid. */
+  endKeyCookie(host: string, keyName: string): void {
+    const id = `${host} ${keyName}`;
+    const state = this.keyCookies.get(id);
+    if (state !== undefined) state.hasLoggedOut = true;
+    this.keyCookies.delete(id);
+  }
+}

@@ -1,0 +1,56 @@
+import { applyRecords } from "../../../cluster/image/apply.ts";
+import { ConfigResourceType, EMPTY_IMAGE } from "../../../cluster/image/metadata_image.ts";
+import { apiKeyConfig } from "../../../config/api_keys.ts";
+import { assertEquals, assertRejects } from "../../../lib/assert.ts";
+import { ManualClock } from "../../../lib/clock.ts";
+import { Pacer } from "../../../lib/pacer.ts";
+import { encodeMetadataRecord, metadataRecord } from "../../../protocol/metadata_records/mod.ts";
+import { BatchView } from "../../../protocol/records/batch.ts";
+import { buildBatch } from "../../../protocol/records/builder.ts";
+import { StoredKeys } from "./stored_api_keys.ts";
+
+const keyRecord = (name: string) =>
+  metadataRecord("ConfigRecord", 0, {
+    resourceType: ConfigResourceType.BROKER,
+    resourceName: "",
+    name: apiKeyConfig(name),
+    value: `value of ${name}`,
+  });
+
+/** A node that starts. Its log has a key in each batch, and takes longer to read than one turn. */
+class StartingNode {
+  private readonly clock = new ManualClock();
+  readonly pacer = new Pacer(this.clock, queueMicrotask);
+  image = EMPTY_IMAGE;
+  isReadable = true;
+  readonly raft = { logEndOffset: 5, storedBatches: () => this.batches() };
+  readonly keys = new StoredKeys(this);
+
+  private *batches() {
+    for (let i = 0; i < this.raft.logEndOffset; i++) {
+      this.clock.advance(10);
+      if (i === 4 && !this.isReadable) throw new Error("the disk does not answer");
+      const value = encodeMetadataRecord(keyRecord(`${i}`));
+      yield new BatchView(buildBatch([{ timestamp: 0, value }], { baseOffset: i }));
+    }
+  }
+
+  async names(): Promise<string[]> {
+    return [...(await this.keys.get()).keys()].sort();
+  }
+}
+
+Deno.test("stored keys: a log that could not be read is read again", async () => {
+  const node = new StartingNode();
+  node.isReadable = false;
+  await assertRejects(() => node.names(), Error, "the disk does not answer");
+  node.isReadable = true;
+  assertEquals(await node.names(), ["0", "1", "2", "3", "4"]);
+});
+
+Deno.test("stored keys: those of a snapshot count once it is there, though the log has not grown", async () => {
+  const node = new StartingNode();
+  assertEquals(await node.names(), ["0", "1", "2", "3", "4"]);
+  node.image = applyRecords(EMPTY_IMAGE, [keyRecord("old")], 0, 1).image;
+  assertEquals(await node.names(), ["0", "1", "2", "3", "4", "old"]);
+});

@@ -1,0 +1,73 @@
+import { assertEquals, assertMatch, assertRejects } from "../../lib/assert.ts";
+import { readTestText, testdataPath } from "../../lib/testdata.ts";
+import { principalText } from "../../security/principal.ts";
+import type { Mount } from "../service_host.ts";
+import { type Configs, TestBroker } from "../../broker/testing/test_broker.ts";
+
+const file = (name: string) => testdataPath(`tls/${name}`);
+
+const MIRROR: Mount = {
+  path: "",
+  open: () => ({
+    handle(request, { url, asker: { principal } }) {
+      if (request.headers.get("upgrade") !== "websocket") {
+        return new Response(`${principalText(principal)} ${url.protocol}`);
+      }
+      const { socket, response } = Deno.upgradeWebSocket(request);
+      socket.onmessage = ({ data }) => socket.send(`${data} back`);
+      return response;
+    },
+    close() {},
+  }),
+};
+
+const start = (configs: Configs = {}) =>
+  TestBroker.start({
+    "takhin.http.address": "https://127.0.0.1:0",
+    "listener.name.http.ssl.keystore.type": "PEM",
+    "listener.name.http.ssl.keystore.location": file("server.pem"),
+    "listener.name.http.ssl.truststore.type": "PEM",
+    "listener.name.http.ssl.truststore.location": file("ca.crt"),
+    ...configs,
+  }, { mounts: [MIRROR] });
+
+/** What fetches as somebody trusts the test's authority, and shows a certificate if one is named. */
+async function clientWith(certificate?: string): Promise<Deno.HttpClient> {
+  const own = certificate === undefined ? undefined : await readTestText(`tls/${certificate}`);
+  const caCerts = [await readTestText("tls/ca.crt")];
+  return Deno.createHttpClient({ caCerts, ...own === undefined ? {} : { cert: own, key: own } });
+}
+
+async function ask(node: TestBroker, certificate?: string): Promise<string> {
+  using client = await clientWith(certificate);
+  const url = node.broker.httpUrl!.replace("127.0.0.1", "localhost");
+  return await (await fetch(url, { client })).text();
+}
+
+Deno.test("https: served under TLS alone, WebSockets as well", async () => {
+  await using node = await start();
+  assertMatch(node.broker.httpUrl!, /^https:/);
+  assertEquals(await ask(node), "User:ANONYMOUS https:");
+  await assertRejects(() => fetch(node.broker.httpUrl!.replace("https", "http")));
+  using client = await clientWith();
+  const url = node.broker.httpUrl!.replace("https://127.0.0.1", "wss://localhost");
+  const socket = new WebSocket(url, { client } as unknown as string[]);
+  const { promise, resolve, reject } = Promise.withResolvers<string>();
+  socket.onopen = () => socket.send("there and");
+  socket.onmessage = ({ data }) => resolve(data);
+  socket.onerror = reject;
+  assertEquals(await promise, "there and back");
+  const closed = new Promise((resolve) => socket.onclose = resolve);
+  socket.close();
+  await closed;
+});
+
+Deno.test("https: a client's certificate says who he is", async () => {
+  await using node = await start({
+    "takhin.http.auth": "required",
+    "listener.name.http.ssl.client.auth": "requested",
+  });
+  assertMatch(await ask(node, "alice.pem"), /^User:CN=alice.* https:$/);
+  assertMatch(await ask(node), /needs a login/);
+  await assertRejects(() => ask(node, "stranger.pem"));
+});

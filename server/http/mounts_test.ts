@@ -1,0 +1,64 @@
+import { assertEquals, assertMatch } from "../../lib/assert.ts";
+import { inLaterTurn } from "../../lib/clock.ts";
+import type { Mount } from "../service_host.ts";
+import { TestBroker } from "../../broker/testing/test_broker.ts";
+
+Deno.test("mounts: a node that ends lets streams end and requests have their answers", async () => {
+  const events: string[] = [];
+  const asked = Promise.withResolvers<void>();
+  const ending = Promise.withResolvers<void>();
+  const streams: Mount = {
+    path: "",
+    open(surface) {
+      let stream: ReadableStreamDefaultController<Uint8Array>;
+      return {
+        async handle(_, { url, asker }) {
+          if (url.pathname === "/stream") {
+            return new Response(
+              new ReadableStream({
+                start(controller) {
+                  controller.enqueue(new TextEncoder().encode("one "));
+                  stream = controller;
+                },
+              }),
+            );
+          }
+          asked.resolve();
+          await ending.promise;
+          using client = surface.clientOf(asker);
+          return Response.json((await client.metadata(null)).topics);
+        },
+        close() {
+          events.push("closed");
+          stream.enqueue(new TextEncoder().encode("last"));
+          stream.close();
+          inLaterTurn(ending.resolve);
+        },
+      };
+    },
+  };
+  const node = await TestBroker.start({}, { httpAddress: "127.0.0.1:0", mounts: [streams] });
+  const { httpUrl: url } = node.broker;
+  const stream = (await fetch(`${url}/stream`)).text();
+  const answer = fetch(`${url}/topics`).then((response) => response.json());
+  await asked.promise;
+  await node[Symbol.asyncDispose]();
+  assertEquals([await stream, await answer, events], ["one last", [], ["closed"]]);
+});
+
+Deno.test("mounts: a node that is only a controller says who serves clients", async () => {
+  const mount: Mount = {
+    path: "/registry",
+    open: () => ({ handle: () => new Response("here"), close() {} }),
+  };
+  await using node = await TestBroker.start({
+    "process.roles": "controller",
+    "node.id": "1",
+    "cluster.id": "SBPLDKBhRv-bnLLGkySCcg",
+    "listeners": "CONTROLLER://127.0.0.1:0",
+    "controller.listener.names": "CONTROLLER",
+  }, { httpAddress: "127.0.0.1:0", mounts: [mount] });
+  const response = await fetch(`${node.broker.httpUrl}/registry/subjects`);
+  assertEquals(response.status, 421);
+  assertMatch((await response.json()).message, /controller only. Ask one of the brokers: none is/);
+});

@@ -1,0 +1,212 @@
+/** The HTTP addresses of a node: one for everything, and one each for metrics and health on request. */
+import type { BrokerConfig } from "../../config/broker_config.ts";
+import { addressOf } from "../../config/parse.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { hostPort } from "../../lib/ip_address.ts";
+import type { LogOutput } from "../../lib/log_output.ts";
+import type { Random } from "../../lib/random.ts";
+import type { NodeView } from "../monitoring/node_view.ts";
+import { TrafficHistory } from "../monitoring/traffic_history.ts";
+import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
+import { ListenError } from "../../broker/network/server.ts";
+import type { Surface } from "../service_host.ts";
+import type { Mount, MountAddressKey } from "../host/http_service.ts";
+import { NodeReports } from "../host/node_reports.ts";
+import { Admission } from "./authentication/authenticator.ts";
+import { Http2Server } from "./http2_server.ts";
+import { type HttpRules, httpRules } from "./http_policy.ts";
+import { type HttpRoutes, HttpServer } from "./http_server.ts";
+import { Mounts } from "./mounts.ts";
+import { isLoopback } from "./request_origin.ts";
+import { clientRoutes, healthRoutes, metricsRoutes } from "../monitoring/routes.ts";
+import { sessionRoutes } from "./authentication/session_routes.ts";
+import { StoredKeys } from "./authentication/stored_api_keys.ts";
+import { forViewers } from "./authentication/monitoring_access.ts";
+
+type AddressKey =
+  | "takhin.http.address"
+  | "takhin.metrics.address"
+  | "takhin.health.address"
+  | MountAddressKey;
+
+export interface NodeHttpOptions {
+  readonly config: BrokerConfig;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: LogOutput;
+  /** Taken where the config names none, if it can be had; null for none. */
+  readonly defaultAddress: string | null;
+  /** For how many connections the process has descriptors. */
+  readonly connectionsMax: number;
+  /** The names that clients are given for this node. */
+  readonly advertisedNames: () => readonly string[];
+  /** Made once something is served. */
+  readonly view: () => NodeView;
+  readonly surface: Surface;
+  /** What is served beside metrics and health. */
+  readonly mounts: readonly Mount[];
+}
+
+/** The address that is so many ports further. */
+function further(address: string, ports: number): string {
+  const { host, port } = addressOf(address);
+  return hostPort(host, port === 0 ? 0 : port + ports);
+}
+
+export class NodeHttp {
+  private readonly servers: HttpServer[] = [];
+  readonly http2Servers: Http2Server[] = [];
+  private readonly rules: HttpRules;
+  private mounts: Mounts | null = null;
+  private seen: NodeView | null = null;
+  private traffic: TrafficHistory | null = null;
+  /** `http://host:port` for everything that has no address of its own; null where there is none. */
+  url: string | null = null;
+
+  constructor(private readonly options: NodeHttpOptions) {
+    const { config, connectionsMax: descriptors, advertisedNames, clock, logger } = options;
+    const limits = new ConnectionLimits({ config, descriptors, refused: () => 0, clock, logger });
+    this.rules = httpRules(config, advertisedNames, limits);
+  }
+
+  /** Begins to serve. Throws `ListenError` for an address of the config that cannot be had. */
+  open(): void {
+    const { config, defaultAddress, view } = this.options;
+    const given = (key: AddressKey) => config.text(key) || null;
+    const own = {
+      metrics: given("takhin.metrics.address"),
+      health: given("takhin.health.address"),
+    };
+    const address = config.text("takhin.http.address") ?? defaultAddress;
+    const mounted = this.options.mounts.filter((mount) => this.ownAddress(mount));
+    const hasHttp2 = Boolean(config.text("takhin.grpc.address"));
+    const isNeeded = address || own.metrics || own.health || mounted.length > 0 || hasHttp2;
+    if (!isNeeded) return;
+    const seen = this.seen = view();
+    this.traffic = new TrafficHistory(seen.services.counts, this.options.clock);
+    const { surface } = this.options;
+    const reports = new NodeReports(seen, this.traffic, () => surface.ownClient("reports"));
+    surface.ownReports = reports;
+    const admission = this.admission(seen);
+    const metrics = forViewers(metricsRoutes(seen), admission);
+    const health = forViewers(healthRoutes(seen), admission);
+    if (own.metrics !== null) this.listen("takhin.metrics.address", own.metrics, metrics);
+    if (own.health !== null) this.listen("takhin.health.address", own.health, health);
+    const mounts = this.mounts = this.openMounts(seen, admission);
+    if (address) {
+      const routes = new Map([
+        ...mounts.routes,
+        ...(own.metrics === null ? metrics : []),
+        ...(own.health === null ? health : []),
+        ...clientRoutes(reports, admission),
+        ...sessionRoutes(admission),
+      ]);
+      this.url = this.listenIfFree("takhin.http.address", address, routes)?.url ?? null;
+    }
+    for (const mount of mounted) {
+      this.listenIfFree(mount.own!.key, this.ownAddress(mount)!, mounts.ownRoutes(mount));
+    }
+    this.openHttp2(seen, admission);
+  }
+
+  /** Serves by HTTP/2 what is given an address for that. Throws `ListenError`. */
+  private openHttp2({ state, security }: NodeView, admission: Admission): void {
+    const { config, surface, clock, logger } = this.options;
+    for (const { http2: mount } of this.options.mounts) {
+      const address = mount && config.text(mount.key);
+      if (!mount || !address) continue;
+      const isServing = () => state.name === "running";
+      const shared = { surface, admission, rules: this.rules, isServing, clock, logger };
+      const isEncrypted = address.startsWith("https:");
+      const encrypt = isEncrypted ? security.encryptGrpc : null;
+      const server = new Http2Server({ address: addressOf(address), encrypt, mount, ...shared });
+      this.http2Servers.push(server);
+      logger.info("gRPC is served", { address: server.address, isEncrypted });
+    }
+  }
+
+  private admission({ security, services, state }: NodeView): Admission {
+    const { config, clock, random } = this.options;
+    return new Admission({
+      ...{ config, clock, random },
+      nodeId: services.nodeId,
+      hasRights: services.authorizer !== null,
+      storedKeys: new StoredKeys(services),
+      isStarting: () => state.name === "starting",
+      logins: security.directLogins,
+      log: security.logins,
+    });
+  }
+
+  private openMounts({ state, services }: NodeView, admission: Admission): Mounts {
+    const { config, clock, mounts, surface } = this.options;
+    const brokerHosts = () => {
+      const endpoints = [...services.image.brokers.values()].flatMap((each) => each.endpoints);
+      return [...new Set(endpoints.map(({ host }) => host))];
+    };
+    const isBroker = config.list("process.roles").includes("broker");
+    return new Mounts({ mounts, surface, clock, state, admission, isBroker, brokerHosts });
+  }
+
+  /** Where something is served besides `takhin.http.address`; nowhere for an empty address or none. */
+  private ownAddress({ own }: Mount): string | null {
+    const { config, defaultAddress } = this.options;
+    if (own === undefined) return null;
+    return config.text(own.key) ??
+      (defaultAddress === null ? null : further(defaultAddress, own.portStep));
+  }
+
+  /** Goes on without where it is in use, unless the config asks for it. Throws `ListenError` then. */
+  private listenIfFree(key: AddressKey, address: string, routes: HttpRoutes): HttpServer | null {
+    const { config, logger } = this.options;
+    try {
+      return this.listen(key, address, routes);
+    } catch (error) {
+      if (config.text(key) !== null || !(error instanceof ListenError)) throw error;
+      const what = key === "takhin.http.address" ? "metrics and health are" : `${key} is`;
+      logger.warn(`${what} not served`, { reason: error.message });
+      return null;
+    }
+  }
+
+  private listen(key: AddressKey, address: string, routes: HttpRoutes): HttpServer {
+    const { clock, logger } = this.options;
+    const { security } = this.seen!;
+    const server = new HttpServer({
+      key,
+      address: addressOf(address),
+      encrypt: address.startsWith("https:") ? security.encryptHttp : null,
+      routes,
+      rules: this.rules,
+      clock,
+      logger,
+    });
+    this.servers.push(server);
+    logger.info("HTTP is served", { address: server.url, paths: [...routes.keys()] });
+    const isOpen = this.options.config.text("takhin.http.auth") === "none";
+    if (isOpen && !isLoopback(addressOf(address).host) && security.rights.authorizer === null) {
+      const reason = "takhin.http.auth=none, and no authorizer";
+      logger.warn("whoever reaches this address may do everything", {
+        address: server.url,
+        reason,
+      });
+    }
+    return server;
+  }
+
+  /** Ends what is mounted, while the node still serves clients; metrics and health go on. */
+  async closeMounts(): Promise<void> {
+    await Promise.all(this.http2Servers.map((server) => server.close()));
+    await this.mounts?.close();
+  }
+
+  async close(): Promise<void> {
+    this.traffic?.stop();
+    await Promise.all(this.servers.map((server) => server.close()));
+  }
+
+  abandon(): void {
+    this.traffic?.stop();
+    for (const server of [...this.servers, ...this.http2Servers]) server.abandon();
+  }
+}

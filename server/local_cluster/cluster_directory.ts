@@ -1,0 +1,60 @@
+/**
+ * The data folder of several nodes: `node-1`, `node-2`, and beside each of them the configuration that the
+ * node was last started with, such as `node-1.properties`. The next start finds ports and cluster there.
+ */
+import { listOf } from "../../config/parse.ts";
+import { type FileSystem, joinPath } from "../../lib/files.ts";
+import { formatProperties, parseProperties } from "../../lib/properties.ts";
+import { readMetaProperties } from "../../storage/meta_properties.ts";
+import { type NodeConfigs, nodeFolder, portOf } from "./node_configs.ts";
+
+/** What is known of a cluster by its folder. */
+export interface KnownCluster {
+  readonly count: number;
+  readonly voters: number;
+  readonly clusterId: string;
+  /** Of the first node's first listener. */
+  readonly port: number | null;
+}
+
+const configFile = (folder: string, id: number) => `${nodeFolder(folder, id)}.properties`;
+
+/** Whether a single node keeps its data here. */
+export function isOfSingleNode(files: FileSystem, folder: string): boolean {
+  return files.exists(joinPath(folder, "meta.properties"));
+}
+
+/** The cluster whose nodes have their folders here, or null. Throws `MalformedFileError`. */
+export function knownCluster(files: FileSystem, folder: string): KnownCluster | null {
+  if (!files.exists(folder)) return null;
+  const ids = files.list(folder).flatMap(({ name }) => {
+    const id = /^node-(\d+)\.properties$/.exec(name)?.[1];
+    return id === undefined ? [] : [Number(id)];
+  });
+  if (ids.length === 0) return null;
+  const properties = ids.map((id) => readMetaProperties(files, nodeFolder(folder, id)));
+  const formatted = properties.find((each) => each !== null);
+  if (formatted === undefined) return null; // No node has got so far as to leave anything.
+  const first = readConfigs(files, configFile(folder, Math.min(...ids)));
+  const port = portOf(first.get("listeners")?.split(",")[0] ?? "");
+  return {
+    count: ids.length,
+    voters: listOf(first.get("controller.quorum.voters") ?? "").length,
+    clusterId: formatted.clusterId,
+    port: Number.isNaN(port) ? null : port,
+  };
+}
+
+function readConfigs(files: FileSystem, path: string): Map<string, string> {
+  return new Map(parseProperties(new TextDecoder().decode(files.readFile(path))));
+}
+
+/** Writes a node's configuration, readable only by its owner, and returns the path for `--config`. */
+export function writeConfigs(folder: string, { id, configs }: NodeConfigs): string {
+  const path = configFile(folder, id);
+  const text = "# Written at each start of the cluster: what is changed here is lost then.\n" +
+    formatProperties(Object.entries(configs));
+  Deno.writeTextFileSync(`${path}.new`, text, { mode: 0o600 });
+  Deno.renameSync(`${path}.new`, path);
+  return path;
+}

@@ -1,0 +1,71 @@
+import { assert, assertEquals, assertThrows } from "../../lib/assert.ts";
+import { ConfigError } from "../../config/parse.ts";
+import { systemFiles } from "../../lib/files.ts";
+import { SeededRandom } from "../../lib/random.ts";
+import { writeMetaProperties } from "../../storage/meta_properties.ts";
+import { writeConfigs } from "./cluster_directory.ts";
+import { planCluster } from "./cluster_plan.ts";
+import { type Configs, nodeFolder, portOf } from "./node_configs.ts";
+
+const CLUSTER = "AAAAAAAAAAAAAAAAAAAABg";
+
+/** A data folder for a test. */
+function madeFolder() {
+  const path = Deno.makeTempDirSync({ prefix: "takhin_" });
+  const plan = (configs: Configs = {}, count = 3) =>
+    planCluster({ "log.dirs": path, ...configs }, count, {
+      files: systemFiles,
+      random: new SeededRandom(1),
+    });
+  /** Leaves what a node leaves that has been started. */
+  const format = (folder: string, nodeId: number) => {
+    Deno.mkdirSync(folder, { recursive: true });
+    const properties = { nodeId, clusterId: CLUSTER, directoryId: null };
+    writeMetaProperties(systemFiles, folder, properties, 0);
+  };
+  return { path, plan, format, [Symbol.dispose]: () => Deno.removeSync(path, { recursive: true }) };
+}
+
+Deno.test("cluster plan: the next start finds the ports and the cluster of the last one", () => {
+  using folder = madeFolder();
+  const first = folder.plan({ "listeners": "PLAINTEXT://127.0.0.1:21092" });
+  assertEquals(first.bootstrapServers, "127.0.0.1:21092,127.0.0.1:21093,127.0.0.1:21094");
+  for (const node of first.nodes) writeConfigs(folder.path, node);
+  assertEquals(folder.plan().bootstrapServers, "127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094");
+  folder.format(nodeFolder(folder.path, 2), 2);
+  const next = folder.plan();
+  assertEquals(next.bootstrapServers, first.bootstrapServers);
+  assertEquals(next.nodes.map(({ configs }) => configs["cluster.id"]), Array(3).fill(CLUSTER));
+  const moved = folder.plan({ "listeners": "PLAINTEXT://127.0.0.1:22092" });
+  assertEquals(moved.bootstrapServers, "127.0.0.1:22092,127.0.0.1:22093,127.0.0.1:22094");
+});
+
+Deno.test("cluster plan: port 0 stands for free ports that follow each other", () => {
+  using folder = madeFolder();
+  const plan = folder.plan({ "listeners": "PLAINTEXT://127.0.0.1:0" });
+  using _reserved = plan.reserved;
+  const { bootstrapServers } = plan;
+  const ports = bootstrapServers.split(",").map(portOf);
+  assert(ports[0] > 0);
+  assertEquals(ports, [ports[0], ports[0] + 1, ports[0] + 2]);
+});
+
+Deno.test("cluster plan: a cluster that grows keeps its voters", () => {
+  using folder = madeFolder();
+  for (const node of folder.plan().nodes) writeConfigs(folder.path, node);
+  folder.format(nodeFolder(folder.path, 1), 1);
+  const roles = folder.plan({}, 5).nodes.map(({ configs }) => configs["process.roles"]);
+  const both = "broker,controller";
+  assertEquals(roles, [both, both, both, "broker", "broker"]);
+});
+
+Deno.test("cluster plan: the folder of a single node, or of fewer nodes, is left as it is", () => {
+  using folder = madeFolder();
+  for (const node of folder.plan().nodes) writeConfigs(folder.path, node);
+  folder.format(nodeFolder(folder.path, 1), 1);
+  const fewer = `${folder.path} belongs to a cluster of 3 nodes; start it with --nodes 3`;
+  assertThrows(() => folder.plan({}, 2), ConfigError, fewer);
+  folder.format(folder.path, 1);
+  const single = `${folder.path} belongs to a single node; start it without --nodes`;
+  assertThrows(() => folder.plan(), ConfigError, single);
+});

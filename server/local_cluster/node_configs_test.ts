@@ -1,0 +1,112 @@
+import { assertEquals, assertThrows } from "../../lib/assert.ts";
+import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
+import { ConfigError } from "../../config/parse.ts";
+import { type Configs, nodeConfigs, votersOf } from "./node_configs.ts";
+
+const SHAPE = {
+  count: 3,
+  voters: 3,
+  clusterId: "AAAAAAAAAAAAAAAAAAAABg",
+  host: "here",
+  credential: { username: "node", password: "secret" },
+};
+
+const valuesOf = (common: Configs, key: string, shape = SHAPE) =>
+  nodeConfigs(common, shape).map(({ configs }) => configs[key]);
+
+Deno.test("node configs: each node has its own id, ports and folder, and knows all voters", () => {
+  const nodes = nodeConfigs({}, SHAPE);
+  assertEquals(nodes.map(({ id, configs }) => [id, configs["node.id"]]), [
+    [1, "1"],
+    [2, "2"],
+    [3, "3"],
+  ]);
+  assertEquals(valuesOf({}, "listeners"), [
+    "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9192",
+    "PLAINTEXT://127.0.0.1:9093,CONTROLLER://127.0.0.1:9193",
+    "PLAINTEXT://127.0.0.1:9094,CONTROLLER://127.0.0.1:9194",
+  ]);
+  assertEquals(valuesOf({}, "log.dirs"), ["./data/node-1", "./data/node-2", "./data/node-3"]);
+  const voters = "1@127.0.0.1:9192,2@127.0.0.1:9193,3@127.0.0.1:9194";
+  assertEquals(valuesOf({}, "controller.quorum.voters"), [voters, voters, voters]);
+  for (const { configs } of nodes) checkBrokerConfigs(Object.entries(configs));
+});
+
+Deno.test("node configs: what is set for all nodes is kept, several folders and addresses too", () => {
+  const common = {
+    "log.dirs": "/a,/b",
+    "metadata.log.dir": "/b",
+    "cordoned.log.dirs": "*",
+    "listeners": "IN://0.0.0.0:9092,OUT://:19092",
+    "advertised.listeners": "IN://in.example:9092, OUT://out.example:443",
+    "listener.security.protocol.map": "IN:PLAINTEXT,OUT:PLAINTEXT",
+    "num.partitions": "7",
+    "takhin.http.address": "127.0.0.1:8080",
+    "takhin.grpc.address": "https://127.0.0.1:8083",
+    "takhin.health.address": "",
+    "takhin.audit.log": "/var/log/audit.log",
+  };
+  const second = nodeConfigs(common, SHAPE)[1].configs;
+  assertEquals(second["log.dirs"], "/a/node-2,/b/node-2");
+  assertEquals(second["metadata.log.dir"], "/b/node-2");
+  assertEquals(second["cordoned.log.dirs"], "*");
+  assertEquals(second["num.partitions"], "7");
+  assertEquals(second["takhin.http.address"], "127.0.0.1:8090");
+  assertEquals(second["takhin.grpc.address"], "https://127.0.0.1:8093");
+  assertEquals(second["takhin.health.address"], "");
+  assertEquals(second["takhin.audit.log"], "/var/log/node-2/audit.log");
+  assertEquals(
+    second["listeners"],
+    "IN://0.0.0.0:9093,OUT://:19093,CONTROLLER://127.0.0.1:9193",
+  );
+  assertEquals(second["advertised.listeners"], "IN://in.example:9093,OUT://out.example:444");
+});
+
+Deno.test("node configs: topics outlive the loss of a node, unless somebody wants it otherwise", () => {
+  const [{ configs }] = nodeConfigs({ "min.insync.replicas": "1" }, SHAPE);
+  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(configs)));
+  assertEquals(config.number("default.replication.factor"), 3);
+  assertEquals(config.number("offsets.topic.replication.factor"), 3);
+  assertEquals(config.number("transaction.state.log.min.isr"), 2);
+  assertEquals(config.number("min.insync.replicas"), 1);
+  assertEquals(valuesOf({}, "default.replication.factor", { ...SHAPE, count: 2 }), ["2", "2"]);
+  assertEquals(valuesOf({}, "min.insync.replicas", { ...SHAPE, count: 2 }), ["1", "1"]);
+});
+
+Deno.test("node configs: controllers listen where nothing else does", () => {
+  const common = {
+    "listeners": "A://:9092,B://:9192",
+    "listener.security.protocol.map": "A:PLAINTEXT,B:PLAINTEXT",
+  };
+  const [first] = valuesOf(common, "listeners");
+  assertEquals(first, "A://:9092,B://:9192,CONTROLLER://127.0.0.1:9292");
+});
+
+Deno.test("node configs: those that do not vote are no controllers, and know them", () => {
+  assertEquals([1, 2, 3, 4, 5, 9].map(votersOf), [1, 1, 3, 3, 5, 5]);
+  const last = nodeConfigs({}, { ...SHAPE, count: 4 })[3].configs;
+  assertEquals(last["process.roles"], "broker");
+  assertEquals(last["listeners"], "PLAINTEXT://127.0.0.1:9095");
+  assertEquals(last["controller.quorum.voters"].split(",").length, 3);
+});
+
+Deno.test("node configs: what cannot be is refused with its reason", () => {
+  const cases: [common: Configs, message: string][] = [
+    [{ "node.id": "1" }, "node.id: each of several nodes gets its own node.id; leave it out"],
+    [
+      { "node.id": "1", "process.roles": "broker" },
+      "node.id: each of several nodes gets its own node.id, process.roles; leave them out",
+    ],
+    [
+      { "listeners": "A://:9092,B://:9093" },
+      "listeners: the ports of 3 nodes from 9092 and 9093 on overlap; leave room between them",
+    ],
+    [
+      { "listeners": "PLAINTEXT://:65534" },
+      "listeners: 3 nodes have no room from port 65534 on",
+    ],
+  ];
+  for (const [common, message] of cases) {
+    assertThrows(() => nodeConfigs(common, SHAPE), ConfigError, message);
+  }
+});

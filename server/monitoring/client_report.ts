@@ -1,0 +1,80 @@
+/** Who is connected, what they write and read, and what they tell about themselves (KIP-714). */
+import type { Steps } from "../../lib/pacer.ts";
+import type { NodeView } from "./node_view.ts";
+import { TOPICS_MAX } from "../../broker/network/client_activity.ts";
+import type { KeptName } from "../../broker/telemetry/kept_numbers.ts";
+
+/** Over the connections that are open. */
+export interface FlowReport {
+  readonly bytes: number;
+  /** Some of them, where there are many. */
+  readonly topics: readonly string[];
+}
+
+export interface ClientReport {
+  readonly clientId: string | null;
+  readonly host: string;
+  readonly listener: string;
+  readonly user: string;
+  readonly software: string | null;
+  /** Whom it is connected to. */
+  readonly nodeIds: readonly number[];
+  readonly connections: number;
+  readonly produced: FlowReport;
+  readonly fetched: FlowReport;
+  /** For how long quotas have held these connections back, in milliseconds. */
+  readonly throttledMs: number;
+  /** What the client has pushed last; empty where it does not. */
+  readonly metrics: Readonly<Partial<Record<KeptName, number>>>;
+}
+
+const NO_FLOW: FlowReport = { bytes: 0, topics: [] };
+
+/** One for each connection to this node. */
+export function* connectionReports({ server, services }: NodeView): Iterable<ClientReport> {
+  const pushed = new Map(services.telemetry.all.map(({ client, numbers }) => [client, numbers]));
+  const nodeIds = [services.nodeId];
+  for (const client of [...server.clients]) {
+    const { clientId, host, listener, software, activityIfAny: activity } = client;
+    yield {
+      ...{ clientId, host, listener, nodeIds },
+      user: client.principal.name,
+      software: software && `${software.name} ${software.version}`,
+      connections: 1,
+      produced: activity?.produced ?? NO_FLOW,
+      fetched: activity?.fetched ?? NO_FLOW,
+      throttledMs: Math.round(activity?.throttledMs ?? 0),
+      metrics: Object.fromEntries(pushed.get(client) ?? []),
+    };
+  }
+}
+
+const union = <T>(a: readonly T[], b: readonly T[]) => [...new Set([...a, ...b])];
+
+function together(a: FlowReport, b: FlowReport): FlowReport {
+  return { bytes: a.bytes + b.bytes, topics: union(a.topics, b.topics).slice(0, TOPICS_MAX) };
+}
+
+/** Connections that only differ in their ports, or in the node that they go to, are one client. */
+export function* joinedClients(reports: Iterable<ClientReport>): Steps<ClientReport[]> {
+  const clients = new Map<string, ClientReport>();
+  for (const report of reports) {
+    yield;
+    const { clientId, host, listener, user, software } = report;
+    const key = JSON.stringify([clientId, host, listener, user, software]);
+    const known = clients.get(key);
+    clients.set(
+      key,
+      known === undefined ? report : {
+        ...known,
+        nodeIds: union(known.nodeIds, report.nodeIds).sort((a, b) => a - b),
+        connections: known.connections + report.connections,
+        produced: together(known.produced, report.produced),
+        fetched: together(known.fetched, report.fetched),
+        throttledMs: known.throttledMs + report.throttledMs,
+        metrics: { ...known.metrics, ...report.metrics },
+      },
+    );
+  }
+  return [...clients.values()];
+}

@@ -1,0 +1,83 @@
+import { assertEquals } from "../../lib/assert.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
+import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
+import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { pause, systemClock } from "../../lib/clock.ts";
+import { batchOf, produceBatch } from "../../broker/testing/records.ts";
+import { Scraped } from "../../broker/testing/scraped.ts";
+import { TestCluster } from "../../broker/testing/test_cluster.ts";
+
+const GROUP = "g";
+
+/** Asks until there is an answer that is not null. */
+async function until<T>(ask: () => Promise<T | null>): Promise<T> {
+  for (;;) {
+    const answer = await ask();
+    if (answer !== null) return answer;
+    await pause(systemClock, 1);
+  }
+}
+
+/** Two nodes with topic `a`, a partition on each, and `b`, with a replica on both. */
+async function observedCluster() {
+  const cluster = await TestCluster.start(2, () => ({
+    "takhin.http.address": "127.0.0.1:0",
+    "offsets.topic.num.partitions": "1",
+    "offsets.topic.replication.factor": "1",
+  }));
+  const clients = cluster.nodes.map((node) => cluster.connect(node));
+  const topic = (name: string, replicas: readonly number[][]) => ({
+    name,
+    numPartitions: -1,
+    replicationFactor: -1,
+    assignments: replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds })),
+  });
+  const { topics } = await clients[0].request(CreateTopics, 7, {
+    topics: [topic("a", [[1], [2]]), topic("b", [[1, 2]])],
+    timeoutMs: 10_000,
+  });
+  assertEquals(topics.map(({ errorCode }) => errorCode), [ErrorCode.NONE, ErrorCode.NONE]);
+  const produce = (partition: number, name: string, values: string[]) =>
+    until(async () => {
+      const batch = batchOf(values);
+      const answer = await produceBatch(clients[partition], name, batch, { partition });
+      return answer.errorCode === ErrorCode.NONE ? batch.length : null;
+    });
+  const scrape = (id: number) => Scraped.from(cluster.nodes[id - 1].broker!.httpUrl!);
+  return { cluster, clients, produce, scrape };
+}
+
+Deno.test("metrics: a group's lag counts partitions of which its coordinator has no replica", async () => {
+  const { cluster, clients, produce, scrape } = await observedCluster();
+  await using _ = cluster;
+  await produce(0, "a", ["1", "2", "3"]);
+  await produce(1, "a", ["1", "2", "3", "4", "5"]);
+  const coordinator = await until(async () => {
+    const found = await clients[0].request(FindCoordinator, 2, { key: GROUP, keyType: 0 });
+    return found.errorCode === ErrorCode.NONE ? found.nodeId : null;
+  });
+  const partitions = [0, 1].map((partitionIndex) => ({ partitionIndex, committedOffset: 1 }));
+  await until(async () => {
+    const { topics } = await clients[coordinator - 1].request(OffsetCommit, 7, {
+      ...{ groupId: GROUP, generationIdOrMemberEpoch: -1, topics: [{ name: "a", partitions }] },
+    });
+    return topics[0].partitions.every(({ errorCode }) => errorCode === ErrorCode.NONE) || null;
+  });
+  const lags = await until(async () => {
+    const found = (await scrape(coordinator)).family("kafka_consumergroup_lag");
+    // A leader that is held up is left out for now.
+    return Object.keys(found).length === 2 ? found : null;
+  });
+  const of = (partition: number) => `{consumergroup="${GROUP}",topic="a",partition="${partition}"}`;
+  assertEquals(lags, { [of(0)]: 2, [of(1)]: 4 });
+});
+
+Deno.test("metrics: bytes that come from a leader are counted where they come", async () => {
+  const { cluster, produce, scrape } = await observedCluster();
+  await using _ = cluster;
+  const bytes = await produce(0, "b", ["1", "2", "3"]);
+  const name = "kafka_server_brokertopicmetrics_replicationbytesin_total";
+  const came = await until(async () => (await scrape(2)).values.get(name) || null);
+  assertEquals(came, bytes);
+});

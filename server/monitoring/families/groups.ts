@@ -1,0 +1,129 @@
+/** Consumer groups: how many there are, and how far they are (as kafka_exporter names it). */
+import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
+import type { Steps } from "../../../lib/pacer.ts";
+import { type Family, indexed, labels, rows, single } from "../../../metrics/family.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import { findRemote, GroupLags, logsByTopic, NO_LAG, readLags } from "../consumer_lag.ts";
+import type { NodeView } from "../node_view.ts";
+import { remoteEnds } from "../remote_end_offsets.ts";
+import type { Selection } from "../selection.ts";
+
+/** States of groups, as Kafka counts them; those of the newer protocol count among all. */
+const STATES = ["PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty"];
+
+function* countOffsets({ offsets }: GroupShard): Steps<number> {
+  yield;
+  return offsets.size;
+}
+
+interface ReadGroups {
+  readonly lags: GroupLags;
+  /** How many partitions have committed offsets, whether they were read or not. */
+  readonly partitionCount: number;
+}
+
+/** Null while a coordinator loads: half of the groups would be worse than none. */
+async function readGroups(
+  { services, brokers }: NodeView,
+  { group, topic, showsNames }: Selection,
+): Promise<ReadGroups | null> {
+  const { groups, pacer, config, image } = services;
+  try {
+    const counts = await groups.readAll(countOffsets);
+    const partitionCount = counts.reduce((sum, count) => sum + count, 0);
+    const isDetail = group !== null || topic !== null;
+    // If there are more, there is no room for their families.
+    const withPartitions = showsNames &&
+      (isDetail || partitionCount <= config.number("takhin.metrics.series.max"));
+    const logs = await pacer.run(logsByTopic(services));
+    const remote = new Map<string, Set<number>>();
+    if (showsNames && image.brokers.size > 1) {
+      await groups.readAll((shard) => findRemote(shard, { logs, group, topic }, remote));
+    }
+    const ends = await remoteEnds(remote, services, brokers);
+    const options = { logs, remoteEnds: ends, group, topic, withPartitions };
+    const lags = new GroupLags();
+    await groups.readAll((shard) => readLags(shard, options, lags));
+    return { lags, partitionCount: isDetail ? lags.partitions.lags.length : partitionCount };
+  } catch (error) {
+    if (error instanceof KafkaError) return null;
+    throw error;
+  }
+}
+
+const gauge = (name: string, help: string) =>
+  ({ name: `kafka_consumergroup_${name}`, type: "gauge", help }) as const;
+
+function stateFamilies(states: readonly string[]): Family[] {
+  const counts = new Map(STATES.map((state) => [state, 0]));
+  for (const state of states) counts.set(state, (counts.get(state) ?? 0) + 1);
+  const own = (name: string, help: string, count: number) =>
+    single("gauge", `kafka_coordinator_group_groupmetadatamanager_numgroups${name}`, help, count);
+  return [
+    own("", "Groups that this node coordinates.", states.length),
+    ...STATES.map((state) =>
+      own(state.toLowerCase(), `Those in state ${state}.`, counts.get(state)!)
+    ),
+  ];
+}
+
+/** Sums of groups, and what there is for each of their partitions. */
+export async function groupFamilies(
+  view: NodeView,
+  selection: Selection,
+): Promise<{ sums: Family[]; partitions: Family[] }> {
+  const read = await readGroups(view, selection);
+  if (read === null) return { sums: [], partitions: [] };
+  const { lags: { groups, sums, partitions }, partitionCount } = read;
+  if (!selection.showsNames) return { sums: stateFamilies(groups.states), partitions: [] };
+  const isAll = selection.group === null && selection.topic === null;
+  const ofPartition = (i: number) =>
+    labels({
+      consumergroup: partitions.groups[i],
+      topic: partitions.topics[i],
+      partition: partitions.indexes[i],
+    });
+  return {
+    sums: [
+      ...isAll ? stateFamilies(groups.states) : [],
+      indexed(
+        gauge("members", "Members of a group."),
+        selection.topic === null ? groups.ids.length : 0,
+        (i) => labels({ consumergroup: groups.ids[i] }),
+        (i) => groups.members[i],
+      ),
+      indexed(
+        gauge("lag_sum", "Records of a topic that a group has yet to commit."),
+        sums.lags.length,
+        (i) => labels({ consumergroup: sums.groups[i], topic: sums.topics[i] }),
+        // A partial sum would look like a group that has caught up.
+        (i) => sums.unknown[i] > 0 ? null : sums.lags[i],
+      ),
+      rows(
+        {
+          name: "takhin_consumergroup_lag_unknown_partitions",
+          type: "gauge",
+          help:
+            "Partitions of a topic for which a group's lag is unknown; omitted if there are none.",
+        },
+        [...sums.unknown.keys().filter((i) => sums.unknown[i] > 0)],
+        (i) => labels({ consumergroup: sums.groups[i], topic: sums.topics[i] }),
+        (i) => sums.unknown[i],
+      ),
+    ],
+    partitions: [
+      indexed(
+        gauge("lag", "Records of a partition that a group has yet to commit."),
+        partitionCount,
+        ofPartition,
+        (i) => partitions.lags[i] === NO_LAG ? null : partitions.lags[i],
+      ),
+      indexed(
+        gauge("current_offset", "The offset that a group has committed."),
+        partitionCount,
+        ofPartition,
+        (i) => partitions.offsets[i],
+      ),
+    ],
+  };
+}

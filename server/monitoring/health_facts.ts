@@ -1,0 +1,94 @@
+/** How a node is, in numbers. */
+import { isActive, NO_LEADER } from "../../cluster/image/metadata_image.ts";
+import { isDiskFailure } from "../../lib/files.ts";
+import { VERSION } from "../../lib/version.ts";
+import type { LogDirectory } from "../../storage/log_directory.ts";
+import { countLedPartitions } from "./leader_partitions.ts";
+import type { NodeView } from "./node_view.ts";
+
+/** The active controller counts as unknown after this many fetch timeouts without a response. */
+const FETCH_TIMEOUTS_MAX = 2;
+
+/** Why clients are not served, or null where they are. Others' failures are no reason. */
+export function unreadiness({ state, services }: NodeView): string | null {
+  const { image, nodeId, config } = services;
+  if (state.name === "recovering") return "logs are recovered";
+  if (state.name !== "running") return `the node is ${state.name}`;
+  if (!config.list("process.roles").includes("broker")) return null;
+  const broker = image.brokers.get(nodeId);
+  if (broker === undefined) return "the node is not registered";
+  return broker.fenced ? "the controller has fenced the node" : null;
+}
+
+function directoryReport({ path, isOffline, failureCause }: LogDirectory, { files }: NodeView) {
+  const base = { path, isOffline, cause: failureCause?.message ?? null };
+  if (isOffline) return { ...base, freeBytes: null, sizeBytes: null };
+  try {
+    const { usableBytes, totalBytes } = files.space(path);
+    return { ...base, freeBytes: usableBytes, sizeBytes: totalBytes };
+  } catch (error) {
+    if (!isDiskFailure(error)) throw error;
+    return { ...base, cause: (error as Error).message, freeBytes: null, sizeBytes: null };
+  }
+}
+
+function* partitionCounts({ services: { image, replicas } }: NodeView) {
+  const counts = { ofCluster: 0, leaderless: 0 };
+  for (const { partitions } of image.topicsByName.values()) {
+    yield;
+    counts.ofCluster += partitions.length;
+    for (const { leader } of partitions) if (leader === NO_LEADER) counts.leaderless++;
+  }
+  const { led, underReplicated, underMinIsr } = yield* countLedPartitions(replicas);
+  const { all, offline } = replicas.countReplicas();
+  return { ...counts, led, underReplicated, underMinIsr, here: all, offlineHere: offline };
+}
+
+/** A follower that cannot win an election keeps its dead leader, so the last response decides. */
+function activeController({ services: { raft, clock, config } }: NodeView) {
+  const { leaderId, epoch } = raft.leaderAndEpoch;
+  const heard = raft.heardLeader;
+  const timeoutMs = FETCH_TIMEOUTS_MAX * config.number("controller.quorum.fetch.timeout.ms");
+  const isDead = heard?.leaderId === leaderId && clock.monotonic() - heard.heardMs > timeoutMs;
+  return { id: isDead ? NO_LEADER : leaderId, epoch };
+}
+
+/** What there is to know, in steps. */
+export function* healthFacts(view: NodeView) {
+  const { state, services, eventLoop } = view;
+  const { image, nodeId, clusterId, logs } = services;
+  const partitions = yield* partitionCounts(view);
+  const directories = logs.directories.map((each) => directoryReport(each, view));
+  return {
+    state: state.name,
+    since: new Date(state.sinceMs).toISOString(),
+    notReadyBecause: unreadiness(view),
+    version: VERSION,
+    nodeId,
+    clusterId,
+    controller: activeController(view),
+    brokers: {
+      registered: image.brokers.size,
+      serving: [...image.brokers.keys()].filter((id) => isActive(image, id)).length,
+    },
+    partitions,
+    directories,
+    missingKeys: [...logs.logEnvironment.cipher?.missing ?? []],
+    internalTopics: services.internalTopics.problems(),
+    toRecover: state.name === "recovering"
+      ? Array.from(state.toRecover, ([path, left]) => ({ path, ...left }))
+      : [],
+    eventLoopDelayMs: eventLoop.recentDelayMs,
+  };
+}
+
+type StepsOf<S> = S extends Generator<void, infer R> ? R : never;
+export type HealthFacts = StepsOf<ReturnType<typeof healthFacts>>;
+
+/** Removes the messages of disk errors, because they contain the paths of partitions. */
+export function withoutNames(facts: HealthFacts): HealthFacts {
+  const directories = facts.directories.map((directory) =>
+    directory.cause === null ? directory : { ...directory, cause: "I/O error; see the node's log" }
+  );
+  return { ...facts, directories };
+}

@@ -1,0 +1,130 @@
+import { assert, assertEquals, assertMatch, assertRejects } from "../../lib/assert.ts";
+import type { BrokerImage } from "../../cluster/image/metadata_image.ts";
+import type { NodeView } from "./node_view.ts";
+import { ListenError } from "../../broker/network/server.ts";
+import type { NodeStateName } from "../../broker/node_state.ts";
+import { startBroker } from "../start_broker.ts";
+import { createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
+import { type HealthFacts, unreadiness } from "./health_facts.ts";
+import { type Problem, problemsOf } from "./health_problems.ts";
+
+const HTTP = { "takhin.http.address": "127.0.0.1:0" };
+
+async function get(url: string | null, path: string): Promise<[status: number, text: string]> {
+  const response = await fetch(url + path);
+  return [response.status, await response.text()];
+}
+
+async function report(node: TestBroker): Promise<HealthFacts & { problems: Problem[] }> {
+  return JSON.parse((await get(node.broker.httpUrl, "/health"))[1]);
+}
+
+Deno.test("health: a node that serves is alive, ready, and has no problems", async () => {
+  await using node = await TestBroker.start(HTTP);
+  await createTopic(await node.connect(), "a", { partitions: 3 });
+  const { httpUrl } = node.broker;
+  assertEquals(await get(httpUrl, "/health/live"), [200, "alive\n"]);
+  assertEquals(await get(httpUrl, "/health/ready"), [200, "ready\n"]);
+  const { state, partitions, directories, problems } = await report(node);
+  // The machine that runs the test may be overloaded, or its disk full.
+  const ofMachine = ["overloaded", "diskFull"];
+  assertEquals(state, "running");
+  assertEquals(problems.filter(({ code }) => !ofMachine.includes(code)), []);
+  assertEquals([partitions.ofCluster, partitions.led, partitions.offlineHere], [3, 3, 0]);
+  assertEquals(directories.map(({ path }) => path), [node.folder]);
+  const response = await fetch(`${httpUrl}/health`, { method: "POST" });
+  await response.body?.cancel();
+  assertEquals([response.status, response.headers.get("allow")], [405, "GET, HEAD"]);
+});
+
+Deno.test("health: who is not ready says why", () => {
+  const reason = (name: NodeStateName, broker?: Partial<BrokerImage>, role = "broker") => {
+    const image = { brokers: new Map(broker && [[1, broker]]) };
+    const config = { list: () => [role] };
+    const view = { state: { name }, services: { nodeId: 1, image, config } };
+    return unreadiness(view as unknown as NodeView);
+  };
+  assertEquals(reason("running", { fenced: false }), null);
+  assertMatch(reason("starting")!, /starting/);
+  assertMatch(reason("recovering")!, /recovered/);
+  assertMatch(reason("running")!, /not registered/);
+  assertEquals(reason("running", undefined, "controller"), null);
+  assertMatch(reason("running", { fenced: true })!, /fenced/);
+  assertMatch(reason("stopping", { fenced: false })!, /stopping/);
+});
+
+Deno.test("health: what is wrong comes with its remedy", () => {
+  const sound: HealthFacts = {
+    ...{
+      state: "running",
+      since: "",
+      notReadyBecause: null,
+      version: "",
+      nodeId: 1,
+      clusterId: "",
+    },
+    controller: { id: 1, epoch: 1 },
+    brokers: { registered: 1, serving: 1 },
+    partitions: {
+      ...{ ofCluster: 9, leaderless: 0, led: 3, underReplicated: 0, underMinIsr: 0 },
+      ...{ here: 3, offlineHere: 0 },
+    },
+    directories: [{ path: "/d", isOffline: false, cause: null, freeBytes: 50, sizeBytes: 100 }],
+    missingKeys: [],
+    internalTopics: [],
+    toRecover: [],
+    eventLoopDelayMs: 1,
+  };
+  const found = (wrong: Partial<HealthFacts>) => {
+    const problems = problemsOf({ ...sound, ...wrong });
+    assert(problems.every(({ remedy }) => /\.$/.test(remedy)));
+    return problems.map(({ problem }) => problem).join("\n");
+  };
+  const { partitions, directories: [directory] } = sound;
+  assertEquals(found({}), "");
+  assertMatch(found({ toRecover: [{ path: "/d", logs: 2, bytes: 70 }] }), /70 bytes are left/);
+  assertMatch(found({ missingKeys: ["2026"] }), /the key 2026/);
+  assertMatch(found({ notReadyBecause: "it is fenced" }), /not served: it is fenced/);
+  const failed = { ...directory, isOffline: true, cause: "EIO", freeBytes: null, sizeBytes: null };
+  assertMatch(found({ directories: [failed] }), /\/d is offline: EIO/);
+  assertMatch(
+    found({ directories: [{ ...directory, freeBytes: 9, sizeBytes: 100 }] }),
+    /9 bytes left/,
+  );
+  assertMatch(found({ controller: { id: -1, epoch: 3 } }), /No controller/);
+  assertMatch(found({ partitions: { ...partitions, offlineHere: 2 } }), /2 replicas/);
+  assertMatch(found({ partitions: { ...partitions, leaderless: 2 } }), /no leader/);
+  assertMatch(found({ partitions: { ...partitions, underMinIsr: 2 } }), /min.insync.replicas/);
+  assertMatch(found({ partitions: { ...partitions, underReplicated: 2 } }), /not in sync/);
+  assertMatch(found({ eventLoopDelayMs: 900 }), /900 ms late/);
+});
+
+Deno.test("http: an embedded node serves it only where asked; metrics and health apart on request", async () => {
+  await using plain = await TestBroker.start();
+  assertEquals(plain.broker.httpUrl, null);
+  await using apart = await TestBroker.start({
+    ...HTTP,
+    "takhin.metrics.address": "127.0.0.1:0",
+    "takhin.health.address": "127.0.0.1:0",
+  });
+  const served = apart.logger.of("HTTP is served").map(({ fields }) => fields);
+  assertEquals(served.map(({ paths }) => paths), [
+    ["/metrics"],
+    ["/health/live", "/health/ready", "/health/in-sync", "/health"],
+    ["/clients", "/session"],
+  ]);
+  const [metrics, health, others] = served.map(({ address }) => String(address));
+  assertEquals((await get(metrics, "/metrics"))[0], 200);
+  assertEquals((await get(health, "/health/ready"))[0], 200);
+  assertEquals((await get(others, "/metrics"))[0], 404);
+});
+
+Deno.test("http: a node goes on where the default port is in use, but not one that was asked for", async () => {
+  await using first = await TestBroker.start(HTTP);
+  const httpAddress = new URL(first.broker.httpUrl!).host;
+  await using second = await TestBroker.start({}, { httpAddress });
+  assertEquals(second.broker.httpUrl, null);
+  assertEquals(second.logger.of("metrics and health are not served").length, 1);
+  const config = { "takhin.http.address": httpAddress };
+  await assertRejects(() => startBroker({ temporary: true, config }), ListenError, "in use");
+});

@@ -1,0 +1,21 @@
+/** The parts of a node that are looked at when somebody asks how it is. */
+import type { FileSystem } from "../../lib/files.ts";
+import type { PeerConnections } from "../../peers/peer_connections.ts";
+import type { Server } from "../../broker/network/server.ts";
+import type { NodeSecurity } from "../node_security.ts";
+import type { NodeState } from "../../broker/node_state.ts";
+import type { Services } from "../../broker/services.ts";
+import type { EventLoopWatch } from "./event_loop_monitor.ts";
+import type { MetadataWatch } from "./metadata_monitor.ts";
+
+export interface NodeView {
+  readonly services: Services;
+  /** Connections to the other brokers. */
+  readonly brokers: Pick<PeerConnections, "ask">;
+  readonly files: FileSystem;
+  readonly server: Server;
+  readonly security: NodeSecurity;
+  readonly state: NodeState;
+  readonly eventLoop: EventLoopWatch;
+  readonly metadata: MetadataWatch;
+}

@@ -1,0 +1,96 @@
+/** What went through a node in the last hour, for charts: a look at what is counted anyway, now and then. */
+import { type Clock, every, type Timer } from "../../lib/clock.ts";
+import type { NodeCounts } from "../../broker/metrics/node_counters.ts";
+
+export const SAMPLE_MS = 10_000;
+const SAMPLES_MAX = 60 * 60 * 1000 / SAMPLE_MS;
+
+/** Per second, over the time that ends at `timestamp`, in milliseconds since 1970. */
+export interface TrafficSample {
+  readonly timestamp: number;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+  readonly recordsIn: number;
+  readonly requests: number;
+  /** Errors in answers: a request about many things may have as many. */
+  readonly errors: number;
+}
+
+type Totals = Omit<TrafficSample, "timestamp">;
+
+const KINDS = ["bytesIn", "bytesOut", "recordsIn", "requests", "errors"] as const;
+
+/** Since the node's start. */
+function totalsOf({ topics: { total }, requests: { all } }: NodeCounts): Totals {
+  let [requests, errors] = [0, 0];
+  for (const api of all) {
+    // Counted among others already.
+    if (api.also !== null) continue;
+    const { totals } = api;
+    requests += totals.requests;
+    errors += totals.errors;
+  }
+  return {
+    bytesIn: total.value("bytesIn"),
+    bytesOut: total.value("bytesOut"),
+    recordsIn: total.value("records"),
+    requests,
+    errors,
+  };
+}
+
+/**
+ * The histories of several nodes as one. Each takes its samples at other moments: to those of the longest, the
+ * nearest of each other is added.
+ */
+export function summedSamples(histories: readonly (readonly TrafficSample[])[]): TrafficSample[] {
+  const [longest, ...others] = histories.toSorted((a, b) => b.length - a.length);
+  const sums = longest.map((sample) => ({ ...sample }));
+  for (const samples of others.filter(({ length }) => length > 0)) {
+    let at = 0;
+    for (const sum of sums) {
+      const distance = (i: number) => Math.abs(samples[i].timestamp - sum.timestamp);
+      while (at + 1 < samples.length && distance(at + 1) <= distance(at)) at++;
+      if (distance(at) > SAMPLE_MS) continue;
+      for (const kind of KINDS) sum[kind] += samples[at][kind];
+    }
+  }
+  return sums;
+}
+
+export class TrafficHistory {
+  /** The oldest first. */
+  readonly samples: TrafficSample[] = [];
+  private before: Totals;
+  private beforeMs: number;
+  private readonly timer: Timer;
+
+  constructor(private readonly counts: NodeCounts, private readonly clock: Clock) {
+    this.before = totalsOf(counts);
+    this.beforeMs = clock.monotonic();
+    this.timer = every(clock, SAMPLE_MS, () => this.sample());
+  }
+
+  private sample(): void {
+    const { clock, before } = this;
+    const totals = totalsOf(this.counts);
+    const nowMs = clock.monotonic();
+    const seconds = (nowMs - this.beforeMs) / 1000;
+    const rate = (kind: keyof Totals) => (totals[kind] - before[kind]) / seconds;
+    this.samples.push({
+      timestamp: Math.round(clock.now()),
+      bytesIn: rate("bytesIn"),
+      bytesOut: rate("bytesOut"),
+      recordsIn: rate("recordsIn"),
+      requests: rate("requests"),
+      errors: rate("errors"),
+    });
+    if (this.samples.length > SAMPLES_MAX) this.samples.shift();
+    this.before = totals;
+    this.beforeMs = nowMs;
+  }
+
+  stop(): void {
+    this.timer.cancel();
+  }
+}

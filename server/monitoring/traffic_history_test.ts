@@ -1,0 +1,37 @@
+import { assertEquals } from "../../lib/assert.ts";
+import { ManualClock } from "../../lib/clock.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
+import { NodeCounts } from "../../broker/metrics/node_counters.ts";
+import { SAMPLE_MS, summedSamples, TrafficHistory } from "./traffic_history.ts";
+
+Deno.test("traffic history: what went through, per second, for an hour", () => {
+  const clock = new ManualClock(0);
+  const counts = new NodeCounts();
+  const history = new TrafficHistory(counts, clock);
+  const heartbeats = counts.requests.of(Heartbeat);
+  const topic = counts.topics.of("t");
+  topic.appended(50, 1000);
+  topic.sent(500, false);
+  for (const errorCode of [ErrorCode.NONE, ErrorCode.REBALANCE_IN_PROGRESS]) {
+    heartbeats.received(4);
+    heartbeats.answered(4, { errorCode });
+  }
+  clock.advance(SAMPLE_MS);
+  const traffic = { bytesIn: 100, bytesOut: 50, recordsIn: 5, requests: 0.2, errors: 0.1 };
+  assertEquals(history.samples, [{ timestamp: SAMPLE_MS, ...traffic }]);
+  clock.advance(60 * 60 * 1000);
+  assertEquals(history.samples.length, 360);
+  assertEquals(history.samples[0].bytesIn, 0);
+  history.stop();
+});
+
+Deno.test("traffic history: those of several nodes are added up, each by its nearest sample", () => {
+  const of = (bytesIn: number, ...seconds: number[]) =>
+    seconds.map((second) => ({
+      ...{ timestamp: second * 1000, bytesIn },
+      ...{ bytesOut: 0, recordsIn: 0, requests: 0, errors: 0 },
+    }));
+  const sums = summedSamples([of(1, 33), of(10, 0, 10, 20, 30, 40), [], of(100, 4, 14, 24, 34)]);
+  assertEquals(sums.map(({ bytesIn }) => bytesIn), [110, 110, 110, 111, 111]);
+});

@@ -1,0 +1,100 @@
+/** How a node and the active controller meet, be that another node or this one. */
+import { BrokerWatch } from "../cluster/controller/broker_watch.ts";
+import { RegularWork } from "../cluster/controller/regular_work.ts";
+import { isActive } from "../cluster/image/metadata_image.ts";
+import type { BrokerConfig } from "../config/broker_config.ts";
+import { randomUuid } from "../protocol/codec/uuid.ts";
+import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
+import { type AnswerHere, ControllerChannel } from "../broker/controller_channel.ts";
+import { InternalTopicMonitor } from "./internal_topic_monitor.ts";
+import { BrokerLifecycle } from "../broker/lifecycle.ts";
+import type { NodeMetadata } from "./node_metadata.ts";
+import type { NodePeers } from "./node_peers.ts";
+import type { OpenDirectories } from "./open_directories.ts";
+import { ProducerIds } from "../broker/producer_ids.ts";
+import type { World } from "./environment.ts";
+
+export interface NodeControlOptions {
+  readonly config: BrokerConfig;
+  readonly directories: OpenDirectories;
+  readonly world: World;
+  readonly metadata: NodeMetadata;
+  readonly peers: NodePeers;
+  readonly answerHere: AnswerHere;
+  readonly logStartOffset: (topic: string) => number | undefined;
+  /** Called where the controller has not heard in time of directories that failed. */
+  readonly onUnreported: (timeoutMs: number) => void;
+  /** Called if the broker has lost its registration. */
+  readonly onFatal: (error: Error) => void;
+}
+
+export class NodeControl {
+  readonly channel: ControllerChannel;
+  readonly lifecycle: BrokerLifecycle;
+  readonly producerIds: ProducerIds;
+  /** Looks after all brokers while this node is the active controller. */
+  readonly watch: BrokerWatch;
+  readonly internalTopics: InternalTopicMonitor;
+
+  private readonly regularWork: RegularWork;
+
+  constructor(options: NodeControlOptions) {
+    const { config, directories, world, metadata, peers, answerHere, onUnreported } = options;
+    const { nodeId, clusterId, logDirectories } = directories;
+    const { clock, random, areas } = world;
+    const logger = areas.of("controller");
+    const { raft, controller } = metadata;
+    this.channel = new ControllerChannel({
+      nodeId,
+      leader: () => raft.leaderAndEpoch,
+      controllers: peers.activeController,
+      answerHere,
+      clock,
+    });
+    this.lifecycle = new BrokerLifecycle({
+      ...{ config, nodeId, clusterId, clock, logger, onUnreported },
+      onFatal: options.onFatal,
+      controller: this.channel,
+      activeController: () => raft.leaderAndEpoch.leaderId,
+      hasQuorum() {
+        const { image } = metadata.loader;
+        const left = raft.voters.filter(({ id }) =>
+          id === nodeId || !image.brokers.has(id) || isActive(image, id)
+        );
+        return left.length > raft.voters.length / 2;
+      },
+      incarnationId: randomUuid(random),
+      directories: logDirectories,
+      metadataEnd: () => raft.highWatermark,
+      informedMs: () => raft.informedMs,
+    });
+    this.producerIds = new ProducerIds(this.channel, nodeId, () => this.lifecycle.brokerEpoch);
+    this.watch = new BrokerWatch({
+      ...{ nodeId, controller, clock, logger },
+      sessionMs: () => config.number("broker.session.timeout.ms"),
+      isRefused: (id) => peers.isRefused(id),
+      askBroker: (id) => peers.brokers.ask(id, ApiVersions, {}),
+      lastLeader: () => raft.heardLeader,
+    });
+    this.internalTopics = new InternalTopicMonitor({
+      config,
+      clock,
+      logger,
+      controller: this.channel,
+      image: () => metadata.loader.image,
+      logStartOffset: options.logStartOffset,
+    });
+    this.regularWork = new RegularWork({ controller, config, clock, logger });
+    const { channel, lifecycle, watch, regularWork } = this;
+    for (const each of [channel, lifecycle, watch, regularWork]) raft.addListener(each);
+  }
+
+  /** Lets go of the controller, and of the brokers. */
+  stop(): void {
+    this.lifecycle.stop();
+    this.internalTopics.stop();
+    this.channel.close();
+    this.watch.stop();
+    this.regularWork.stop();
+  }
+}

@@ -1,0 +1,89 @@
+/** The coordinators of a node, of groups and of transactions, and what they need of its other parts. */
+import type { ImageChanges } from "../cluster/image/apply.ts";
+import type { MetadataImage } from "../cluster/image/metadata_image.ts";
+import type { ReplicaManager } from "../cluster/replica_manager.ts";
+import type { BrokerConfig } from "../config/broker_config.ts";
+import { GroupCoordinator } from "../coordinator/group/group_coordinator.ts";
+import { TransactionCoordinator } from "../coordinator/transaction/transaction_coordinator.ts";
+import type { WriteMarker } from "../coordinator/transaction/transaction_markers.ts";
+import { inLaterTurn } from "../lib/clock.ts";
+import type { Pacer } from "../lib/pacer.ts";
+import type { LogManager } from "../storage/log_manager.ts";
+import type { NodePeers } from "./node_peers.ts";
+import type { ProducerIds } from "../broker/producer_ids.ts";
+import { AddPartitionsToTxnManager } from "../broker/transactions/add_partitions_to_txn_manager.ts";
+import { MarkerChannel } from "../broker/transactions/marker_channel.ts";
+import { markerWriter } from "../broker/transactions/write_markers.ts";
+import type { World } from "./environment.ts";
+
+export interface NodeCoordinatorsOptions {
+  readonly nodeId: number;
+  readonly config: BrokerConfig;
+  readonly world: World;
+  readonly pacer: Pacer;
+  readonly logs: LogManager;
+  readonly replicas: ReplicaManager;
+  readonly image: () => MetadataImage;
+  readonly producerIds: ProducerIds;
+  readonly peers: NodePeers;
+}
+
+export class NodeCoordinators {
+  readonly groups: GroupCoordinator;
+  readonly transactions: TransactionCoordinator;
+  /** Ends transactions in partitions that this node leads. */
+  readonly writeMarker: WriteMarker;
+  /** Asks the coordinators of transactions, wherever they are. */
+  readonly txnPartitions: AddPartitionsToTxnManager;
+
+  constructor(options: NodeCoordinatorsOptions) {
+    const { nodeId, config, world, pacer, logs, replicas, image, producerIds, peers } = options;
+    const { clock, random, areas } = world;
+    const logger = areas.of("transaction");
+    const both = { config, replicas, image, clock, random, logger, pacer, defer: inLaterTurn };
+    this.groups = new GroupCoordinator({ ...both, logger: areas.of("group") });
+    this.writeMarker = markerWriter({
+      replicas,
+      groups: this.groups,
+      logs,
+      clock,
+      pacer,
+      timeoutMs: () => config.number("request.timeout.ms"),
+    });
+    const { brokers } = peers;
+    const { writeMarker: writeHere } = this;
+    const others = { ...both, nodeId, brokers };
+    const markers = new MarkerChannel({ ...others, writeHere });
+    this.transactions = new TransactionCoordinator({
+      ...both,
+      newProducerId: () => producerIds.generate(),
+      writeMarker: markers.write,
+    });
+    const { transactions } = this;
+    this.txnPartitions = new AddPartitionsToTxnManager({ ...others, transactions });
+  }
+
+  /** Follows a new image of the metadata, which the replicas have followed already. */
+  onImage(image: MetadataImage, changes: ImageChanges): void {
+    this.groups.onImage(image, changes);
+    this.transactions.onImage(image, changes);
+  }
+
+  /** Begins to serve the groups and transactions of partitions that this node leads. */
+  start(): void {
+    this.groups.start();
+    this.transactions.start();
+  }
+
+  /** Ends in order: what is under way is written. */
+  async close(): Promise<void> {
+    await this.transactions.close();
+    await this.groups.close();
+  }
+
+  /** Ends at once, as by a crash. */
+  abandon(): void {
+    this.transactions.abandon();
+    this.groups.abandon();
+  }
+}

@@ -1,0 +1,122 @@
+/** The cluster's metadata at this node: its log, the controller that writes it, and what it comes to. */
+import { Controller } from "../cluster/controller/controller.ts";
+import { MetadataLoader } from "../cluster/metadata_loader.ts";
+import { spansRecovery } from "../cluster/metadata_recovery.ts";
+import { SnapshotGenerator } from "../cluster/snapshot_generator.ts";
+import type { BrokerConfig } from "../config/broker_config.ts";
+import { membershipOf } from "../config/membership.ts";
+import { bootstrapServers, quorumVoters } from "../config/quorum_voters.ts";
+import type { Pacer } from "../lib/pacer.ts";
+import { metadataLogConfigOf } from "../raft/metadata_log_config.ts";
+import type { PeerTransport, QuorumPeers } from "../raft/peers.ts";
+import { RaftNode } from "../raft/raft_node.ts";
+import type { LogManager } from "../storage/log_manager.ts";
+import { metadataFailure, restartAfterRecovery } from "./node_failure.ts";
+import type { OpenDirectories } from "./open_directories.ts";
+import type { World } from "./environment.ts";
+
+export interface NodeMetadataOptions {
+  readonly config: BrokerConfig;
+  readonly directories: OpenDirectories;
+  readonly world: World;
+  readonly pacer: Pacer;
+  readonly logs: LogManager;
+  /** To the listeners for controllers of the other voters. */
+  readonly controllers: PeerTransport;
+  /** Called when the disk of the metadata log fails. */
+  readonly onLost: (error: unknown) => void;
+  /** Called if a metadata component cannot continue. The node exits with this error. */
+  readonly onFatal: (error: Error) => void;
+}
+
+/** How other members of the quorum are met; undefined for a node that others cannot reach. */
+function quorumPeers(
+  config: BrokerConfig,
+  { nodeId, clusterId }: OpenDirectories,
+  transport: PeerTransport,
+): QuorumPeers | undefined {
+  const { isController, hasOthers, knowsControllers } = membershipOf(config, nodeId);
+  const [listenerName] = config.list("controller.listener.names");
+  if (!hasOthers && listenerName === undefined) return undefined;
+  const fixed = quorumVoters(config);
+  // Who knows of nobody else begins a quorum of its own.
+  const isFirst = fixed.length === 0 && !knowsControllers;
+  return {
+    voters: isFirst ? [{ id: nodeId, host: "", port: 0 }] : fixed,
+    bootstrapServers: bootstrapServers(config),
+    listenerName: listenerName.toUpperCase(),
+    clusterId,
+    transport,
+    canVote: isController,
+    joins: config.boolean("controller.quorum.auto.join.enable"),
+    requestTimeoutMs: config.number("controller.quorum.request.timeout.ms"),
+    electionTimeoutMs: config.number("controller.quorum.election.timeout.ms"),
+    fetchTimeoutMs: config.number("controller.quorum.fetch.timeout.ms"),
+    fetchBytesMax: config.number("controller.quorum.fetch.max.bytes"),
+    snapshotBytesMax: config.number("controller.quorum.fetch.snapshot.max.bytes"),
+  };
+}
+
+export class NodeMetadata {
+  readonly loader: MetadataLoader;
+  readonly raft: RaftNode;
+  readonly controller: Controller;
+  readonly snapshots: SnapshotGenerator;
+  /** Whether this process has applied records that a leader committed, which a recovery may have discarded. */
+  private hasFollowedLog = false;
+
+  constructor(options: NodeMetadataOptions) {
+    const { config, directories, world, pacer, logs, controllers, onLost } = options;
+    const { files, clock, random, areas } = world;
+    const logger = areas.of("controller");
+    const { nodeId, clusterId, metadataDirectoryId, metadataLog, bootstrap } = directories;
+    const { logEnvironment } = logs;
+    const onFatal = (error: unknown) => options.onFatal(metadataFailure(directories, error));
+    this.loader = new MetadataLoader(pacer);
+    this.raft = new RaftNode({
+      nodeId,
+      directoryId: metadataDirectoryId,
+      directory: metadataLog,
+      files,
+      clock,
+      logEnvironment: {
+        ...logEnvironment,
+        onFailure: (log, error) => {
+          logEnvironment.onFailure(log, error);
+          onLost(error);
+        },
+      },
+      config: metadataLogConfigOf(config),
+      logger,
+      peers: quorumPeers(config, directories, controllers),
+      onFatal,
+    });
+    const { raft } = this;
+    this.controller = new Controller({
+      raft,
+      config,
+      nodeId,
+      clusterId,
+      random,
+      logger,
+      pacer,
+      bootstrap,
+      onFatal,
+    });
+    raft.addListener(this.controller);
+    raft.addListener(this.loader);
+    this.snapshots = new SnapshotGenerator({
+      raft,
+      clock,
+      logger,
+      pacer,
+      bytesMax: config.number("metadata.log.max.record.bytes.between.snapshots"),
+      intervalMs: config.number("metadata.log.max.snapshot.interval.ms"),
+    });
+    this.loader.onImage((image, _changes, before, origin) => {
+      if (origin.kind === "log") this.hasFollowedLog = true;
+      else if (this.hasFollowedLog && spansRecovery(before, image)) throw restartAfterRecovery();
+      this.snapshots.handleImage(image, origin);
+    });
+  }
+}

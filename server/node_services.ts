@@ -1,0 +1,93 @@
+/** Puts together what request handlers work with. */
+import type { ReplicaManager } from "../cluster/replica_manager.ts";
+import type { BrokerConfig } from "../config/broker_config.ts";
+import type { Pacer } from "../lib/pacer.ts";
+import type { QuotaManagers } from "../quota/quota_managers.ts";
+import type { LogManager } from "../storage/log_manager.ts";
+import { advertisedApis } from "../broker/api_table.ts";
+import { AutoTopics } from "../broker/auto_topics.ts";
+import { FetchSessions } from "../broker/fetch/fetch_sessions.ts";
+import type { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
+import type { NodeCounts } from "../broker/metrics/node_counters.ts";
+import type { NodeControl } from "./node_control.ts";
+import type { NodeCoordinators } from "./node_coordinators.ts";
+import type { NodeMetadata } from "./node_metadata.ts";
+import type { NodeSecurity } from "./node_security.ts";
+import { ValidatedTopics } from "../broker/produce/validated_topics.ts";
+import type { Services } from "../broker/services.ts";
+import type { Surface } from "./service_host.ts";
+import { ClientTelemetry } from "../broker/telemetry/client_telemetry.ts";
+import type { World } from "./environment.ts";
+
+export interface NodeParts {
+  readonly nodeId: number;
+  readonly clusterId: string;
+  readonly config: BrokerConfig;
+  readonly world: World;
+  readonly pacer: Pacer;
+  readonly logs: LogManager;
+  readonly replicas: ReplicaManager;
+  readonly metadata: NodeMetadata;
+  readonly control: NodeControl;
+  readonly coordinators: NodeCoordinators;
+  readonly waitingFetches: WaitingFetches;
+  readonly quotas: QuotaManagers;
+  readonly counts: NodeCounts;
+  readonly rights: NodeSecurity["rights"];
+  /** There once the node serves clients. */
+  readonly surface: () => Surface;
+}
+
+export function nodeServices(parts: NodeParts): Services {
+  const { nodeId, clusterId, config, pacer, logs, replicas, waitingFetches, quotas, counts } =
+    parts;
+  const { channel: controllerChannel, watch: brokerWatch, producerIds } = parts.control;
+  const { loader, controller, raft } = parts.metadata;
+  const { groups, transactions, writeMarker, txnPartitions } = parts.coordinators;
+  const { clock, random, areas, openSchemaValidator } = parts.world;
+  const logger = areas.of("request");
+  const open = () => openSchemaValidator?.(parts.surface()) ?? null;
+  const validatedTopics = new ValidatedTopics({ config, clock, open });
+  loader.onImage((image, changes) => validatedTopics.follow(image, changes));
+  return {
+    report: async (kind) => await parts.surface().ownReports?.own(kind) ?? null,
+    nodeId,
+    clusterId,
+    config,
+    clock,
+    pacer,
+    logger,
+    logAreas: areas,
+    get image() {
+      return loader.image;
+    },
+    replicas,
+    logs,
+    controller,
+    controllerChannel,
+    brokerWatch,
+    raft,
+    groups,
+    transactions,
+    writeMarker,
+    txnPartitions,
+    fetchSessions: new FetchSessions({
+      clock,
+      random,
+      sessionsMax: () => config.number("max.incremental.fetch.session.cache.slots"),
+    }),
+    waitingFetches,
+    producerIds,
+    autoTopics: new AutoTopics({ controllerChannel, config, logger }),
+    internalTopics: parts.control.internalTopics,
+    validatedTopics,
+    quotas,
+    ...parts.rights,
+    counts,
+    telemetry: new ClientTelemetry({
+      ...{ image: () => loader.image, clock, random },
+      bytesMax: () => config.number("telemetry.max.bytes"),
+    }),
+    advertisedApis,
+  };
+}

@@ -1,0 +1,80 @@
+/** The logs of a node: how `storage/` is set up from the configuration. */
+import type { BrokerConfig } from "../config/broker_config.ts";
+import { membershipOf } from "../config/membership.ts";
+import { inLaterTurn } from "../lib/clock.ts";
+import { systemFiles } from "../lib/files.ts";
+import { cleanerSettingsOf } from "../storage/cleaner/cleaner_settings.ts";
+import type { CleaningRunner } from "../storage/cleaner/cleaning.ts";
+import { CleaningInProcess } from "../storage/cleaner/cleaning_in_process.ts";
+import { CleaningInWorker } from "../storage/cleaner/cleaning_in_worker.ts";
+import type { BatchCipher } from "../storage/encryption/batch_cipher.ts";
+import type { LogDirectory } from "../storage/log_directory.ts";
+import { LogManager, TAIL_BYTES_MAX } from "../storage/log_manager.ts";
+import { RecoveryInProcess } from "../storage/recovery/recovery_in_process.ts";
+import { RecoveryInWorker } from "../storage/recovery/recovery_in_worker.ts";
+import type { NodeState } from "../broker/node_state.ts";
+import type { World } from "./environment.ts";
+
+/**
+ * The longest time between two looks for logs that have waited for `flush.ms`, in milliseconds: Kafka's
+ * own default for `log.flush.scheduler.interval.ms` is never, with which `flush.ms` does nothing.
+ */
+const FLUSH_CHECK_MS_MAX = 1000;
+
+/** What the logs of a node are made of. */
+export interface NodeStorageOptions {
+  readonly nodeId: number;
+  readonly config: BrokerConfig;
+  readonly directories: readonly LogDirectory[];
+  readonly world: World;
+  /** How many segment files may be open at one time. */
+  readonly openFilesMax: number;
+  /** Hears of recovery. */
+  readonly state: NodeState;
+  /** For topics that are encrypted. */
+  readonly cipher: BatchCipher;
+}
+
+export function makeLogManager(
+  { nodeId, config, directories, world, openFilesMax, state, cipher }: NodeStorageOptions,
+): LogManager {
+  const { files, clock, random, areas } = world;
+  return new LogManager({
+    ...{ files, clock, random, cipher },
+    logger: areas.of("storage"),
+    directories,
+    defer: queueMicrotask,
+    openFilesMax,
+    tailBytesMax: TAIL_BYTES_MAX,
+    checkpointIntervalMs: config.number("log.flush.offset.checkpoint.interval.ms"),
+    startCheckpointIntervalMs: config.number("log.flush.start.offset.checkpoint.interval.ms"),
+    highWatermarkIntervalMs: config.number("replica.high.watermark.checkpoint.interval.ms"),
+    flushCheckIntervalMs: Math.min(
+      config.number("log.flush.scheduler.interval.ms"),
+      FLUSH_CHECK_MS_MAX,
+    ),
+    retentionCheckIntervalMs: config.number("log.retention.check.interval.ms"),
+    initialTaskDelayMs: config.number("log.initial.task.delay.ms"),
+    producerExpiryIntervalMs: config.number("producer.id.expiration.check.interval.ms"),
+    cleaner: config.boolean("log.cleaner.enable")
+      ? {
+        runner: cleaningRunner(world),
+        settings: () => cleanerSettingsOf(config),
+        logger: areas.of("cleaner"),
+      }
+      : null,
+    recovery: {
+      threadsPerDirectory: () => config.number("num.recovery.threads.per.data.dir"),
+      inProcess: new RecoveryInProcess(files, inLaterTurn),
+      startWorker: files === systemFiles ? () => new RecoveryInWorker() : null,
+      needsWorker: membershipOf(config, nodeId).hasOthers,
+      onLeft: (directory, left) => void state.toRecover.set(directory, left),
+    },
+  });
+}
+
+/** A worker sees the machine's files only: those of tests are compacted in this thread. */
+function cleaningRunner({ files, clock, random }: World): CleaningRunner {
+  if (files === systemFiles) return new CleaningInWorker();
+  return new CleaningInProcess({ files, clock, random, pause() {} });
+}

@@ -1,0 +1,195 @@
+import { requireNoError } from "../client/cluster.ts";
+import { describeGroup, listGroups } from "../client/groups.ts";
+import { Producer } from "../client/producer.ts";
+import { fetchRecords, resolvePosition } from "../client/reader.ts";
+import { assertEquals, assertMatch, assertRejects } from "../lib/assert.ts";
+import { KafkaError } from "../protocol/errors.ts";
+import { Produce } from "../protocol/messages/00_produce.ts";
+import { FindCoordinator } from "../protocol/messages/10_find_coordinator.ts";
+import { InitProducerId } from "../protocol/messages/22_init_producer_id.ts";
+import { ListTransactions } from "../protocol/messages/66_list_transactions.ts";
+import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
+import { AlterClientQuotas } from "../protocol/messages/49_alter_client_quotas.ts";
+import { ANONYMOUS, userNamed } from "../security/principal.ts";
+import type { Asker } from "./service_host.ts";
+import { batchOfSize } from "../broker/testing/records.ts";
+import { SecuredBroker } from "../broker/testing/secured_broker.ts";
+import { TestBroker } from "../broker/testing/test_broker.ts";
+import { CreateAcls } from "../protocol/messages/30_create_acls.ts";
+import type { OperationName } from "../security/acl.ts";
+import { makeAcl } from "../security/testing/acls.ts";
+import { TestCluster } from "../broker/testing/test_cluster.ts";
+
+const ASKER: Asker = {
+  principal: ANONYMOUS,
+  role: "admin",
+  host: "127.0.0.1",
+  port: 1,
+  clientId: "console",
+};
+
+const encode = (text: string) => new TextEncoder().encode(text);
+
+Deno.test("a client within the process makes a topic, writes to it and reads it", async () => {
+  await using node = await TestBroker.start();
+  using client = node.broker.surface.clientOf(ASKER);
+  await client.ask(CreateTopics, {
+    topics: [{ name: "orders", numPartitions: 2, replicationFactor: 1 }],
+    timeoutMs: 10_000,
+  });
+  const producer = new Producer(client, { topic: "orders" });
+  await producer.start();
+  for (let i = 0; i < 3; i++) await producer.send({ value: encode(`${i}`), timestamp: i }, 1);
+  await producer.flush();
+  assertEquals(await resolvePosition(client, "orders", 1, "end"), 3);
+  const { records } = await fetchRecords(client, "orders", 1, 1);
+  assertEquals(records.map(({ value }) => new TextDecoder().decode(value!)), ["1", "2"]);
+  assertEquals(await listGroups(client, { states: [], types: [] }), []);
+  const { errorName } = await assertRejects(() => describeGroup(client, "none"), KafkaError);
+  assertEquals(errorName, "GROUP_ID_NOT_FOUND");
+});
+
+Deno.test("a role limits what is asked, whoever asks", async () => {
+  await using node = await TestBroker.start();
+  using client = node.broker.surface.clientOf({ ...ASKER, role: "view" });
+  assertEquals((await client.metadata(null)).topics, []);
+  const error = await assertRejects(
+    () => client.ask(CreateTopics, { topics: [{ name: "orders" }], timeoutMs: 10_000 }),
+    KafkaError,
+  );
+  assertEquals(error.errorName, "CLUSTER_AUTHORIZATION_FAILED");
+  await assertRejects(() => client.metadata(["new"], true), KafkaError, 'needs the role "write"');
+});
+
+Deno.test("a quota of all users holds up whoever asks, and nothing that the node does for itself", async () => {
+  await using node = await TestBroker.start({ "quota.window.num": "2" });
+  const { surface } = node.broker;
+  using own = surface.ownClient("test");
+  using asker = surface.clientOf(ASKER);
+  await own.ask(CreateTopics, {
+    topics: [{ name: "orders", numPartitions: 1, replicationFactor: 1 }],
+    timeoutMs: 10_000,
+  });
+  const { entries } = await own.ask(AlterClientQuotas, {
+    entries: [{
+      entity: [{ entityType: "user", entityName: null }],
+      ops: [{ key: "producer_byte_rate", value: 1_000 }],
+    }],
+  });
+  requireNoError(entries[0].errorCode);
+  const { topicId } = await own.topic("orders");
+  const partitionData = [{ index: 0, records: batchOfSize(1_050) }];
+  const topicData = [{ name: "orders", topicId, partitionData }];
+  for (const [client, isThrottled] of [[own, false], [asker, true]] as const) {
+    const answer = await client.ask(Produce, { acks: -1, timeoutMs: 10_000, topicData });
+    requireNoError(answer.responses[0].partitionResponses[0].errorCode);
+    assertEquals(answer.throttleTimeMs > 0, isThrottled);
+  }
+});
+
+Deno.test("what the process knows of a node is for those who may describe the cluster", async () => {
+  await using secured = await SecuredBroker.start({ "takhin.http.address": "127.0.0.1:0" });
+  const { reports } = secured.node.broker.surface;
+  const admin = { ...ASKER, principal: userNamed("admin") };
+  assertEquals((await reports.ownClients(admin)).map(({ user }) => user), ["admin"]);
+  assertEquals((await reports.history(admin)).samples, []);
+  const alice = { ...ASKER, principal: userNamed("alice") };
+  const { message } = await assertRejects(() => reports.clients(alice), KafkaError);
+  assertMatch(message, /needs DESCRIBE on Cluster/);
+  await assertRejects(() => reports.problems(alice), KafkaError, "needs DESCRIBE");
+  await secured.allow({ type: "CLUSTER", operation: "DESCRIBE", name: "kafka-cluster" });
+  assertEquals((await reports.clients(alice)).clients.length, 1);
+});
+
+Deno.test("whoever may only write a topic reads it on no node", async () => {
+  await using cluster = await TestCluster.start(3, () => ({
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+  }));
+  const { surface } = cluster.nodes[0].broker!;
+  using admin = surface.ownClient("test");
+  const assignments = cluster.nodes.map(({ id }, partitionIndex) => ({
+    partitionIndex,
+    brokerIds: [id],
+  }));
+  await admin.retrying(async () => {
+    const topic = { name: "orders", numPartitions: -1, replicationFactor: -1, assignments };
+    const { topics } = await admin.ask(CreateTopics, { topics: [topic], timeoutMs: 10_000 });
+    requireNoError(topics[0].errorCode, topics[0].errorMessage);
+  });
+  const producer = new Producer(admin, { topic: "orders" });
+  await producer.start();
+  const all = assignments.map(({ partitionIndex }) => partitionIndex);
+  for (const partition of all) await producer.send({ value: encode("x"), timestamp: 0 }, partition);
+  await producer.flush();
+  const allow = async (operation: OperationName) => {
+    const { id: _, patternType: resourcePatternType, ...acl } = makeAcl("", {
+      name: "orders",
+      user: "bob",
+      operation,
+    });
+    const { results } = await admin.ask(CreateAcls, {
+      creations: [{ ...acl, resourcePatternType }],
+    });
+    requireNoError(results[0].errorCode);
+  };
+  using bob = surface.clientOf({ ...ASKER, principal: userNamed("bob") });
+  await allow("WRITE");
+  await bob.retrying(() => bob.topic("orders"));
+  for (const partition of all) {
+    const { errorName } = await assertRejects(
+      () => fetchRecords(bob, "orders", partition, 0),
+      KafkaError,
+    );
+    assertEquals(errorName, "TOPIC_AUTHORIZATION_FAILED");
+  }
+  await allow("READ");
+  using reader = surface.clientOf({ ...ASKER, principal: userNamed("bob") });
+  for (const partition of all) {
+    const { records } = await reader.retrying(() => fetchRecords(reader, "orders", partition, 0));
+    assertEquals(records.length, 1);
+  }
+});
+
+Deno.test("ListTransactions: IDs that the caller may not describe are hidden on every node", async () => {
+  await using cluster = await TestCluster.start(2, () => ({
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+    "transaction.state.log.num.partitions": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+  }));
+  using admin = cluster.nodes[0].broker!.surface.ownClient("test");
+  const { id: _, patternType: resourcePatternType, ...acl } = makeAcl("", {
+    type: "TRANSACTIONAL_ID",
+    name: "visible",
+    user: "bob",
+    operation: "DESCRIBE",
+  });
+  await admin.ask(CreateAcls, { creations: [{ ...acl, resourcePatternType }] });
+  // A node that has the coordinator's topic also has the ACL, which precedes it in the metadata log.
+  for (const { broker } of cluster.nodes) {
+    using client = broker!.surface.ownClient("test");
+    await client.retrying(async () => {
+      const request = { keyType: 1, coordinatorKeys: ["visible"] };
+      requireNoError((await client.ask(FindCoordinator, request)).coordinators[0].errorCode);
+      if (!broker!.surface.topics.has("__transaction_state")) {
+        throw new KafkaError("COORDINATOR_NOT_AVAILABLE");
+      }
+    });
+  }
+  const { leader } = cluster.nodes[0].broker!.surface.topics.get("__transaction_state")!
+    .partitions[0];
+  const coordinator = (await admin.nodes()).find(({ id }) => id === leader)!;
+  for (const transactionalId of ["visible", "hidden"]) {
+    await admin.retrying(async () => {
+      const request = { transactionalId, transactionTimeoutMs: 60_000 };
+      requireNoError((await admin.askNode(coordinator, InitProducerId, request)).errorCode);
+    });
+  }
+  for (const { broker } of cluster.nodes) {
+    using bob = broker!.surface.clientOf({ ...ASKER, principal: userNamed("bob") });
+    const { transactionStates } = await bob.askNode(coordinator, ListTransactions, {});
+    assertEquals(transactionStates.map(({ transactionalId }) => transactionalId), ["visible"]);
+  }
+});

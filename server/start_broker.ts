@@ -1,0 +1,137 @@
+/** What the command line, the tests and programs that embed a broker start a node with. */
+import { type Clock, systemClock } from "../lib/clock.ts";
+import { type FileLock, lockFile } from "../lib/file_lock.ts";
+import { type FileSystem, isDiskFailure, systemFiles } from "../lib/files.ts";
+import { LogAreas } from "../lib/log_areas.ts";
+import { type RootLog, silentLog } from "../lib/log_output.ts";
+import { type Random, systemRandom } from "../lib/random.ts";
+import type { Connect, Listen } from "../lib/sockets.ts";
+import { Broker } from "./broker.ts";
+import { guardDynamicSecurity } from "../broker/configs/dynamic_security.ts";
+import { LOG_AREAS } from "../broker/configs/loggers.ts";
+import {
+  checkNodeConfig,
+  type IgnoredKey,
+  type NodeConfig,
+} from "../broker/configs/node_config.ts";
+import { NodeEncryption } from "./node_encryption.ts";
+import { metadataLost } from "./node_failure.ts";
+import { NodeSecurity } from "./node_security.ts";
+import { openDirectories } from "./open_directories.ts";
+import { withTemporaryData } from "./temporary_data.ts";
+import type { Mount } from "./host/http_service.ts";
+import type { OpenSchemaValidator } from "./host/schema_validator.ts";
+import type { World } from "./environment.ts";
+
+export interface StartOptions {
+  /** Kafka's broker configs by name; what is absent has its default. */
+  readonly config?: Readonly<Record<string, string>>;
+  /** For a test: takes a port that is free, and a folder that is removed at the end. */
+  readonly temporary?: boolean;
+  readonly logger?: RootLog;
+  readonly files?: FileSystem;
+  /** Locks a file, so that no other process uses its folder; returns null where one does. */
+  readonly lock?: (path: string) => FileLock | null;
+  readonly clock?: Clock;
+  readonly random?: Random;
+  /** Where the node listens; on the machine's own network unless given. */
+  readonly listen?: Listen;
+  /** How it reaches other nodes; over the machine's own network unless given. */
+  readonly connect?: Connect;
+  /**
+   * Where metrics and health are served by HTTP, as `host:port`, unless the config says
+   * (`takhin.http.address`); without either they are not. If the port is in use, the node goes on without.
+   */
+  readonly httpAddress?: string;
+  /** What is served by HTTP beside metrics and health. */
+  readonly mounts?: readonly Mount[];
+  /** What knows of schemas, for topics that ask for them. */
+  readonly openSchemaValidator?: OpenSchemaValidator;
+  /** Aborted to give the start up while logs are recovered; later it has no effect. */
+  readonly signal?: AbortSignal;
+}
+
+const SILENT: RootLog = { ...silentLog, level: "silent" };
+
+/**
+ * Starts a node and fulfils once it serves clients.
+ * Throws `ConfigError`, `DirectoryUnusableError`, `DamagedLogError` (the metadata log) or
+ * `ListenError`, whose messages name what is wrong and the remedy, and `JobAbortedError` where it was
+ * given up.
+ */
+export function startBroker(options: StartOptions = {}): Promise<Broker> {
+  const { config = {}, temporary } = options;
+  const start = (configs: typeof config, onReleased?: () => void) =>
+    startNode(configs, options, onReleased);
+  return temporary ? withTemporaryData(config, start) : start(config);
+}
+
+/**
+ * Runs every check of a start that writes no file and binds no port.
+ * Returns the settings that have no effect. Throws `ConfigError`.
+ */
+export async function checkStart(options: StartOptions): Promise<readonly IgnoredKey[]> {
+  const { security, ignored } = await prepareNode(options.config ?? {}, worldOf(options));
+  security.stop();
+  return ignored;
+}
+
+function worldOf(options: StartOptions, onReleased?: () => void): World {
+  const { logger = SILENT } = options;
+  return {
+    files: options.files ?? systemFiles,
+    clock: options.clock ?? systemClock,
+    random: options.random ?? systemRandom,
+    logger,
+    areas: new LogAreas(logger, LOG_AREAS),
+    listen: options.listen,
+    connect: options.connect,
+    httpAddress: options.httpAddress,
+    mounts: options.mounts,
+    openSchemaValidator: options.openSchemaValidator,
+    onReleased,
+  };
+}
+
+/** The part of a start that `config check` shares. Throws `ConfigError`. */
+async function prepareNode(
+  configs: Readonly<Record<string, string>>,
+  world: World,
+): Promise<NodeConfig & { readonly security: NodeSecurity }> {
+  const checked = checkNodeConfig(configs);
+  // The constructor reads and validates the encryption keys.
+  new NodeEncryption(checked.config, world);
+  return { ...checked, security: await NodeSecurity.open(checked.config, checked.specs, world) };
+}
+
+async function startNode(
+  configs: Readonly<Record<string, string>>,
+  options: StartOptions,
+  onReleased?: () => void,
+): Promise<Broker> {
+  const world = worldOf(options, onReleased);
+  const { config, settings, specs, ignored, security } = await prepareNode(configs, world);
+  for (const { key, reason, isNotable } of ignored) {
+    if (isNotable) world.logger.warn("a setting has no effect", { key, reason });
+  }
+  guardDynamicSecurity(config, specs, world);
+  const { files, clock, random } = world;
+  const directories = openDirectories(settings, {
+    files,
+    random,
+    lock: options.lock ?? lockFile,
+    nowMs: clock.now(),
+    initialRecords: () => security.initialRecords(),
+  });
+  let broker: Broker | null = null;
+  try {
+    security.rights.audit.requireWritable();
+    broker = new Broker(config, specs, directories, world, security);
+    await broker.start(options.signal);
+    return broker;
+  } catch (error) {
+    broker?.abandon();
+    directories.release();
+    throw broker?.failure ?? (isDiskFailure(error) ? metadataLost(directories, error) : error);
+  }
+}

@@ -1,0 +1,16 @@
+/** A node with all that it serves: Kafka's protocol, and by HTTP what is built on it. */
+import type { Broker } from "./broker.ts";
+import { startBroker, type StartOptions as BrokerOptions } from "./start_broker.ts";
+import type { Mount } from "./service_host.ts";
+import { CONSOLE } from "../console/mount.ts";
+import { PROXY } from "../proxy/mount.ts";
+import { openSchemaValidator, REGISTRY } from "../registry/mount.ts";
+
+export type StartOptions = Omit<BrokerOptions, "mounts" | "openSchemaValidator">;
+
+const MOUNTS: readonly Mount[] = [CONSOLE, REGISTRY, PROXY];
+
+/** Starts a node and fulfils once it serves clients. Throws as `startBroker` does. */
+export function startNode(options: StartOptions = {}): Promise<Broker> {
+  return startBroker({ ...options, mounts: MOUNTS, openSchemaValidator });
+}
