@@ -5,8 +5,8 @@
 import { assert, assertEquals } from "../lib/assert.ts";
 import { CreateAcls } from "../protocol/messages/30_create_acls.ts";
 import { DeleteAcls } from "../protocol/messages/31_delete_acls.ts";
-import { NAMED_MAX } from "./api_handler.ts";
-import { API_TABLE } from "./api_table.ts";
+import { NAMED_MAX } from "./dispatch/api_handler.ts";
+import { API_TABLE } from "./dispatch/api_table.ts";
 import { LargeRequestNode, USERS } from "./testing/large_request_node.ts";
 import { largeRequests, resourceNames } from "./testing/large_requests.ts";
 import { OperationMeter, type Work } from "./testing/operation_meter.ts";

@@ -6,7 +6,7 @@ import { KafkaError } from "../protocol/errors.ts";
 import { DescribeQuorum } from "../protocol/messages/55_describe_quorum.ts";
 import type { RaftNode } from "../raft/raft_node.ts";
 import { CLUSTER_METADATA_TOPIC } from "../storage/topic_partition.ts";
-import type { ControllerChannel } from "../broker/controller_channel.ts";
+import type { ControllerChannel } from "../broker/dispatch/controller_channel.ts";
 
 const TIMEOUT_KEY = "initial.broker.registration.timeout.ms";
 

@@ -24,7 +24,7 @@ import type { LogOutput } from "../lib/log_output.ts";
 import { RareWarning } from "../lib/rare_warning.ts";
 import { IncrementalAlterConfigs } from "../protocol/messages/44_incremental_alter_configs.ts";
 import { OperationType } from "../broker/configs/operations.ts";
-import type { ControllerChannel } from "../broker/controller_channel.ts";
+import type { ControllerChannel } from "../broker/dispatch/controller_channel.ts";
 import type { Problem } from "./monitoring/health_problems.ts";
 
 /** The minimum time between two attempts to repair a topic. */

@@ -5,13 +5,13 @@ import { isActive } from "../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { randomUuid } from "../protocol/codec/uuid.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
-import { type AnswerHere, ControllerChannel } from "../broker/controller_channel.ts";
+import { type AnswerHere, ControllerChannel } from "../broker/dispatch/controller_channel.ts";
 import { InternalTopicMonitor } from "./internal_topic_monitor.ts";
-import { BrokerLifecycle } from "../broker/lifecycle.ts";
+import { BrokerLifecycle } from "../broker/lifecycle/lifecycle.ts";
 import type { NodeMetadata } from "./node_metadata.ts";
 import type { NodePeers } from "./node_peers.ts";
 import type { OpenDirectories } from "./open_directories.ts";
-import { ProducerIds } from "../broker/producer_ids.ts";
+import { ProducerIds } from "../broker/handlers/shared/producer_ids.ts";
 import type { World } from "./environment.ts";
 
 export interface NodeControlOptions {

@@ -10,7 +10,7 @@ import { inLaterTurn } from "../lib/clock.ts";
 import type { Pacer } from "../lib/pacer.ts";
 import type { LogManager } from "../storage/log_manager.ts";
 import type { NodePeers } from "./node_peers.ts";
-import type { ProducerIds } from "../broker/producer_ids.ts";
+import type { ProducerIds } from "../broker/handlers/shared/producer_ids.ts";
 import { AddPartitionsToTxnManager } from "../broker/transactions/add_partitions_to_txn_manager.ts";
 import { MarkerChannel } from "../broker/transactions/marker_channel.ts";
 import { markerWriter } from "../broker/transactions/write_markers.ts";

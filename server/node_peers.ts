@@ -6,7 +6,7 @@ import { toAnyAddress } from "../peers/any_address.ts";
 import { ClientConnection } from "../peers/connection.ts";
 import { type PeerConnection, PeerConnections } from "../peers/peer_connections.ts";
 import { interBrokerListener } from "../broker/network/listeners.ts";
-import { nodeClientId } from "../broker/node_client_id.ts";
+import { nodeClientId } from "../broker/lifecycle/node_client_id.ts";
 import type { NodeSecurity } from "./node_security.ts";
 import { BrokerConnections } from "./host/broker_connections.ts";
 import { IdleConnections } from "./host/idle_connections.ts";

@@ -12,7 +12,7 @@ import type { LogDirectory } from "../storage/log_directory.ts";
 import { LogManager, TAIL_BYTES_MAX } from "../storage/log_manager.ts";
 import { RecoveryInProcess } from "../storage/recovery/recovery_in_process.ts";
 import { RecoveryInWorker } from "../storage/recovery/recovery_in_worker.ts";
-import type { NodeState } from "../broker/node_state.ts";
+import type { NodeState } from "../broker/lifecycle/node_state.ts";
 import type { World } from "./environment.ts";
 
 /**

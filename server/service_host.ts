@@ -22,7 +22,7 @@ import { Revocations } from "../security/revocations.ts";
 import { Client } from "../broker/network/client.ts";
 import type { RequestProcessor } from "../broker/network/connection.ts";
 import { SurfaceAudit } from "./audit/http_audit.ts";
-import type { Services } from "../broker/services.ts";
+import type { Services } from "../broker/dispatch/services.ts";
 import { type Asker, revocationError } from "./host/caller.ts";
 import { FetchGuard } from "./host/fetch_guard.ts";
 import type { NodeReports } from "./host/node_reports.ts";

@@ -2,7 +2,7 @@
  * What is served has been checked against Kafka's own bytes: each version of each API that clients
  * are told of and that is handled has a request and a response among the golden data.
  */
-import { advertisedApis, API_TABLE } from "../broker/api_table.ts";
+import { advertisedApis, API_TABLE } from "../broker/dispatch/api_table.ts";
 import { assert, assertEquals } from "../lib/assert.ts";
 import { readTestText } from "../lib/testdata.ts";
 import type { GoldenCase } from "../protocol/golden.ts";

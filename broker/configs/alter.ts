@@ -8,9 +8,9 @@ import { type ApiError, requireBounded } from "../../cluster/controller/decision
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { forEachInSteps, mapInSteps, type Steps } from "../../lib/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import type { RequestContext } from "../api_handler.ts";
-import { hereOrForwarded } from "../forwarding.ts";
-import { inSteps } from "../in_steps.ts";
+import type { RequestContext } from "../dispatch/api_handler.ts";
+import { hereOrForwarded } from "../dispatch/forwarding.ts";
+import { inSteps } from "../dispatch/incremental.ts";
 import { checkSecurityChange, type DryRun } from "./security_changes.ts";
 
 /** One resource of a request. */

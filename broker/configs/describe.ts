@@ -29,7 +29,7 @@ import { ConfigResourceType, configsOf } from "../../cluster/image/metadata_imag
 import { KafkaError } from "../../protocol/errors.ts";
 import type { DescribeConfigsResponse } from "../../protocol/messages/32_describe_configs.ts";
 import { topicNameProblem } from "../../storage/topic_partition.ts";
-import type { Services } from "../services.ts";
+import type { Services } from "../dispatch/services.ts";
 import { loggerLevels } from "./loggers.ts";
 import { requireThisNode } from "./node_name.ts";
 

@@ -1,7 +1,7 @@
 /** Configs of a broker are described and altered by that broker only. */
 import { KafkaError } from "../../protocol/errors.ts";
-import type { RequestContext } from "../api_handler.ts";
-import type { Services } from "../services.ts";
+import type { RequestContext } from "../dispatch/api_handler.ts";
+import type { Services } from "../dispatch/services.ts";
 
 /** Checks that a resource's name is this node's id. Throws INVALID_REQUEST. */
 export function requireThisNode(name: string, { nodeId }: Services): void {

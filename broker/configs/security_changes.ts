@@ -7,7 +7,7 @@ import { ConfigError } from "../../config/parse.ts";
 import { isSecuritySetting } from "../../config/security_keys.ts";
 import type { Steps } from "../../lib/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import type { RequestContext } from "../api_handler.ts";
+import type { RequestContext } from "../dispatch/api_handler.ts";
 import { applicableValues, checkBrokerChange, valuesAfter } from "./broker_changes.ts";
 
 /** Loads the keys and credentials of a proposed configuration. Rejects with INVALID_REQUEST. */

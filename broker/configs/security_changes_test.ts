@@ -11,7 +11,7 @@ import { Envelope } from "../../protocol/messages/58_envelope.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";
 import { unsecuredToken } from "../../security/sasl/token_source.ts";
-import { principalBytes } from "../login/principal_bytes.ts";
+import { principalBytes } from "../authentication/principal_serde.ts";
 import { type Configs, TestBroker } from "../testing/test_broker.ts";
 import { WireClient } from "../testing/wire_client.ts";
 

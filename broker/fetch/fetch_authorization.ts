@@ -4,8 +4,8 @@ import type { Steps } from "../../lib/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { TOPIC_NAME_LENGTH_MAX } from "../../storage/topic_partition.ts";
-import type { RequestContext } from "../api_handler.ts";
-import { Access } from "../rights/access.ts";
+import type { RequestContext } from "../dispatch/api_handler.ts";
+import { Access } from "../authorization/access.ts";
 import type { FetchPartition, PartitionData } from "./fetch_partition.ts";
 import type { FetchResult } from "./fetch_sessions.ts";
 

@@ -2,7 +2,7 @@
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Partition } from "../../cluster/partition.ts";
 import type { Follower } from "../../cluster/replication/follower.ts";
-import { nodeEndpoint } from "../leader_hints.ts";
+import { nodeEndpoint } from "../handlers/shared/leader_hints.ts";
 
 export const RACK_AWARE_SELECTOR = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 

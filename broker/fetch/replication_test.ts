@@ -8,7 +8,7 @@ import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { valuesIn } from "../../storage/testing/test_log.ts";
-import { deletedEverywhere } from "../deleted_everywhere.ts";
+import { deletedEverywhere } from "../handlers/shared/delayed_delete_records.ts";
 import { ReplicaCluster } from "../testing/replication/replica_cluster.ts";
 import { REPLICATION_FAULTS } from "../testing/replication/replication_faults.ts";
 

@@ -7,9 +7,9 @@ import {
   type ProduceRequest,
   type ProduceResponse,
 } from "../../protocol/messages/00_produce.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { inSteps, inStepsIfLarge, inStepsThen } from "../in_steps.ts";
-import { LeaderHints } from "../leader_hints.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { inSteps, inStepsIfLarge, inStepsThen } from "../dispatch/incremental.ts";
+import { LeaderHints } from "./shared/leader_hints.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import { acknowledged } from "../produce/acknowledgement.ts";
 import {

@@ -7,7 +7,7 @@ import { Writer } from "../../protocol/codec/writer.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Fetch, type FetchRequest, type FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import type { Message } from "../../protocol/schema/schema.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import {
   failedPartition,
   mayKeepSession,
@@ -29,10 +29,10 @@ import {
 } from "../fetch/read_partitions.ts";
 import { preferredReplica, RACK_AWARE_SELECTOR } from "../fetch/replica_selector.ts";
 import type { IdlePartitions } from "../fetch/session_partitions.ts";
-import { inSteps, inStepsIfLarge } from "../in_steps.ts";
-import { LeaderHints } from "../leader_hints.ts";
+import { inSteps, inStepsIfLarge } from "../dispatch/incremental.ts";
+import { LeaderHints } from "./shared/leader_hints.ts";
 import { messageBytes } from "../network/response.ts";
-import { fetchMetadata } from "../quorum_handler.ts";
+import { fetchMetadata } from "./shared/quorum_handler.ts";
 
 /** Before it, clients do not know KAFKA_STORAGE_ERROR. */
 const STORAGE_ERROR_VERSION = 6;

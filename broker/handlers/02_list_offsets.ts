@@ -8,9 +8,9 @@ import {
   type ListOffsetsRequest,
   type ListOffsetsResponse,
 } from "../../protocol/messages/02_list_offsets.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { inSteps } from "../in_steps.ts";
-import { isUnknownPartition } from "../unknown_partition.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { inSteps } from "../dispatch/incremental.ts";
+import { isUnknownPartition } from "./shared/unknown_partition.ts";
 
 /** Times with a meaning of their own, and the version from which each may be asked for. */
 const Timestamp = {

@@ -13,15 +13,15 @@ import {
   type MetadataResponse,
 } from "../../protocol/messages/03_metadata.ts";
 import { isInternalTopic, topicNameProblem } from "../../storage/topic_partition.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import {
   CLUSTER_OPERATIONS,
   OPERATIONS_NOT_ASKED,
   TOPIC_OPERATIONS,
-} from "../authorized_operations.ts";
-import { inSteps } from "../in_steps.ts";
-import { nodeEndpoint } from "../leader_hints.ts";
-import { isReachable, leaderFor, offlineReplicas } from "../partition_metadata.ts";
+} from "./shared/authorized_operations.ts";
+import { inSteps } from "../dispatch/incremental.ts";
+import { nodeEndpoint } from "./shared/leader_hints.ts";
+import { isReachable, leaderFor, offlineReplicas } from "./shared/partition_metadata.ts";
 
 /** From it on topics may be named by id. */
 const TOPIC_IDS_VERSION = 12;

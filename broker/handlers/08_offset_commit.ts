@@ -7,9 +7,9 @@ import {
   type OffsetCommitRequest,
   type OffsetCommitResponse,
 } from "../../protocol/messages/08_offset_commit.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { originOf } from "../request_origin.ts";
-import { requireBounded } from "../whole_changes.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { originOf } from "./shared/request_origin.ts";
+import { requireBounded } from "./shared/atomic_change_limits.ts";
 
 async function commit(
   request: OffsetCommitRequest,

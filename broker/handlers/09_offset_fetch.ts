@@ -11,9 +11,9 @@ import { resolveFetch } from "../../coordinator/group/offsets/topics.ts";
 import type { Steps } from "../../lib/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { askInSteps, inSteps } from "../in_steps.ts";
-import { ResourceCounter } from "../repeated_resources.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { askInSteps, inSteps } from "../dispatch/incremental.ts";
+import { ResourceCounter } from "./shared/repeated_resources.ts";
 
 function* limitRepeats(groups: readonly RequestedGroup[]): Steps<void> {
   const counter = new ResourceCounter();

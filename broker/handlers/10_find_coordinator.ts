@@ -14,9 +14,9 @@ import {
   type FindCoordinatorResponse,
 } from "../../protocol/messages/10_find_coordinator.ts";
 import { isUuid } from "../../protocol/codec/uuid.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { inSteps } from "../in_steps.ts";
-import { nodeEndpoint } from "../leader_hints.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { inSteps } from "../dispatch/incremental.ts";
+import { nodeEndpoint } from "./shared/leader_hints.ts";
 
 const CoordinatorType = { GROUP: 0, TRANSACTION: 1, SHARE: 2 } as const;
 

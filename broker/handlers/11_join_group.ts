@@ -2,8 +2,8 @@
 import { joinResponseOfVersion } from "../../coordinator/group/classic/responses.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { JoinGroup, type JoinGroupResponse } from "../../protocol/messages/11_join_group.ts";
-import { apiHandler } from "../api_handler.ts";
-import { originOf, topicAccessOf } from "../request_origin.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { originOf, topicAccessOf } from "./shared/request_origin.ts";
 
 /** Clients offer a few protocols. The coordinator compares those of all members without yielding. */
 const PROTOCOLS_MAX = 100;

@@ -1,8 +1,8 @@
 /** API 12, Heartbeat: a member of a classic group lives, and learns of a rebalance. */
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
-import { apiHandler } from "../api_handler.ts";
-import { originOf } from "../request_origin.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { originOf } from "./shared/request_origin.ts";
 
 export const heartbeat = apiHandler({
   api: Heartbeat,

@@ -5,8 +5,8 @@ import {
   type LeaveGroupRequest,
   type LeaveGroupResponse,
 } from "../../protocol/messages/13_leave_group.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { originOf } from "../request_origin.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { originOf } from "./shared/request_origin.ts";
 
 /** A coordinator command cannot yield, so a request with more members is split into several commands. */
 const MEMBERS_PER_COMMAND_MAX = 1000;

@@ -1,8 +1,8 @@
 /** API 14, SyncGroup: the leader hands in the assignment, and every member gets its part. */
 import { ErrorCode } from "../../protocol/errors.ts";
 import { SyncGroup, type SyncGroupResponse } from "../../protocol/messages/14_sync_group.ts";
-import { apiHandler } from "../api_handler.ts";
-import { originOf } from "../request_origin.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { originOf } from "./shared/request_origin.ts";
 
 /** From it on a member says which protocol it believes in (KIP-559). */
 const PROTOCOL_VERSION = 5;

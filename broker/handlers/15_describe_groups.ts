@@ -4,10 +4,10 @@ import {
   DescribeGroups,
   type DescribeGroupsResponse,
 } from "../../protocol/messages/15_describe_groups.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { askInSteps, inSteps } from "../in_steps.ts";
-import { ResourceCounter } from "../repeated_resources.ts";
-import { GROUP_OPERATIONS, OPERATIONS_NOT_ASKED } from "../authorized_operations.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { askInSteps, inSteps } from "../dispatch/incremental.ts";
+import { ResourceCounter } from "./shared/repeated_resources.ts";
+import { GROUP_OPERATIONS, OPERATIONS_NOT_ASKED } from "./shared/authorized_operations.ts";
 
 type DescribedGroup = NonNullable<DescribeGroupsResponse["groups"]>[number];
 

@@ -1,8 +1,8 @@
 /** API 16, ListGroups: the groups that this node coordinates (KIP-518, KIP-848 filters). */
 import { groupFilter } from "../../coordinator/group/group_filter.ts";
 import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
-import { apiHandler } from "../api_handler.ts";
-import { inSteps } from "../in_steps.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { inSteps } from "../dispatch/incremental.ts";
 
 export const listGroups = apiHandler({
   api: ListGroups,

@@ -6,8 +6,8 @@ import {
   GetTelemetrySubscriptions,
 } from "../../protocol/messages/71_get_telemetry_subscriptions.ts";
 import { PushTelemetry } from "../../protocol/messages/72_push_telemetry.ts";
-import { apiHandler } from "../api_handler.ts";
-import type { AdvertisedApi } from "../services.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import type { AdvertisedApi } from "../dispatch/services.ts";
 
 /** From it on the client says what it is. */
 const CLIENT_SOFTWARE_VERSION = 3;

@@ -6,9 +6,9 @@ import {
   type DeleteTopicsRequest,
 } from "../../protocol/messages/20_delete_topics.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 import { mutationQuota } from "../quotas/mutation_quota.ts";
-import { Access } from "../rights/access.ts";
+import { Access } from "../authorization/access.ts";
 
 /** From it on topics may be named by id. */
 const TOPIC_STATES_VERSION = 6;

@@ -12,9 +12,9 @@ import {
   isInternalTopic,
   partitionDirectoryName,
 } from "../../storage/topic_partition.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { deletedEverywhere, type Deletion } from "../deleted_everywhere.ts";
-import { inSteps } from "../in_steps.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { deletedEverywhere, type Deletion } from "./shared/delayed_delete_records.ts";
+import { inSteps } from "../dispatch/incremental.ts";
 
 const NO_LOW_WATERMARK = -1;
 

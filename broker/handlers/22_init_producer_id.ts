@@ -10,7 +10,7 @@ import {
 } from "../../protocol/messages/22_init_producer_id.ts";
 import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID } from "../../protocol/records/batch.ts";
 import type { ProducerIdAndEpoch } from "../../coordinator/runtime/shard.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 
 /** From it on clients know PRODUCER_FENCED. */
 const PRODUCER_FENCED_VERSION = 4;

@@ -7,9 +7,9 @@ import {
   type OffsetForLeaderEpochRequest,
   type OffsetForLeaderEpochResponse,
 } from "../../protocol/messages/23_offset_for_leader_epoch.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { inSteps } from "../in_steps.ts";
-import { isUnknownPartition } from "../unknown_partition.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { inSteps } from "../dispatch/incremental.ts";
+import { isUnknownPartition } from "./shared/unknown_partition.ts";
 
 type RequestedPartition = OffsetForLeaderEpochRequest["topics"][number]["partitions"][number];
 

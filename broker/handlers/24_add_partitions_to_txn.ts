@@ -15,9 +15,9 @@ import {
   type AddPartitionsToTxnRequest,
   type AddPartitionsToTxnResponse,
 } from "../../protocol/messages/24_add_partitions_to_txn.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { askInSteps } from "../in_steps.ts";
-import { requireBounded } from "../whole_changes.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { askInSteps } from "../dispatch/incremental.ts";
+import { requireBounded } from "./shared/atomic_change_limits.ts";
 
 /** From it on one request is about several transactions. */
 const BATCH_VERSION = 4;

@@ -6,7 +6,7 @@ import { GROUP_METADATA_TOPIC } from "../../coordinator/group/group_coordinator.
 import { hashOf } from "../../lib/java_hash.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { AddOffsetsToTxn } from "../../protocol/messages/25_add_offsets_to_txn.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 /** From it on clients know PRODUCER_FENCED. */
 const PRODUCER_FENCED_VERSION = 2;

@@ -6,7 +6,7 @@ import { EPOCH_BUMP_VERSION } from "../../coordinator/transaction/transaction_me
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { EndTxn } from "../../protocol/messages/26_end_txn.ts";
 import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID } from "../../protocol/records/batch.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 /** From it on clients know PRODUCER_FENCED. */
 const PRODUCER_FENCED_VERSION = 2;

@@ -9,8 +9,8 @@ import {
   type WriteTxnMarkersRequest,
   type WriteTxnMarkersResponse,
 } from "../../protocol/messages/27_write_txn_markers.ts";
-import { apiHandler } from "../api_handler.ts";
-import { askInSteps, inSteps } from "../in_steps.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { askInSteps, inSteps } from "../dispatch/incremental.ts";
 
 type Marker = WriteTxnMarkersRequest["markers"][number];
 type MarkerAnswer = NonNullable<WriteTxnMarkersResponse["markers"]>[number];

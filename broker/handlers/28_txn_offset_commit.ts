@@ -11,14 +11,14 @@ import {
 } from "../../protocol/messages/28_txn_offset_commit.ts";
 import { NO_SEQUENCE } from "../../protocol/records/batch.ts";
 import type { VerificationGuard } from "../../storage/transaction_verification.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { originOf } from "../request_origin.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { originOf } from "./shared/request_origin.ts";
 import {
   bumpsEpoch,
   type TransactionSupport,
 } from "../transactions/add_partitions_to_txn_manager.ts";
 import { verifyInRounds } from "../transactions/verification_rounds.ts";
-import { requireBounded } from "../whole_changes.ts";
+import { requireBounded } from "./shared/atomic_change_limits.ts";
 
 /** From these versions on clients know more of transactions. */
 const LOADING_VERSION = 2;

@@ -5,8 +5,8 @@ import {
   type DescribeAclsResponse,
 } from "../../protocol/messages/29_describe_acls.ts";
 import { matchesAcl } from "../../security/acl_filter.ts";
-import { requireKnownElements } from "../acl_elements.ts";
-import { apiHandler } from "../api_handler.ts";
+import { requireKnownElements } from "./shared/acl_elements.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 type Resource = NonNullable<DescribeAclsResponse["resources"]>[number];
 

@@ -2,8 +2,8 @@
 import { createAcls as decide } from "../../cluster/controller/acls.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
-import { requireKnownElements } from "../acl_elements.ts";
-import { apiHandler } from "../api_handler.ts";
+import { requireKnownElements } from "./shared/acl_elements.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const createAcls = apiHandler({
   api: CreateAcls,

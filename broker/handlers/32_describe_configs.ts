@@ -7,11 +7,11 @@ import {
   type DescribeConfigsRequest,
   type DescribeConfigsResponse,
 } from "../../protocol/messages/32_describe_configs.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { type DescribeOptions, describeResource, SharedEntries } from "../configs/describe.ts";
-import { inSteps } from "../in_steps.ts";
-import { ResourceCounter } from "../repeated_resources.ts";
-import { Access } from "../rights/access.ts";
+import { inSteps } from "../dispatch/incremental.ts";
+import { ResourceCounter } from "./shared/repeated_resources.ts";
+import { Access } from "../authorization/access.ts";
 import { reportAnswer, reportAskedBy } from "../../server/host/report_exchange.ts";
 
 const KNOWN_TYPES: readonly number[] = Object.values(ConfigResourceType)

@@ -2,11 +2,11 @@
 import { legacyAlterConfigs } from "../../cluster/controller/configs.ts";
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { AlterConfigs } from "../../protocol/messages/33_alter_configs.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 import { allFailed, alterResources, checkKeys, requireStoredType } from "../configs/alter.ts";
 import { isAddressedBroker } from "../configs/node_name.ts";
 import { checkBrokerChange } from "../configs/broker_changes.ts";
-import { forward } from "../forwarding.ts";
+import { forward } from "../dispatch/forwarding.ts";
 
 export const alterConfigs = apiHandler({
   api: AlterConfigs,

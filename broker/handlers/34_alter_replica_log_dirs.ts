@@ -6,8 +6,8 @@ import {
   type AlterReplicaLogDirsRequest,
   type AlterReplicaLogDirsResponse,
 } from "../../protocol/messages/34_alter_replica_log_dirs.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { inSteps } from "../in_steps.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { inSteps } from "../dispatch/incremental.ts";
 
 /** Which partition is to lie in which directory. Of several wishes for one the last counts. */
 function* wishes(

@@ -11,8 +11,8 @@ import {
 import type { PartitionLog } from "../../storage/log.ts";
 import type { LogDirectory } from "../../storage/log_directory.ts";
 import type { LogManager } from "../../storage/log_manager.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { inSteps } from "../in_steps.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { inSteps } from "../dispatch/incremental.ts";
 
 /** How long logs that are being made are waited for, in milliseconds. */
 const NEW_LOGS_MS_MAX = 5000;

@@ -1,7 +1,7 @@
 /** API 36, SaslAuthenticate, where no login is under way: see `login/login_gate.ts` for the others. */
 import { errorMessage, KafkaError } from "../../protocol/errors.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const saslAuthenticate = apiHandler({
   api: SaslAuthenticate,

@@ -1,7 +1,7 @@
 /** API 37, CreatePartitions: decided by the controller (KIP-195). */
 import { createPartitions as decide } from "../../cluster/controller/topics.ts";
 import { CreatePartitions } from "../../protocol/messages/37_create_partitions.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 import { mutationQuota } from "../quotas/mutation_quota.ts";
 
 /** From it on clients know THROTTLING_QUOTA_EXCEEDED (KIP-599). */

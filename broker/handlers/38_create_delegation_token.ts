@@ -7,9 +7,9 @@ import {
   type CreateDelegationTokenResponse,
 } from "../../protocol/messages/38_create_delegation_token.ts";
 import { principalText } from "../../security/principal.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { tokensRefused } from "../login/token_requests.ts";
-import { Access } from "../rights/access.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { tokensRefused } from "../authentication/token_requests.ts";
+import { Access } from "../authorization/access.ts";
 
 /** From it on the answer tells who asked (KIP-373). */
 const REQUESTER_VERSION = 3;

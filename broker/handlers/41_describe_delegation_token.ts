@@ -5,10 +5,10 @@ import { tokenHmac } from "../../cluster/controller/delegation_tokens.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DescribeDelegationToken } from "../../protocol/messages/41_describe_delegation_token.ts";
 import { parsePrincipal, principalText } from "../../security/principal.ts";
-import { apiHandler } from "../api_handler.ts";
-import { tokensRefused } from "../login/token_requests.ts";
-import { inSteps } from "../in_steps.ts";
-import { Access } from "../rights/access.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { tokensRefused } from "../authentication/token_requests.ts";
+import { inSteps } from "../dispatch/incremental.ts";
+import { Access } from "../authorization/access.ts";
 
 const nameOf = (text: string) => {
   const { type, name } = parsePrincipal(text) ?? { type: "", name: text };

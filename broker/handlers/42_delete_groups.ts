@@ -2,8 +2,8 @@
 import { setInSteps } from "../../lib/pacer.ts";
 import { codeOf } from "../../protocol/errors.ts";
 import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { askInSteps, inSteps } from "../in_steps.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { askInSteps, inSteps } from "../dispatch/incremental.ts";
 
 async function deleteGroup(groupId: string, { services }: RequestContext) {
   try {

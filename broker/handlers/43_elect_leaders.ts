@@ -1,7 +1,7 @@
 /** API 43, ElectLeaders: decided by the controller (KIP-183, KIP-460). */
 import { electLeaders as decide } from "../../cluster/controller/partitions.ts";
 import { ElectLeaders } from "../../protocol/messages/43_elect_leaders.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 /** Before it, errors are told by partition only. */
 const TOP_LEVEL_ERROR_VERSION = 1;

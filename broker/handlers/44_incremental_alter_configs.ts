@@ -5,13 +5,13 @@ import {
   IncrementalAlterConfigs,
   type IncrementalAlterConfigsRequest,
 } from "../../protocol/messages/44_incremental_alter_configs.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { allFailed, alterResources, checkKeys, requireStoredType } from "../configs/alter.ts";
 import { isAddressedBroker, requireThisNode } from "../configs/node_name.ts";
 import { applicableValues, checkBrokerChange, valuesAfter } from "../configs/broker_changes.ts";
 import { alterLoggers } from "../configs/loggers.ts";
 import { operationOf, OperationType } from "../configs/operations.ts";
-import { forward } from "../forwarding.ts";
+import { forward } from "../dispatch/forwarding.ts";
 
 type Resource = IncrementalAlterConfigsRequest["resources"][number];
 

@@ -3,7 +3,7 @@ import { alterPartitionReassignments as decide } from "../../cluster/controller/
 import {
   AlterPartitionReassignments,
 } from "../../protocol/messages/45_alter_partition_reassignments.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const alterPartitionReassignments = apiHandler({
   api: AlterPartitionReassignments,

@@ -3,7 +3,7 @@ import { listPartitionReassignments as list } from "../../cluster/controller/par
 import {
   ListPartitionReassignments,
 } from "../../protocol/messages/46_list_partition_reassignments.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const listPartitionReassignments = apiHandler({
   api: ListPartitionReassignments,

@@ -2,8 +2,8 @@
 import { resolveDelete } from "../../coordinator/group/offsets/topics.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetDelete } from "../../protocol/messages/47_offset_delete.ts";
-import { apiHandler } from "../api_handler.ts";
-import { requireBounded } from "../whole_changes.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { requireBounded } from "./shared/atomic_change_limits.ts";
 
 export const offsetDelete = apiHandler({
   api: OffsetDelete,

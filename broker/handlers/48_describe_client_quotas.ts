@@ -2,7 +2,7 @@
 import { describeClientQuotas as describe } from "../../cluster/image/describe_client_quotas.ts";
 import { errorMessage } from "../../protocol/errors.ts";
 import { DescribeClientQuotas } from "../../protocol/messages/48_describe_client_quotas.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const describeClientQuotas = apiHandler({
   api: DescribeClientQuotas,

@@ -2,7 +2,7 @@
 import { alterClientQuotas as decide } from "../../cluster/controller/client_quotas.ts";
 import { errorMessage } from "../../protocol/errors.ts";
 import { AlterClientQuotas } from "../../protocol/messages/49_alter_client_quotas.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const alterClientQuotas = apiHandler({
   api: AlterClientQuotas,

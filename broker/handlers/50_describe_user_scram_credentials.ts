@@ -4,8 +4,8 @@ import { errorMessage } from "../../protocol/errors.ts";
 import {
   DescribeUserScramCredentials,
 } from "../../protocol/messages/50_describe_user_scram_credentials.ts";
-import { apiHandler } from "../api_handler.ts";
-import { inSteps } from "../in_steps.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { inSteps } from "../dispatch/incremental.ts";
 
 export const describeUserScramCredentials = apiHandler({
   api: DescribeUserScramCredentials,

@@ -3,7 +3,7 @@ import { mapInSteps, setInSteps } from "../../lib/pacer.ts";
 import { alterScramCredentials } from "../../cluster/controller/scram_credentials.ts";
 import { errorMessage } from "../../protocol/errors.ts";
 import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const alterUserScramCredentials = apiHandler({
   api: AlterUserScramCredentials,

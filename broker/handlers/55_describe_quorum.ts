@@ -8,8 +8,8 @@ import {
 } from "../../protocol/messages/55_describe_quorum.ts";
 import type { ReplicaProgress } from "../../raft/raft_node.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
-import { apiHandler } from "../api_handler.ts";
-import type { Services } from "../services.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import type { Services } from "../dispatch/services.ts";
 
 /** From it on voters are told with their directories and listeners (KIP-853). */
 const DYNAMIC_VOTERS_VERSION = 2;

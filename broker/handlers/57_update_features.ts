@@ -8,7 +8,7 @@ import { KRAFT_VERSION } from "../../cluster/features.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import { UpdateFeatures } from "../../protocol/messages/57_update_features.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 /** Up to it the answer has a result for each feature. */
 const RESULTS_VERSION_MAX = 1;

@@ -9,13 +9,13 @@ import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { ResponseHeader } from "../../protocol/headers.ts";
 import { Envelope, type EnvelopeRequest } from "../../protocol/messages/58_envelope.ts";
 import type { Draft, Message } from "../../protocol/schema/schema.ts";
-import { failedInSteps, isNotController, throttled } from "../answer.ts";
-import { type ApiHandler, apiHandler, type RequestContext } from "../api_handler.ts";
-import type { ApiEntry } from "../api_table.ts";
-import { principalFrom } from "../login/principal_bytes.ts";
+import { failedInSteps, isNotController, throttled } from "../dispatch/handle_request.ts";
+import { type ApiHandler, apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import type { ApiEntry } from "../dispatch/api_table.ts";
+import { principalFrom } from "../authentication/principal_serde.ts";
 import { Client } from "../network/client.ts";
-import { inSteps } from "../in_steps.ts";
-import { decodeLarge, decodeOrdinary, requestReader } from "../request_decoding.ts";
+import { inSteps } from "../dispatch/incremental.ts";
+import { decodeLarge, decodeOrdinary, requestReader } from "../dispatch/request_decoding.ts";
 import { RequestThrottle } from "../quotas/request_throttle.ts";
 
 /** Where to find a forwarded request's API. */

@@ -1,7 +1,7 @@
 /** API 59, FetchSnapshot: a part of a snapshot of the metadata (KIP-630). */
 import { FetchSnapshot } from "../../protocol/messages/59_fetch_snapshot.ts";
-import { apiHandler } from "../api_handler.ts";
-import { requireOwnCluster } from "../quorum_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { requireOwnCluster } from "./shared/quorum_handler.ts";
 
 export const fetchSnapshot = apiHandler({
   api: FetchSnapshot,

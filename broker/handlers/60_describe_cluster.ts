@@ -2,8 +2,8 @@
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { CLUSTER_OPERATIONS, OPERATIONS_NOT_ASKED } from "../authorized_operations.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { CLUSTER_OPERATIONS, OPERATIONS_NOT_ASKED } from "./shared/authorized_operations.ts";
 
 const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
 

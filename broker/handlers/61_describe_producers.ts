@@ -10,10 +10,10 @@ import {
 } from "../../protocol/messages/61_describe_producers.ts";
 import { NO_SEQUENCE } from "../../protocol/records/batch.ts";
 import { boundedTopicName, topicNameProblem } from "../../storage/topic_partition.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { inSteps } from "../in_steps.ts";
-import { ResourceCounter } from "../repeated_resources.ts";
-import { isUnknownPartition } from "../unknown_partition.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { inSteps } from "../dispatch/incremental.ts";
+import { ResourceCounter } from "./shared/repeated_resources.ts";
+import { isUnknownPartition } from "./shared/unknown_partition.ts";
 
 type PartitionAnswer = NonNullable<
   NonNullable<DescribeProducersResponse["topics"]>[number]["partitions"]

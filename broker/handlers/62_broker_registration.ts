@@ -1,6 +1,6 @@
 /** API 62, BrokerRegistration: a broker that has started tells the controller of itself (KIP-500, KIP-631). */
 import { BrokerRegistration } from "../../protocol/messages/62_broker_registration.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const brokerRegistration = apiHandler({
   api: BrokerRegistration,

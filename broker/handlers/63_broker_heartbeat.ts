@@ -1,6 +1,6 @@
 /** API 63, BrokerHeartbeat: a broker lives, wants to be let in, or to leave (KIP-631, KIP-858). */
 import { BrokerHeartbeat } from "../../protocol/messages/63_broker_heartbeat.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const brokerHeartbeat = apiHandler({
   api: BrokerHeartbeat,

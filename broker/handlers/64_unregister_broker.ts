@@ -2,7 +2,7 @@
 import { unregisterBroker as decide } from "../../cluster/controller/brokers.ts";
 import { errorMessage } from "../../protocol/errors.ts";
 import { UnregisterBroker } from "../../protocol/messages/64_unregister_broker.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const unregisterBroker = apiHandler({
   api: UnregisterBroker,

@@ -1,9 +1,9 @@
 /** API 65, DescribeTransactions (KIP-664): transactional ids that this node coordinates. */
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DescribeTransactions } from "../../protocol/messages/65_describe_transactions.ts";
-import { apiHandler } from "../api_handler.ts";
-import { askInSteps, inSteps } from "../in_steps.ts";
-import { ResourceCounter } from "../repeated_resources.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { askInSteps, inSteps } from "../dispatch/incremental.ts";
+import { ResourceCounter } from "./shared/repeated_resources.ts";
 
 export const describeTransactions = apiHandler({
   api: DescribeTransactions,

@@ -7,9 +7,9 @@ import { isStatusName } from "../../coordinator/transaction/transaction_metadata
 import { compilePattern, PatternError } from "../../lib/re2.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { ListTransactions } from "../../protocol/messages/66_list_transactions.ts";
-import { apiHandler } from "../api_handler.ts";
-import { inSteps } from "../in_steps.ts";
-import { Access } from "../rights/access.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { inSteps } from "../dispatch/incremental.ts";
+import { Access } from "../authorization/access.ts";
 
 /** Lower than for other patterns, because a client needs no permission to have this one compiled. */
 const PATTERN_INSTRUCTIONS_MAX = 2000;

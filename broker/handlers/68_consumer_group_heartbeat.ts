@@ -2,8 +2,8 @@
 import { checkConsumerGroupHeartbeat } from "../../coordinator/group/consumer/heartbeat_check.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
-import { apiHandler } from "../api_handler.ts";
-import { originOf, topicAccessOf } from "../request_origin.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { originOf, topicAccessOf } from "./shared/request_origin.ts";
 
 /** The coordinator changes a subscription without yielding, and stores it in one record. */
 const SUBSCRIBED_TOPICS_MAX = 50_000;

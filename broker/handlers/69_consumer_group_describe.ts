@@ -4,10 +4,10 @@ import {
   ConsumerGroupDescribe,
   type ConsumerGroupDescribeResponse,
 } from "../../protocol/messages/69_consumer_group_describe.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { askInSteps, inSteps } from "../in_steps.ts";
-import { ResourceCounter } from "../repeated_resources.ts";
-import { GROUP_OPERATIONS, OPERATIONS_NOT_ASKED } from "../authorized_operations.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { askInSteps, inSteps } from "../dispatch/incremental.ts";
+import { ResourceCounter } from "./shared/repeated_resources.ts";
+import { GROUP_OPERATIONS, OPERATIONS_NOT_ASKED } from "./shared/authorized_operations.ts";
 
 type DescribedGroup = NonNullable<ConsumerGroupDescribeResponse["groups"]>[number];
 

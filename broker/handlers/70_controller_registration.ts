@@ -2,7 +2,7 @@
 import { registerController } from "../../cluster/controller/brokers.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { ControllerRegistration } from "../../protocol/messages/70_controller_registration.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 /** Far more than a controller has. They are written in one record, without yielding. */
 const LISTENERS_AND_FEATURES_MAX = 1000;

@@ -2,7 +2,7 @@
 import {
   GetTelemetrySubscriptions,
 } from "../../protocol/messages/71_get_telemetry_subscriptions.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const getTelemetrySubscriptions = apiHandler({
   api: GetTelemetrySubscriptions,

@@ -1,6 +1,6 @@
 /** API 72, PushTelemetry: takes a client's own metrics (KIP-714, KIP-1076). */
 import { PushTelemetry } from "../../protocol/messages/72_push_telemetry.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const pushTelemetry = apiHandler({
   api: PushTelemetry,

@@ -1,7 +1,7 @@
 /** API 73, AssignReplicasToDirs: a broker tells in which directories its replicas lie (KIP-858). */
 import { assignReplicasToDirs as decide } from "../../cluster/controller/replica_directories.ts";
 import { AssignReplicasToDirs } from "../../protocol/messages/73_assign_replicas_to_dirs.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const assignReplicasToDirs = apiHandler({
   api: AssignReplicasToDirs,

@@ -2,7 +2,7 @@
 import { ConfigResourceType, type MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
-import { apiHandler } from "../api_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
 
 const { TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP } = ConfigResourceType;
 

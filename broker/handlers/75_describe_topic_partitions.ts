@@ -13,10 +13,10 @@ import {
   type DescribeTopicPartitionsResponse,
 } from "../../protocol/messages/75_describe_topic_partitions.ts";
 import { isInternalTopic, topicNameProblem } from "../../storage/topic_partition.ts";
-import { apiHandler, type RequestContext } from "../api_handler.ts";
-import { inSteps } from "../in_steps.ts";
-import { TOPIC_OPERATIONS } from "../authorized_operations.ts";
-import { leaderFor, offlineReplicas } from "../partition_metadata.ts";
+import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import { inSteps } from "../dispatch/incremental.ts";
+import { TOPIC_OPERATIONS } from "./shared/authorized_operations.ts";
+import { leaderFor, offlineReplicas } from "./shared/partition_metadata.ts";
 
 type TopicAnswer = NonNullable<DescribeTopicPartitionsResponse["topics"]>[number];
 type PartitionAnswer = NonNullable<TopicAnswer["partitions"]>[number];

@@ -1,8 +1,8 @@
 /** API 82, UpdateRaftVoter: a voter of the metadata quorum says where it is reached by now (KIP-853). */
 import { UpdateRaftVoter } from "../../protocol/messages/82_update_raft_voter.ts";
 import { answerUpdateVoter } from "../../raft/voter_requests.ts";
-import { apiHandler } from "../api_handler.ts";
-import { requireOwnCluster } from "../quorum_handler.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { requireOwnCluster } from "./shared/quorum_handler.ts";
 
 export const updateRaftVoter = apiHandler({
   api: UpdateRaftVoter,

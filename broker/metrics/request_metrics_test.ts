@@ -6,7 +6,7 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
 import type { Api, Decoded, Draft, Message } from "../../protocol/schema/schema.ts";
-import { API_TABLE } from "../api_table.ts";
+import { API_TABLE } from "../dispatch/api_table.ts";
 import { codesOf } from "./response_errors.ts";
 import { type RequestCounts, RequestMetrics } from "./request_metrics.ts";
 

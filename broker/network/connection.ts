@@ -15,7 +15,7 @@ import type { BufferPool } from "./buffer_pool.ts";
 import type { Client } from "./client.ts";
 import { CloseConnectionError, logCloseReason } from "./close_reasons.ts";
 import { FrameReader } from "./frame_reader.ts";
-import { LeavingAnswers, type Slot } from "./leaving_answers.ts";
+import { LeavingAnswers, type Slot } from "./response_timing.ts";
 import type { RequestBuffers } from "./request_buffers.ts";
 import {
   LARGE_PIECE_BYTES,

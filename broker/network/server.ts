@@ -16,7 +16,7 @@ import { Connection, type RequestProcessor, type Transport } from "./connection.
 import { ConnectionLimits } from "./connection_limits.ts";
 import { hasLogins, hasTls, type ListenerSpec } from "./listeners.ts";
 import type { RequestTimes } from "./response.ts";
-import { RefusedConnections } from "./refused_connections.ts";
+import { RefusedConnections } from "./throttled_connections.ts";
 import { RequestBuffers } from "./request_buffers.ts";
 import { SlowRequests } from "./slow_requests.ts";
 import type { Listen, ListeningSocket, Socket } from "../../lib/sockets.ts";

@@ -13,7 +13,7 @@ import { BatchView, CorruptBatchError, MAGIC_V2 } from "../../protocol/records/b
 import { Compression, MAX_COMPRESSION_ID } from "../../protocol/records/compression/compression.ts";
 import { RecordValidationError } from "../../storage/record_validator.ts";
 import { boundedTopicName, isInternalTopic } from "../../storage/topic_partition.ts";
-import type { RequestContext } from "../api_handler.ts";
+import type { RequestContext } from "../dispatch/api_handler.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import type { Write } from "./acknowledgement.ts";
 import type { Verification, Verifications } from "./verify_transactions.ts";

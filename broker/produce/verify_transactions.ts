@@ -10,7 +10,7 @@ import { codeOf, ErrorCode, type ErrorName, errorName, KafkaError } from "../../
 import type { ProduceRequest } from "../../protocol/messages/00_produce.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import type { VerificationGuard } from "../../storage/transaction_verification.ts";
-import type { RequestContext } from "../api_handler.ts";
+import type { RequestContext } from "../dispatch/api_handler.ts";
 import {
   bumpsEpoch,
   type TransactionSupport,

@@ -13,7 +13,7 @@ import {
 } from "../../protocol/messages/63_broker_heartbeat.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { LogDirectory } from "../../storage/log_directory.ts";
-import { BrokerLifecycle } from "../lifecycle.ts";
+import { BrokerLifecycle } from "../lifecycle/lifecycle.ts";
 import { LogRecorder } from "./log_recorder.ts";
 
 /** A controller that notes what it is asked, and lets the broker in or out after some heartbeats. */

@@ -2,8 +2,8 @@
 import { truncate } from "../../lib/log_limits.ts";
 import type { LogFields } from "../../lib/log_output.ts";
 import { type Principal, principalText } from "../../security/principal.ts";
-import type { Services } from "../../broker/services.ts";
-import { NAME_BYTES_MAX } from "../../broker/rights/change_event.ts";
+import type { Services } from "../../broker/dispatch/services.ts";
+import { NAME_BYTES_MAX } from "../../broker/audit/change_event.ts";
 
 interface Caller {
   readonly principal: Principal;

@@ -10,7 +10,7 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import { AclOperation, ResourceType } from "../../security/acl.ts";
-import type { Services } from "../../broker/services.ts";
+import type { Services } from "../../broker/dispatch/services.ts";
 import type { Asker } from "./caller.ts";
 import { ReadDeniedError } from "./read_denied.ts";
 

@@ -13,7 +13,7 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { SurfaceAudit } from "../audit/http_audit.ts";
-import type { Services } from "../../broker/services.ts";
+import type { Services } from "../../broker/dispatch/services.ts";
 import type { Asker } from "./caller.ts";
 import { explainDecryptionFailures } from "./decryption_failures.ts";
 import { ReadDeniedError } from "./read_denied.ts";

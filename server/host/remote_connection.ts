@@ -8,13 +8,13 @@ import { completed } from "../../protocol/codec/complete.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
-import { failed, throttled } from "../../broker/answer.ts";
-import type { RequestContext } from "../../broker/api_handler.ts";
-import { apiEntry, protectedHandler } from "../../broker/api_table.ts";
+import { failed, throttled } from "../../broker/dispatch/handle_request.ts";
+import type { RequestContext } from "../../broker/dispatch/api_handler.ts";
+import { apiEntry, protectedHandler } from "../../broker/dispatch/api_table.ts";
 import type { Client } from "../../broker/network/client.ts";
 import { messageBytes } from "../../broker/network/response.ts";
 import { RequestThrottle } from "../../broker/quotas/request_throttle.ts";
-import type { Services } from "../../broker/services.ts";
+import type { Services } from "../../broker/dispatch/services.ts";
 import { whileMuted } from "./local_connection.ts";
 
 export interface RemoteConnectionOptions {

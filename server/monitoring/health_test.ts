@@ -2,7 +2,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "../../lib/asse
 import type { BrokerImage } from "../../cluster/image/metadata_image.ts";
 import type { NodeView } from "./node_view.ts";
 import { ListenError } from "../../broker/network/server.ts";
-import type { NodeStateName } from "../../broker/node_state.ts";
+import type { NodeStateName } from "../../broker/lifecycle/node_state.ts";
 import { startBroker } from "../start_broker.ts";
 import { createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
 import { type HealthFacts, unreadiness } from "./health_facts.ts";

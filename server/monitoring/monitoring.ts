@@ -8,8 +8,8 @@ import { MetadataWatch } from "./metadata_monitor.ts";
 import { NodeCounts } from "../../broker/metrics/node_counters.ts";
 import type { Server } from "../../broker/network/server.ts";
 import type { NodeSecurity } from "../node_security.ts";
-import { NodeState } from "../../broker/node_state.ts";
-import type { Services } from "../../broker/services.ts";
+import { NodeState } from "../../broker/lifecycle/node_state.ts";
+import type { Services } from "../../broker/dispatch/services.ts";
 import type { Surface } from "../service_host.ts";
 import type { World } from "../environment.ts";
 

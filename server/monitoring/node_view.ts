@@ -3,8 +3,8 @@ import type { FileSystem } from "../../lib/files.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import type { Server } from "../../broker/network/server.ts";
 import type { NodeSecurity } from "../node_security.ts";
-import type { NodeState } from "../../broker/node_state.ts";
-import type { Services } from "../../broker/services.ts";
+import type { NodeState } from "../../broker/lifecycle/node_state.ts";
+import type { Services } from "../../broker/dispatch/services.ts";
 import type { EventLoopWatch } from "./event_loop_monitor.ts";
 import type { MetadataWatch } from "./metadata_monitor.ts";
 

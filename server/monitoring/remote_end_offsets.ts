@@ -4,7 +4,7 @@ import { atMost } from "../../lib/clock.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
-import type { Services } from "../../broker/services.ts";
+import type { Services } from "../../broker/dispatch/services.ts";
 
 const CONSUMER_REPLICA_ID = -1;
 const LATEST = -1;

@@ -132,7 +132,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: logins,
     lane: "beside",
     seconds: { small: 20, full: 130 },
-    protects: ["security/", "broker/login/", "lib/tls", "tests/compat/clients/"],
+    protects: ["security/", "broker/authentication/", "lib/tls", "tests/compat/clients/"],
   },
   kerberos: {
     run: kerberos,

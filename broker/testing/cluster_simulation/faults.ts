@@ -10,7 +10,7 @@ import { ReplicaManager } from "../../../cluster/replica_manager.ts";
 import { Partition } from "../../../cluster/partition.ts";
 import { ConsumerGroup } from "../../../coordinator/group/consumer/consumer_group.ts";
 import { TransactionShard } from "../../../coordinator/transaction/transaction_shard.ts";
-import { BrokerLifecycle } from "../../lifecycle.ts";
+import { BrokerLifecycle } from "../../lifecycle/lifecycle.ts";
 import { type Patch, patchMethod, replace } from "../../../lib/patches.ts";
 import { RaftNode } from "../../../raft/raft_node.ts";
 import { PartitionLog } from "../../../storage/log.ts";

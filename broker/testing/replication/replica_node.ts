@@ -17,7 +17,7 @@ import { codeOf } from "../../../protocol/errors.ts";
 import type { MetadataRecord } from "../../../protocol/metadata_records/mod.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
 import { TestManager } from "../../../storage/testing/test_manager.ts";
-import type { ApiHandler, RequestContext } from "../../api_handler.ts";
+import type { ApiHandler, RequestContext } from "../../dispatch/api_handler.ts";
 import { FetchSessions } from "../../fetch/fetch_sessions.ts";
 import { WaitingFetches } from "../../fetch/waiting_fetch.ts";
 import { fetch } from "../../handlers/01_fetch.ts";
@@ -25,7 +25,7 @@ import { listOffsets } from "../../handlers/02_list_offsets.ts";
 import { offsetForLeaderEpoch } from "../../handlers/23_offset_for_leader_epoch.ts";
 import { NodeCounts } from "../../metrics/node_counters.ts";
 import { Client } from "../../network/client.ts";
-import type { Services } from "../../services.ts";
+import type { Services } from "../../dispatch/services.ts";
 
 const HANDLERS: readonly ApiHandler[] = [fetch, listOffsets, offsetForLeaderEpoch];
 

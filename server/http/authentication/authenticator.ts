@@ -16,7 +16,7 @@ import {
   type RevocationCheck,
 } from "../../../security/sasl/exchange.ts";
 import { TooManyLoginsError } from "../../../security/sasl/hash_queue.ts";
-import type { LoginLog } from "../../../broker/login/login_log.ts";
+import type { LoginLog } from "../../../broker/authentication/authentication_log.ts";
 import { Client } from "../../../broker/network/client.ts";
 import type { Asker, Role } from "../../host/caller.ts";
 import { cookiesOf, type Credentials, CredentialsError, credentialsOf } from "./credentials.ts";

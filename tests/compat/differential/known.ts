@@ -1,5 +1,5 @@
 /** What is known to differ from Apache Kafka 4.3.1, and why. `docs/gaps.md` says it to users. */
-import { apiEntry } from "../../../broker/api_table.ts";
+import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import type { KnownDifference } from "./report.ts";
 
 /** The largest key that Kafka 4.3 lists. */

@@ -2,7 +2,7 @@
  * The differential: Apache Kafka and Takhin, both fresh and started from the same properties, are
  * asked the same questions; their answers are compared, times and wording aside.
  */
-import { apiEntry } from "../../../broker/api_table.ts";
+import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import type { Json } from "../../../protocol/codec/json.ts";
 import { KNOWN_DIFFERENCES } from "./known.ts";
 import {

@@ -2,7 +2,7 @@
  * `api_versions`: what both brokers tell of the APIs that Takhin serves, on the listener for clients
  * and on the controller's, and of the features.
  */
-import { API_TABLE } from "../../../broker/api_table.ts";
+import { API_TABLE } from "../../../broker/dispatch/api_table.ts";
 import { ClientConnection } from "../../../peers/connection.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import type { Decoded } from "../../../protocol/schema/schema.ts";

@@ -3,7 +3,7 @@
  * option that names the broker. Each sees what those before it did.
  */
 import { ONE_NODE_DEFAULTS } from "../../../config/broker/one_node_defaults.ts";
-import { apiEntry } from "../../../broker/api_table.ts";
+import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import { QUOTA_COMMANDS } from "./quota_commands.ts";
 import { sorted, type ToolCommand } from "./tool_pair.ts";
 

@@ -1,5 +1,5 @@
 /** Bytes that are no request, or none of a version that is known. */
-import { API_TABLE } from "../../../../broker/api_table.ts";
+import { API_TABLE } from "../../../../broker/dispatch/api_table.ts";
 import { encode } from "../../../../protocol/codec/codec.ts";
 import { isFlexible } from "../../../../protocol/codec/shape.ts";
 import { Writer } from "../../../../protocol/codec/writer.ts";

@@ -6,7 +6,7 @@
  * A broker hears of the controller's decisions a moment later, in Kafka and here; so nothing is
  * asked of brokers that depends on what was just decided.
  */
-import { apiEntry } from "../../../../broker/api_table.ts";
+import { apiEntry } from "../../../../broker/dispatch/api_table.ts";
 import { SeededRandom } from "../../../../lib/random.ts";
 import { EncodeError } from "../../../../protocol/codec/writer.ts";
 import type { Api, Field, Fields } from "../../../../protocol/schema/schema.ts";

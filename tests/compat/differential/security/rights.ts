@@ -1,5 +1,5 @@
 /** What each API answers somebody without rights, and somebody with a few. */
-import { API_TABLE } from "../../../../broker/api_table.ts";
+import { API_TABLE } from "../../../../broker/dispatch/api_table.ts";
 import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
 import { CreateAcls } from "../../../../protocol/messages/30_create_acls.ts";
 import type { Draft, Message } from "../../../../protocol/schema/schema.ts";

@@ -1,5 +1,5 @@
 /** What each API answers somebody who has one right only, and somebody who has all but one. */
-import { API_TABLE } from "../../../../broker/api_table.ts";
+import { API_TABLE } from "../../../../broker/dispatch/api_table.ts";
 import type { Json } from "../../../../protocol/codec/json.ts";
 import { EncodeError } from "../../../../protocol/codec/writer.ts";
 import type { Api, Draft, Fields, Message } from "../../../../protocol/schema/schema.ts";

@@ -2,7 +2,7 @@
  * Time of requests (KIP-124), with a quota so small that each request is beyond it and waits for a
  * whole window: so it shows in every version of every API whether its answer tells a throttle time.
  */
-import { API_TABLE, apiEntry } from "../../../../broker/api_table.ts";
+import { API_TABLE, apiEntry } from "../../../../broker/dispatch/api_table.ts";
 import { AddPartitionsToTxn } from "../../../../protocol/messages/24_add_partitions_to_txn.ts";
 import { Produce } from "../../../../protocol/messages/00_produce.ts";
 import { UnregisterBroker } from "../../../../protocol/messages/64_unregister_broker.ts";

@@ -1,0 +1,285 @@
+/**
+ * What stands before the requests of a connection that has to log in: frames go to the login until that
+ * is done, and to the handlers after it. What may come when is said in `security/login.ts`; here it gets
+ * its form on the wire (KIP-43, KIP-152, KIP-368).
+ */
+import type { Clock } from "../../lib/clock.ts";
+import { decode } from "../../protocol/codec/codec.ts";
+import { DecodeError, Reader } from "../../protocol/codec/reader.ts";
+import { isFlexible } from "../../protocol/codec/shape.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { RequestHeader } from "../../protocol/headers.ts";
+import {
+  SaslHandshake,
+  SaslHandshakeRequest,
+  SaslHandshakeResponse,
+} from "../../protocol/messages/17_sasl_handshake.ts";
+import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
+import {
+  SaslAuthenticate,
+  SaslAuthenticateRequest,
+  SaslAuthenticateResponse,
+} from "../../protocol/messages/36_sasl_authenticate.ts";
+import type { Draft, Message } from "../../protocol/schema/schema.ts";
+import { parseVersions } from "../../protocol/schema/versions.ts";
+import { Login, type LoginMechanism, type Session } from "../../security/login.ts";
+import { redactSecrets } from "../../security/redact.ts";
+import { LoginOrderError, LoginRefusedError } from "../../security/sasl/exchange.ts";
+import type { Client } from "../network/client.ts";
+import {
+  CloseConnectionError,
+  type Outcome,
+  type RequestProcessor,
+} from "../network/connection.ts";
+import type { OutgoingResponse } from "../network/response.ts";
+import { decodeOrdinary, requestReader } from "../dispatch/request_decoding.ts";
+import type { LoginLog } from "./authentication_log.ts";
+
+export interface LoginGateOptions {
+  readonly mechanisms: ReadonlyMap<string, LoginMechanism>;
+  /** The largest frame before the login is done, in bytes, and the key that says so. */
+  readonly requestBytesMax: number;
+  /** Handles what is no part of a login. */
+  readonly process: RequestProcessor;
+  /** Answers a request with an error, without handling it. */
+  readonly refuse: RefuseRequest;
+  /** How long somebody who has failed to log in waits for the answer, in milliseconds. */
+  readonly failureDelayMs: () => number;
+  readonly clock: Clock;
+  readonly log: LoginLog;
+  /** Called after each authentication and re-authentication. */
+  readonly onSession: (session: Session) => void;
+}
+
+const REQUEST_BYTES_KEY = "sasl.server.max.receive.size";
+
+/** Answers a request with an error in its own form, without handling it. */
+export type RefuseRequest = (
+  frame: Uint8Array,
+  start: number,
+  end: number,
+  client: Client,
+  code: number,
+) => OutgoingResponse;
+
+/** The frame's header, and where its body begins. */
+interface Request {
+  readonly key: number;
+  readonly version: number;
+  readonly correlationId: number;
+  readonly reader: Reader;
+}
+
+/** Bounds the tagged fields of a SASL request. */
+const REQUEST_PARTS_MAX = 1_000;
+
+const API_VERSIONS = parseVersions(ApiVersions.request.versions);
+const HANDSHAKE = parseVersions(SaslHandshakeRequest.versions);
+const AUTHENTICATE = parseVersions(SaslAuthenticateRequest.versions);
+
+const keyOf = (frame: Uint8Array, start: number) => (frame[start] << 8) | frame[start + 1];
+
+export class LoginGate {
+  private readonly login: Login;
+  /** Whether the messages of the mechanism come as requests, or as they are. */
+  private hasHeaders = true;
+  /** What the listener accepts once the login is done. */
+  private readonly later: { readonly requestBytesMax: number; readonly requestBytesKey: string };
+
+  constructor(private readonly options: LoginGateOptions, private readonly client: Client) {
+    const { mechanisms, clock, requestBytesMax } = options;
+    this.login = new Login(mechanisms, clock);
+    this.later = {
+      requestBytesMax: client.requestBytesMax,
+      requestBytesKey: client.requestBytesKey,
+    };
+    client.requestBytesMax = requestBytesMax;
+    client.requestBytesKey = REQUEST_BYTES_KEY;
+  }
+
+  /** What the connection hands its requests to. */
+  readonly process: RequestProcessor = (frame, start, end, client) => {
+    if (this.login.session === null) return this.beforeSession(frame, start, end);
+    if (end - start >= 2 && keyOf(frame, start) === SaslHandshake.key) {
+      const answer = this.beginAgain(frame, start, end);
+      if (answer !== null) return answer;
+    }
+    if (this.login.isExpired) {
+      throw new CloseConnectionError("the session is over, and the client did not log in again");
+    }
+    return this.options.process(frame, start, end, client);
+  };
+
+  private beforeSession(
+    frame: Uint8Array,
+    start: number,
+    end: number,
+  ): Outcome | Promise<Outcome> {
+    try {
+      if (this.login.isExchanging) {
+        this.login.requireExchange();
+        return this.hasHeaders
+          ? this.authenticate(frame, start, end)
+          : this.takeBareToken(frame.slice(start, end));
+      }
+      const request = readRequest(frame, start, end);
+      if (request.key === ApiVersions.key) return this.versions(frame, start, end);
+      if (request.key === SaslHandshake.key) return this.handshake(request)!;
+      throw new CloseConnectionError(`API ${request.key} was asked for before a login`);
+    } catch (error) {
+      throw this.asClosing(error);
+    }
+  }
+
+  private asClosing(error: unknown): unknown {
+    const isExpected = error instanceof LoginOrderError || error instanceof DecodeError;
+    return isExpected
+      ? new CloseConnectionError(`login failed: ${redactSecrets(error.message)}`)
+      : error;
+  }
+
+  private versions(frame: Uint8Array, start: number, end: number): Outcome {
+    // A large request would be decoded incrementally, which is too much work for an unauthenticated client.
+    const version = (frame[start + 2] << 8) | frame[start + 3];
+    const isKnown = version >= API_VERSIONS.min && version <= API_VERSIONS.max;
+    if (
+      isKnown && decodeOrdinary(ApiVersions, version, requestReader(frame, start, end)) === null
+    ) {
+      throw new CloseConnectionError("ApiVersions request is too large before authentication");
+    }
+    const outcome = this.options.process(frame, start, end, this.client) as OutgoingResponse;
+    const { errorCode = ErrorCode.NONE } = outcome.body as { errorCode?: number };
+    this.login.versionsAsked(errorCode === ErrorCode.NONE);
+    return outcome;
+  }
+
+  /** The next login of somebody who has a session; null where it is not its time. */
+  private beginAgain(
+    frame: Uint8Array,
+    start: number,
+    end: number,
+  ): Outcome | Promise<Outcome> | null {
+    try {
+      return this.handshake(readRequest(frame, start, end));
+    } catch (error) {
+      throw this.asClosing(error);
+    }
+  }
+
+  private handshake(request: Request): Outcome | Promise<Outcome> | null {
+    const { version, reader } = request;
+    requireVersion(version, HANDSHAKE, "SaslHandshake");
+    const { mechanism } = decode(SaslHandshake.request, version, reader);
+    const result = this.login.handshake(mechanism);
+    if (result === "not now") return null;
+    this.hasHeaders = version > 0;
+    const mechanisms = [...this.options.mechanisms.keys()];
+    const answer = (errorCode: number): OutgoingResponse => ({
+      message: SaslHandshakeResponse as Message,
+      version,
+      headerVersion: 0,
+      correlationId: request.correlationId,
+      body: { errorCode, mechanisms } as Draft<Message>,
+    });
+    if (result === "begun") return answer(ErrorCode.NONE);
+    const why = `SASL mechanism ${redactSecrets(mechanism)} is not enabled`;
+    return this.refused(why, answer(ErrorCode.UNSUPPORTED_SASL_MECHANISM));
+  }
+
+  private authenticate(
+    frame: Uint8Array,
+    start: number,
+    end: number,
+  ): Promise<Outcome> {
+    const { key, version, correlationId, reader } = readRequest(frame, start, end);
+    if (key !== SaslAuthenticate.key) {
+      const code = ErrorCode.ILLEGAL_SASL_STATE;
+      const answer = this.options.refuse(frame, start, end, this.client, code);
+      return this.refused(`API ${key} was asked for during a login`, answer);
+    }
+    requireVersion(version, AUTHENTICATE, "SaslAuthenticate");
+    const { authBytes } = decode(SaslAuthenticate.request, version, reader);
+    const answer = (body: Draft<typeof SaslAuthenticateResponse>): OutgoingResponse => ({
+      message: SaslAuthenticateResponse as Message,
+      version,
+      headerVersion: isFlexible(SaslAuthenticateResponse, version) ? 1 : 0,
+      correlationId,
+      body: body as Draft<Message>,
+    });
+    return this.take(authBytes.slice()).then(
+      ({ bytes, sessionMs }) => answer({ authBytes: bytes, sessionLifetimeMs: sessionMs }),
+      (error) => {
+        if (!(error instanceof LoginRefusedError)) throw error;
+        const errorMessage = error.told ?? this.login.refusalText;
+        const errorCode = ErrorCode.SASL_AUTHENTICATION_FAILED;
+        return this.refused(error.message, answer({ errorCode, errorMessage }));
+      },
+    );
+  }
+
+  private async takeBareToken(token: Uint8Array): Promise<Outcome> {
+    try {
+      const { bytes } = await this.take(token);
+      return {
+        message: SaslAuthenticateResponse as Message,
+        version: 0,
+        headerVersion: 0,
+        correlationId: 0,
+        body: {},
+        token: bytes,
+      };
+    } catch (error) {
+      if (!(error instanceof LoginRefusedError)) throw error;
+      await this.refused(error.message, null);
+      throw new CloseConnectionError("login failed");
+    }
+  }
+
+  /** Takes in a message of the mechanism; who has proved himself is somebody from then on. */
+  private async take(token: Uint8Array) {
+    try {
+      const reply = await this.login.token(token);
+      const { session } = this.login;
+      if (session !== null) {
+        Object.assign(this.client, this.later);
+        this.client.identify(session.principal);
+        this.options.log.loggedIn(this.client, session.mechanism);
+        this.options.onSession(session);
+      }
+      return reply;
+    } catch (error) {
+      throw this.asClosing(error);
+    }
+  }
+
+  /** Has somebody wait for his refusal, so that guessing takes time; the connection ends after it. */
+  private refused<Answer extends OutgoingResponse | null>(
+    reason: string,
+    answer: Answer,
+  ): Promise<Answer> {
+    this.options.log.refused(this.client, this.login.chosenMechanism, reason);
+    return new Promise((resolve) => {
+      const done = () => resolve(answer === null ? answer : { ...answer, isLast: true });
+      this.options.clock.schedule(this.options.failureDelayMs(), done);
+    });
+  }
+}
+
+function requireVersion(version: number, { min, max }: { min: number; max: number }, api: string) {
+  if (version >= min && version <= max) return;
+  throw new CloseConnectionError(`${api} has no version ${version}`);
+}
+
+/** Throws `DecodeError`. */
+function readRequest(frame: Uint8Array, start: number, end: number): Request {
+  const reader = new Reader(frame, start, end, REQUEST_PARTS_MAX);
+  if (reader.remaining < 8) reader.fail(`a request of ${reader.remaining} bytes is none`);
+  const key = reader.view.getInt16(reader.pos);
+  const version = reader.view.getInt16(reader.pos + 2);
+  const correlationId = reader.view.getInt32(reader.pos + 4);
+  if (key === SaslHandshake.key || key === SaslAuthenticate.key) {
+    const message = key === SaslHandshake.key ? SaslHandshakeRequest : SaslAuthenticateRequest;
+    decode(RequestHeader, isFlexible(message as Message, version) ? 2 : 1, reader);
+  }
+  return { key, version, correlationId, reader };
+}

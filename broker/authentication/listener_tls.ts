@@ -1,0 +1,137 @@
+/** TLS of one listener: who the clients are by their certificates, and new keys without a restart. */
+import type { ListenerConfig } from "../../config/listener_config.ts";
+import type { Clock } from "../../lib/clock.ts";
+import type { LogOutput } from "../../lib/log_output.ts";
+import type { Socket } from "../../lib/sockets.ts";
+import { TlsServer } from "../../lib/tls_server.ts";
+import { TlsError, type TlsSettings } from "../../lib/tls_settings.ts";
+import { type NameMapper, nameMapper } from "../../security/certificate_names.ts";
+import { userNamed } from "../../security/principal.ts";
+import { concernsAbout, endOf } from "../../security/tls/concerns.ts";
+import { type ClientAuth, readTlsSettings, type TlsSource } from "../../security/tls/settings.ts";
+import { subjectOf } from "../../security/tls/subject.ts";
+import { advertisedHost } from "../network/advertised_address.ts";
+import type { Client } from "../network/client.ts";
+import type { Transport } from "../network/connection.ts";
+import { hasLogins, type ListenerSpec } from "../network/listeners.ts";
+import { TlsTransport } from "../network/tls_transport.ts";
+import type { World } from "../../server/environment.ts";
+import type { LoginLog } from "./authentication_log.ts";
+
+const CLIENT_AUTH_MODES: readonly ClientAuth[] = ["required", "requested", "none"];
+
+/** Certificates stand for users only where nobody logs in otherwise. */
+function clientAuthOf(config: ListenerConfig, spec: ListenerSpec): ClientAuth {
+  const value = hasLogins(spec.securityProtocol)
+    ? config.ownText("ssl.client.auth")
+    : config.text("ssl.client.auth");
+  const mode = CLIENT_AUTH_MODES.find((each) => each === (value?.trim().toLowerCase() || "none"));
+  return mode ??
+    config.refuse("ssl.client.auth", `it must be one of ${CLIENT_AUTH_MODES.join(", ")}`);
+}
+
+function mapperOf(config: ListenerConfig): NameMapper {
+  try {
+    return nameMapper(config.text("ssl.principal.mapping.rules") ?? "DEFAULT");
+  } catch (error) {
+    return config.refuse("ssl.principal.mapping.rules", (error as Error).message);
+  }
+}
+
+const areSame = (a: TlsSettings, b: TlsSettings) => JSON.stringify(a) === JSON.stringify(b);
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+
+export class ListenerTls {
+  private warnedMs = -Infinity;
+
+  private constructor(
+    private readonly spec: ListenerSpec,
+    private readonly source: TlsSource,
+    private settings: TlsSettings,
+    private readonly server: TlsServer,
+    private readonly userOf: NameMapper,
+    private readonly log: LoginLog,
+  ) {}
+
+  /** `protocols` are what clients may ask for (ALPN). Throws `ConfigError`. */
+  static async open(
+    spec: ListenerSpec,
+    config: ListenerConfig,
+    { files, clock }: World,
+    log: LoginLog,
+    protocols: readonly string[] = [],
+  ): Promise<ListenerTls> {
+    const source = { config, files, clientAuth: clientAuthOf(config, spec) };
+    const settings = await readTlsSettings(source);
+    let server: TlsServer;
+    try {
+      server = new TlsServer(settings, clock, protocols);
+    } catch (error) {
+      return config.refuse("ssl.keystore.location", `TLS cannot use it: ${error}`);
+    }
+    return new ListenerTls(spec, source, settings, server, mapperOf(config), log);
+  }
+
+  get endMs(): number {
+    return endOf(this.settings.certificates);
+  }
+
+  transportOf(socket: Socket, client: Client): Transport {
+    return new TlsTransport(socket, this.open(socket, client));
+  }
+
+  private async open(socket: Socket, client: Client): Promise<Socket> {
+    const secured = await this.server.secure(socket);
+    const { peer } = secured;
+    if (peer === null) return secured;
+    try {
+      const name = subjectOf(peer.certificate);
+      if (!peer.isTrusted) {
+        throw new TlsError(`nobody trusted has signed the certificate of ${name}`);
+      }
+      if (hasLogins(this.spec.securityProtocol)) return secured;
+      const user = this.userOf(name);
+      if (user === null) {
+        throw new TlsError(`no rule of ssl.principal.mapping.rules applies to ${name}`);
+      }
+      client.identify({ ...userNamed(user), certificateExpiresMs: endOf(peer.certificate) });
+      this.log.loggedIn(client, "certificate");
+      return secured;
+    } catch (error) {
+      secured.close();
+      this.log.refused(client, "certificate", (error as Error).message);
+      throw error;
+    }
+  }
+
+  /** Says once a day what clients have against the certificate, or soon will. */
+  private warn(clock: Clock, logger: LogOutput): void {
+    const nowMs = clock.now();
+    if (nowMs - this.warnedMs < DAY_MS) return;
+    this.warnedMs = nowMs;
+    const listener = this.spec.name;
+    for (
+      const reason of concernsAbout(this.settings.certificates, advertisedHost(this.spec), nowMs)
+    ) {
+      logger.warn("clients refuse the certificate, or soon will", { listener, reason });
+    }
+  }
+
+  /** Takes over keys and certificates that have changed; where they cannot be used, the old ones stay. */
+  async renew({ clock, logger }: World): Promise<void> {
+    const listener = this.spec.name;
+    try {
+      const settings = await readTlsSettings(this.source);
+      if (areSame(settings, this.settings)) return this.warn(clock, logger);
+      this.server.renew(settings);
+      this.settings = settings;
+      logger.info("new TLS keys are in use", { listener });
+      this.warnedMs = -Infinity;
+      this.warn(clock, logger);
+    } catch (error) {
+      const reason = (error as Error).message;
+      logger.warn("new TLS keys cannot be used; the old ones stay", { listener, reason });
+    }
+  }
+}

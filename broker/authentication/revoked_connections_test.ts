@@ -1,0 +1,223 @@
+import { type BrokerImage, EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
+import { BrokerConfig } from "../../config/broker_config.ts";
+import { assertEquals, assertRejects } from "../../lib/assert.ts";
+import { ManualClock } from "../../lib/clock.ts";
+import { systemFiles } from "../../lib/files.ts";
+import { silentLog } from "../../lib/log_output.ts";
+import { systemRandom } from "../../lib/random.ts";
+import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import { Metadata } from "../../protocol/messages/03_metadata.ts";
+import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { CreateDelegationToken } from "../../protocol/messages/38_create_delegation_token.ts";
+import { ExpireDelegationToken } from "../../protocol/messages/40_expire_delegation_token.ts";
+import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
+import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
+import { userNamed } from "../../security/principal.ts";
+import { logInAt } from "../../security/sasl/client_login.ts";
+import { LoginRefusedError } from "../../security/sasl/exchange.ts";
+import { Client } from "../network/client.ts";
+import { nodeClientId } from "../lifecycle/node_client_id.ts";
+import { Credentials, eventually, plainJaas, scramUpsertion } from "../testing/credentials.ts";
+import { type Configs, createTopic, TestBroker } from "../testing/test_broker.ts";
+import { TestCluster, type TestNode } from "../testing/test_cluster.ts";
+import type { WireClient } from "../testing/wire_client.ts";
+import { NodeUsers } from "./node_users.ts";
+import { RevokedConnections } from "./revoked_connections.ts";
+
+const JAAS = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
+const SCRAM = "SCRAM-SHA-256";
+
+const start = (configs: Configs = {}) =>
+  TestBroker.start({
+    "listeners": "SASL_PLAINTEXT://127.0.0.1:0",
+    "inter.broker.listener.name": "SASL_PLAINTEXT",
+    "sasl.enabled.mechanisms": `PLAIN,${SCRAM}`,
+    [JAAS]: plainJaas({ alice: "p", bob: "p", kept: "p" }),
+    "initial.users": "carol:p;dave:p;kept:p",
+    "delegation.token.secret.key": "secret",
+    "connection.failed.authentication.delay.ms": "0",
+    ...configs,
+  });
+
+async function logIn(client: WireClient, mechanism: string, user: string, password = "p") {
+  await logInAt(client, { mechanism, user, password }, systemRandom);
+  return client;
+}
+
+const ping = (client: WireClient) => client.request(Metadata, 12, { topics: [] });
+
+const assertCloses = async (what: string, client: WireClient) =>
+  assertEquals(await eventually(`the connection of ${what} to close`, client.isClosed()), true);
+
+Deno.test("revoked connections: only those of removed or changed users are closed", async () => {
+  await using node = await start();
+  using credentials = new Credentials(node.broker);
+  const as = async (mechanism: string, user: string) =>
+    logIn(await node.connect(), mechanism, user);
+  const revoked = {
+    alice: await as("PLAIN", "alice"),
+    bob: await as("PLAIN", "bob"),
+    carol: await as(SCRAM, "carol"),
+    dave: await as(SCRAM, "dave"),
+  };
+  const kept = [await as("PLAIN", "kept"), await as(SCRAM, "kept")];
+  const early = await node.connect();
+  await createTopic(kept[0], "t");
+  const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }];
+  const waiting = { maxWaitMs: 600_000, minBytes: 1, topics: [{ topic: "t", partitions }] };
+  await revoked.alice.send(Fetch, 12, waiting);
+
+  await credentials.setConfig(JAAS, plainJaas({ bob: "new", kept: "p" }));
+  await credentials.setScram("carol", null);
+  const upsertions = [await scramUpsertion("dave", "new")];
+  const { results } = await revoked.dave.request(AlterUserScramCredentials, 0, { upsertions });
+  assertEquals(results[0].errorCode, 0);
+
+  await eventually("the fetch response", revoked.alice.receive(Fetch, 12));
+  for (const [user, client] of Object.entries(revoked)) await assertCloses(user, client);
+  await Promise.all(kept.map(ping));
+  await assertRejects(() => logIn(early, "PLAIN", "alice"), LoginRefusedError);
+});
+
+Deno.test("revoked connections: removing the last PLAIN user takes effect", async () => {
+  const path = await Deno.makeTempFile();
+  const write = (users: Record<string, string>) =>
+    Deno.writeTextFile(path, `KafkaServer { ${plainJaas(users)} };`);
+  await write({ alice: "p" });
+  await using node = await TestBroker.start({
+    "listeners": "SASL_PLAINTEXT://127.0.0.1:0",
+    "inter.broker.listener.name": "SASL_PLAINTEXT",
+    "sasl.enabled.mechanisms": "PLAIN",
+    "java.security.auth.login.config": path,
+  });
+  using credentials = new Credentials(node.broker);
+  const alice = await logIn(await node.connect(), "PLAIN", "alice");
+  await write({});
+  // Any change of the configuration rereads the file, as SIGHUP does.
+  await credentials.createKey("unrelated");
+  await Deno.remove(path);
+  await assertCloses("alice", alice);
+});
+
+Deno.test("revoked connections: a re-authenticated connection depends on its new token only", async () => {
+  await using node = await start();
+  const owner = await logIn(await node.connect(), "PLAIN", "alice");
+  const create = { ownerPrincipalType: null, ownerPrincipalName: null, maxLifetimeMs: -1 };
+  const first = await owner.request(CreateDelegationToken, 3, create);
+  const second = await owner.request(CreateDelegationToken, 3, create);
+  const [stale, renewed] = [await node.connect(), await node.connect()];
+  for (const [client, token] of [[stale, first], [renewed, first], [renewed, second]] as const) {
+    const login = { mechanism: SCRAM, user: token.tokenId, password: token.hmac.toBase64() };
+    await logInAt(client, { ...login, isToken: true }, systemRandom);
+  }
+  await owner.request(ExpireDelegationToken, 2, { hmac: first.hmac, expiryTimePeriodMs: -1 });
+  await assertCloses("the removed token", stale);
+  await ping(renewed);
+  await owner.request(ExpireDelegationToken, 2, { hmac: second.hmac, expiryTimePeriodMs: 50 });
+  await assertCloses("the expired token", renewed);
+});
+
+Deno.test("revoked connections: takhin.sasl.disconnect.revoked=false keeps them", async () => {
+  await using keeping = await start({ "takhin.sasl.disconnect.revoked": "false" });
+  await using closing = await start();
+  const clients = [];
+  for (const node of [keeping, closing]) {
+    using credentials = new Credentials(node.broker);
+    clients.push(await logIn(await node.connect(), SCRAM, "carol"));
+    await credentials.setScram("carol", null);
+  }
+  await assertCloses("carol", clients[1]);
+  await ping(clients[0]);
+  await assertRejects(
+    async () => logIn(await keeping.connect(), SCRAM, "carol"),
+    LoginRefusedError,
+  );
+});
+
+const jaasOf = (listener: string) => `listener.name.${listener}.plain.sasl.jaas.config`;
+
+const startCluster = () =>
+  TestCluster.start(3, () => ({
+    "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+    "inter.broker.listener.name": "PLAINTEXT",
+    "sasl.enabled.mechanisms": `PLAIN,${SCRAM}`,
+    "sasl.mechanism.inter.broker.protocol": "PLAIN",
+    "sasl.mechanism.controller.protocol": "PLAIN",
+    [jaasOf("plaintext")]: plainJaas({ node: "p", alice: "p" }, "node"),
+    [jaasOf("controller")]: plainJaas({ node: "p", alice: "p" }, "node"),
+    "initial.users": "carol:p",
+  }));
+
+/** Creates a replicated topic, so that the brokers connect to each other. */
+const replicate = (client: WireClient) =>
+  client.request(CreateTopics, 7, {
+    topics: [{ name: "t", numPartitions: 3, replicationFactor: 3 }],
+    timeoutMs: 10_000,
+  });
+
+async function setUsers({ broker }: TestNode, jaas: string): Promise<void> {
+  using credentials = new Credentials(broker!, "admin");
+  for (const listener of ["plaintext", "controller"]) {
+    await credentials.setConfig(jaasOf(listener), jaas);
+  }
+}
+
+const revocations = ({ logger }: TestNode, start: string) =>
+  logger.lines.filter(({ message, fields }) =>
+    message.startsWith(start) && /PLAIN user/.test(`${fields.reason}`)
+  );
+
+for (const user of ["node", "renamed"]) {
+  Deno.test(`revoked connections: every node closes clients, but not nodes that switch to ${user}:new`, async () => {
+    await using cluster = await startCluster();
+    const carols = [];
+    for (const node of cluster.nodes) {
+      carols.push(await logIn(cluster.connect(node), SCRAM, "carol"));
+    }
+    const [first] = cluster.nodes;
+    const person = await logIn(cluster.connect(first), "PLAIN", "node");
+    await replicate(person);
+
+    await setUsers(first, plainJaas({ [user]: "new" }, user));
+    await assertCloses("a person who uses the nodes' account", person);
+    assertEquals(revocations(first, "connection closed").length, 1);
+    assertEquals(revocations(first, "keeping").length > 0, true);
+    using credentials = new Credentials(first.broker!);
+    await credentials.setScram("carol", null);
+    for (const carol of carols) await assertCloses("carol", carol);
+  });
+}
+
+Deno.test("revoked connections: a node's client ID does not exempt another user", async () => {
+  await using cluster = await startCluster();
+  const [first] = cluster.nodes;
+  const clients = [cluster.connect(first), cluster.connectController(first)];
+  for (const client of clients) {
+    Object.assign(client, { clientId: nodeClientId(2) });
+    await logIn(client, "PLAIN", "alice");
+    await client.request(DescribeCluster, 1, {});
+  }
+  await setUsers(first, plainJaas({ node: "p" }, "node"));
+  for (const client of clients) await assertCloses("alice", client);
+});
+
+Deno.test("revoked connections: without an authorizer, an expired certificate is kept on a nodes' listener only", () => {
+  const brokers = new Map([1, 2].map((id) => [id, {} as BrokerImage]));
+  const image = () => ({ ...EMPTY_IMAGE, brokers });
+  const isClosed = (listeners: string) => {
+    const clock = new ManualClock();
+    const config = new BrokerConfig(
+      new Map([["listeners", listeners], ["inter.broker.listener.name", "SSL"]]),
+    );
+    const nodeUsers = new NodeUsers(config, systemFiles, image);
+    const options = { config, authorizer: null, nodeUsers, image, clock, logger: silentLog };
+    const client = new Client("10.0.0.2", 1, "SSL", "broker");
+    client.identify({ ...userNamed("CN=alice"), certificateExpiresMs: clock.now() });
+    client.clientId = nodeClientId(2);
+    client.disconnect = () => client.left();
+    new RevokedConnections(options).watchCertificate(client);
+    clock.advance(1_000);
+    return client.hasLeft;
+  };
+  assertEquals(["SSL://:1", "SSL://:1,SASL_SSL://:2"].map(isClosed), [true, false]);
+});

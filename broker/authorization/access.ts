@@ -1,0 +1,92 @@
+/** What the client of a request may do. */
+import { topicNameOf } from "../../cluster/image/metadata_image.ts";
+import { javaAddress } from "../../lib/ip_address.ts";
+import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
+import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
+import {
+  AclOperation,
+  CLUSTER_NAME,
+  type OperationName,
+  ResourceType,
+  type ResourceTypeName,
+  resourceTypeText,
+} from "../../security/acl.ts";
+import type { Rights } from "../../security/authorizer.ts";
+import type { RequestContext } from "../dispatch/api_handler.ts";
+
+const REFUSALS: { readonly [Type in ResourceTypeName]?: ErrorName } = {
+  TOPIC: "TOPIC_AUTHORIZATION_FAILED",
+  GROUP: "GROUP_AUTHORIZATION_FAILED",
+  CLUSTER: "CLUSTER_AUTHORIZATION_FAILED",
+  TRANSACTIONAL_ID: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+  DELEGATION_TOKEN: "DELEGATION_TOKEN_AUTHORIZATION_FAILED",
+  USER: "DELEGATION_TOKEN_AUTHORIZATION_FAILED",
+};
+
+export class Access {
+  /** The topic IDs that `topicName` did not find. */
+  private unknownIds: string[] | null = null;
+
+  private constructor(
+    private readonly api: string,
+    readonly context: RequestContext,
+    private readonly rights: Rights,
+  ) {}
+
+  /** Null where everybody may do everything, and for what the node asks itself. */
+  static of(api: string, context: RequestContext): Access | null {
+    const { services: { authorizer }, client } = context;
+    if (authorizer === null || client.isNode) return null;
+    client.rights ??= authorizer.rightsOf(client.principal, javaAddress(client.host));
+    return new Access(api, context, client.rights);
+  }
+
+  /** Whether the client may; what it asked for and may not is logged. */
+  permits(operation: OperationName, type: ResourceTypeName, name = CLUSTER_NAME): boolean {
+    const codes = [AclOperation[operation], ResourceType[type]] as const;
+    if (this.rights.permits(...codes, name)) return true;
+    const wish = { api: this.api, operation: codes[0], resourceType: codes[1], name };
+    const { services: { accessLog }, client } = this.context;
+    accessLog.refused(client, wish, () => this.rights.rulingOn(...codes, name));
+    return false;
+  }
+
+  /** The same for what nobody asked for by name, such as the elements of a list. */
+  sees(operation: OperationName, type: ResourceTypeName, name = CLUSTER_NAME): boolean {
+    return this.rights.permits(AclOperation[operation], ResourceType[type], name);
+  }
+
+  permitsAny(operation: OperationName, type: ResourceTypeName): boolean {
+    return this.rights.permitsAny(AclOperation[operation], ResourceType[type]);
+  }
+
+  /** Refuses the whole request where the client may not. Throws the error of the resource's type. */
+  require(operation: OperationName, type: ResourceTypeName, name = CLUSTER_NAME): void {
+    if (this.permits(operation, type, name)) return;
+    const what = `${operation} on ${resourceTypeText(ResourceType[type])} ${name}`;
+    throw new KafkaError(REFUSALS[type]!, `The request needs ${what}`);
+  }
+
+  /** Which of the operations that a resource has are allowed, as bit fields by `AclOperation` code. */
+  limit(operations: number, type: ResourceTypeName, name = CLUSTER_NAME): number {
+    return operations & this.rights.operationsOn(ResourceType[type], name);
+  }
+
+  /** The name of a topic that is named by one of both; undefined for an id that nobody knows. */
+  topicName(name: string | null, id: string): string | undefined {
+    if (id === ZERO_UUID) return name || undefined;
+    const topic = topicNameOf(this.context.services.image, id);
+    if (topic === undefined) (this.unknownIds ??= []).push(id);
+    return topic;
+  }
+
+  /**
+   * Whether a topic ID that was unknown has become known since. Guards pass unknown IDs on for the handler to
+   * reject, so the request must then be authorized again. Resets the list of unknown IDs.
+   */
+  hasMissedTopic(): boolean {
+    const { unknownIds, context: { services: { image } } } = this;
+    this.unknownIds = null;
+    return unknownIds?.some((id) => image.topicsById.has(id)) ?? false;
+  }
+}

@@ -1,0 +1,175 @@
+/** Rights on groups: who may join, commit, look, and delete. */
+import {
+  filterInSteps,
+  forEachInSteps,
+  mapInSteps,
+  setInSteps,
+  type Steps,
+} from "../../lib/pacer.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
+import { JoinGroup } from "../../protocol/messages/11_join_group.ts";
+import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
+import { LeaveGroup } from "../../protocol/messages/13_leave_group.ts";
+import { SyncGroup } from "../../protocol/messages/14_sync_group.ts";
+import { DescribeGroups } from "../../protocol/messages/15_describe_groups.ts";
+import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
+import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
+import { OffsetDelete } from "../../protocol/messages/47_offset_delete.ts";
+import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
+import {
+  ConsumerGroupDescribe,
+  type ConsumerGroupDescribeResponse,
+} from "../../protocol/messages/69_consumer_group_describe.ts";
+import { OPERATIONS_NOT_ASKED } from "../handlers/shared/authorized_operations.ts";
+import type { Access } from "./access.ts";
+import { offsetFetch } from "./offset_fetch_guard.ts";
+import { authorizeEach, deniedTopic, type Guard, guard, onNamed, withDenied } from "./guard.ts";
+
+const { GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, NONE } = ErrorCode;
+
+/** Groups with an error, or whose operations nobody asked for, are as they were. */
+function withOwnOperations<
+  T extends { errorCode?: number; authorizedOperations?: number; groupId?: string },
+>(group: T, access: Access): T {
+  const { errorCode = NONE, authorizedOperations = OPERATIONS_NOT_ASKED, groupId = "" } = group;
+  if (errorCode !== NONE || authorizedOperations === OPERATIONS_NOT_ASKED) return group;
+  return { ...group, authorizedOperations: access.limit(authorizedOperations, "GROUP", groupId) };
+}
+
+const deniedGroup = (groupId: string) => ({ groupId, errorCode: GROUP_AUTHORIZATION_FAILED });
+
+const offsetCommit = guard(OffsetCommit, function* (request, access) {
+  access.require("READ", "GROUP", request.groupId);
+  const [topics, denied] = yield* authorizeEach(request.topics, ({ name, topicId }) => {
+    const topic = access.topicName(name, topicId);
+    return topic === undefined || access.permits("READ", "TOPIC", topic);
+  }, deniedTopic);
+  if (topics.length === 0) return { response: { topics: denied } };
+  return { request: { ...request, topics }, complete: withDenied("topics", denied, "first") };
+});
+
+const describeGroups = guard(DescribeGroups, function* (request, access) {
+  const [groups, denied] = yield* authorizeEach(
+    request.groups,
+    (group) => access.permits("DESCRIBE", "GROUP", group),
+    deniedGroup,
+  );
+  return {
+    request: { ...request, groups },
+    *complete(response) {
+      const described = yield* mapInSteps(
+        response.groups ?? [],
+        (each) => withOwnOperations(each, access),
+      );
+      return { ...response, groups: [...denied, ...described] };
+    },
+  };
+});
+
+const listGroups = guard(ListGroups, (request, access) => {
+  if (access.sees("DESCRIBE", "CLUSTER")) return { request };
+  return {
+    request,
+    *complete(response) {
+      const groups = yield* filterInSteps(
+        response.groups ?? [],
+        ({ groupId }) => access.sees("DESCRIBE", "GROUP", groupId),
+      );
+      return { ...response, groups };
+    },
+  };
+});
+
+const deleteGroups = guard(DeleteGroups, function* (request, access) {
+  const [groupsNames, denied] = yield* authorizeEach(
+    yield* setInSteps(request.groupsNames),
+    (group) => access.permits("DELETE", "GROUP", group),
+    deniedGroup,
+  );
+  if (groupsNames.length === 0) return { response: { results: denied } };
+  return { request: { ...request, groupsNames }, complete: withDenied("results", denied) };
+});
+
+const offsetDelete = guard(OffsetDelete, function* (request, access) {
+  access.require("DELETE", "GROUP", request.groupId);
+  const [topics, denied] = yield* authorizeEach(
+    request.topics,
+    ({ name }) => access.permits("READ", "TOPIC", name),
+    deniedTopic,
+  );
+  return {
+    request: { ...request, topics },
+    complete(response) {
+      // An error of the group comes before those of its topics.
+      if ((response.errorCode ?? NONE) !== NONE) return response;
+      return { ...response, topics: [...denied, ...response.topics ?? []] };
+    },
+  };
+});
+
+/** The coordinator authorizes the topics that match a regular expression: see `RequestOrigin.topicAccess`. */
+const consumerGroupHeartbeat = guard(ConsumerGroupHeartbeat, function* (request, access) {
+  access.require("READ", "GROUP", request.groupId);
+  yield* forEachInSteps(
+    request.subscribedTopicNames ?? [],
+    (topic) => access.require("DESCRIBE", "TOPIC", topic),
+  );
+  return { request };
+});
+
+type DescribedGroup = NonNullable<ConsumerGroupDescribeResponse["groups"]>[number];
+
+function* mayDescribeTopicsOf({ members = [] }: DescribedGroup, access: Access): Steps<boolean> {
+  for (const { subscribedTopicNames = [], assignment, targetAssignment } of members) {
+    const assigned = [assignment, targetAssignment]
+      .flatMap((each) => each?.topicPartitions ?? []).map(({ topicName }) => topicName ?? "");
+    for (const topic of subscribedTopicNames.concat(assigned)) {
+      if (!access.sees("DESCRIBE", "TOPIC", topic)) return false;
+      yield;
+    }
+  }
+  return true;
+}
+
+const consumerGroupDescribe = guard(ConsumerGroupDescribe, function* (request, access) {
+  const [groupIds, denied] = yield* authorizeEach(
+    request.groupIds,
+    (group) => access.permits("DESCRIBE", "GROUP", group),
+    deniedGroup,
+  );
+  return {
+    request: { ...request, groupIds },
+    *complete(response) {
+      const groups: DescribedGroup[] = denied;
+      for (const group of response.groups ?? []) {
+        groups.push(
+          (yield* mayDescribeTopicsOf(group, access)) ? withOwnOperations(group, access) : {
+            groupId: group.groupId,
+            errorCode: TOPIC_AUTHORIZATION_FAILED,
+            errorMessage:
+              "The group has described topic(s) that the client is not authorized to describe.",
+            members: [],
+          },
+        );
+        yield;
+      }
+      return { ...response, groups };
+    },
+  };
+});
+
+export const GROUP_GUARDS: readonly Guard[] = [
+  offsetCommit,
+  offsetFetch,
+  onNamed(JoinGroup, "READ", "GROUP", ({ groupId }) => groupId),
+  onNamed(Heartbeat, "READ", "GROUP", ({ groupId }) => groupId),
+  onNamed(LeaveGroup, "READ", "GROUP", ({ groupId }) => groupId),
+  onNamed(SyncGroup, "READ", "GROUP", ({ groupId }) => groupId),
+  describeGroups,
+  listGroups,
+  deleteGroups,
+  offsetDelete,
+  consumerGroupHeartbeat,
+  consumerGroupDescribe,
+];

@@ -1,0 +1,129 @@
+/** Rights on what there is: topics that the client may not describe do not exist for it. */
+import { filterInSteps, mapInSteps } from "../../lib/pacer.ts";
+import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { Metadata, type MetadataRequest } from "../../protocol/messages/03_metadata.ts";
+import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
+import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
+import { isInternalTopic } from "../../storage/topic_partition.ts";
+import { OPERATIONS_NOT_ASKED } from "../handlers/shared/authorized_operations.ts";
+import type { Access } from "./access.ts";
+import { authorizeEach, type Guard, guard } from "./guard.ts";
+
+const { TOPIC_AUTHORIZATION_FAILED } = ErrorCode;
+
+/** The operations on the cluster that the client has, if it asked for them. */
+function clusterOperations(told: number | undefined, access: Access): number | undefined {
+  if (told === undefined || told === OPERATIONS_NOT_ASKED) return told;
+  return access.permits("DESCRIBE", "CLUSTER") ? access.limit(told, "CLUSTER") : 0;
+}
+
+function withOwnOperations<
+  T extends { readonly name?: string | null; readonly topicAuthorizedOperations?: number },
+>(topic: T, access: Access): T {
+  const { name, topicAuthorizedOperations = OPERATIONS_NOT_ASKED } = topic;
+  if (topicAuthorizedOperations === OPERATIONS_NOT_ASKED) return topic;
+  const own = access.limit(topicAuthorizedOperations, "TOPIC", name ?? "");
+  return { ...topic, topicAuthorizedOperations: own };
+}
+
+type WantedTopic = NonNullable<MetadataRequest["topics"]>[number];
+
+/** Whether a topic would be made for this request although the client may not make it. */
+function isForbiddenCreation(topic: string, request: MetadataRequest, access: Access): boolean {
+  const { image, config } = access.context.services;
+  if (!request.allowAutoTopicCreation || !config.boolean("auto.create.topics.enable")) return false;
+  return !image.topicsByName.has(topic) && !access.sees("CREATE", "CLUSTER") &&
+    !access.permits("CREATE", "TOPIC", topic);
+}
+
+const metadata = guard(Metadata, function* (request, access) {
+  const { topics } = request;
+  const isAll = topics === null || (access.context.version === 0 && topics.length === 0);
+  const failed: { errorCode: number; name: string | null; topicId: string; isInternal: boolean }[] =
+    [];
+  const refuse = (name: string | null, topicId: string, isInternal: boolean) => {
+    failed.push({ errorCode: TOPIC_AUTHORIZATION_FAILED, name, topicId, isInternal });
+    return false;
+  };
+  const mayAsk = ({ name, topicId }: WantedTopic) => {
+    const topic = access.topicName(name, topicId);
+    if (topic === undefined) return true;
+    if (!access.permits("DESCRIBE", "TOPIC", topic)) {
+      return topicId === ZERO_UUID ? refuse(topic, ZERO_UUID, false) : refuse(null, topicId, false);
+    }
+    return !isForbiddenCreation(topic, request, access) ||
+      refuse(topic, ZERO_UUID, isInternalTopic(topic));
+  };
+  const allowed = isAll ? topics : yield* filterInSteps(topics!, mayAsk);
+  // In version 0 no topics would be all of them.
+  const hasNone = !isAll && allowed!.length === 0;
+  return {
+    request: { ...request, topics: allowed },
+    *complete(response) {
+      const listed = hasNone ? [] : response.topics ?? [];
+      const visible = isAll
+        ? yield* filterInSteps(listed, ({ name }) => access.sees("DESCRIBE", "TOPIC", name ?? ""))
+        : listed;
+      const described = yield* mapInSteps(visible, (topic) => withOwnOperations(topic, access));
+      return {
+        ...response,
+        clusterAuthorizedOperations: clusterOperations(
+          response.clusterAuthorizedOperations,
+          access,
+        ),
+        topics: described.concat(failed),
+      };
+    },
+  };
+});
+
+const describeTopicPartitions = guard(DescribeTopicPartitions, function* (request, access) {
+  const isAll = request.topics.length === 0;
+  // Where all are asked for, they are named, so that no page ends at one that is hidden.
+  const wanted = isAll
+    ? yield* mapInSteps(access.context.services.image.topicsByName.keys(), (name) => ({ name }))
+    : request.topics;
+  const [allowed, denied] = yield* authorizeEach(
+    wanted,
+    ({ name }) => access[isAll ? "sees" : "permits"]("DESCRIBE", "TOPIC", name),
+    ({ name }) => ({ errorCode: TOPIC_AUTHORIZATION_FAILED, name }),
+  );
+  const { cursor } = request;
+  const isHidden = cursor !== null && !allowed.some(({ name }) => name === cursor.topicName) &&
+    (isAll || denied.some(({ name }) => name === cursor.topicName));
+  const topics = isHidden
+    ? yield* filterInSteps(allowed, ({ name }) => name > cursor.topicName)
+    : allowed;
+  const failed = isAll
+    ? []
+    : yield* filterInSteps(denied, ({ name }) => cursor === null || name >= cursor.topicName);
+  if (topics.length === 0) return { response: { topics: failed } };
+  return {
+    request: { ...request, topics, cursor: isHidden ? null : cursor },
+    *complete(response) {
+      const described = yield* mapInSteps(
+        response.topics ?? [],
+        (topic) => withOwnOperations(topic, access),
+      );
+      return { ...response, topics: described.concat(failed) };
+    },
+  };
+});
+
+const describeCluster = guard(DescribeCluster, (request, access) => {
+  if (access.context.client.role === "controller") access.require("ALTER", "CLUSTER");
+  return {
+    request,
+    complete: (response) => ({
+      ...response,
+      clusterAuthorizedOperations: clusterOperations(response.clusterAuthorizedOperations, access),
+    }),
+  };
+});
+
+export const METADATA_GUARDS: readonly Guard[] = [
+  metadata,
+  describeTopicPartitions,
+  describeCluster,
+];

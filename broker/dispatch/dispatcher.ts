@@ -1,0 +1,191 @@
+/**
+ * From a request's bytes to its handler and back to an answer: finds the API and version, decodes,
+ * and turns what goes wrong into the answer that the API has for it.
+ */
+import { DecodeError, type Reader } from "../../protocol/codec/reader.ts";
+import { isFlexible } from "../../protocol/codec/shape.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { Produce } from "../../protocol/messages/00_produce.ts";
+import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
+import type { Draft, Message } from "../../protocol/schema/schema.ts";
+import { principalText } from "../../security/principal.ts";
+import { failedInSteps, throttled } from "./handle_request.ts";
+import type { RequestContext } from "./api_handler.ts";
+import { type ApiEntry, apiEntry } from "./api_table.ts";
+import { answerOrForward } from "./forwarding.ts";
+import { holdingFrame, inSteps, inStepsIfLarge } from "./incremental.ts";
+import type { RequestCounts } from "../metrics/request_metrics.ts";
+import type { Client } from "../network/client.ts";
+import {
+  CloseConnectionError,
+  type Outcome,
+  type RequestProcessor,
+} from "../network/connection.ts";
+import { encodedInSteps, isLongAnswer, type OutgoingResponse } from "../network/response.ts";
+import { RequestThrottle } from "../quotas/request_throttle.ts";
+import {
+  type DecodedRequest,
+  decodeLarge,
+  decodeOrdinary,
+  requestReader,
+} from "./request_decoding.ts";
+import type { Services } from "./services.ts";
+
+/** A request shorter than this has no key, version and correlation id, in bytes. */
+const HEADER_BYTES_MIN = 8;
+
+/** Most requests are for records, and each has few partitions. */
+const areRecords = (key: number) => key === Produce.key || key === Fetch.key;
+
+/** By listener and principal, resolves when its last large request has been decoded. */
+type DecodingQueues = Map<string, Promise<void>>;
+
+/** Makes the function that connections hand their requests to. */
+export function makeProcessor(services: Services): RequestProcessor {
+  const queues: DecodingQueues = new Map();
+  return (frame, start, end, client) => {
+    try {
+      return processRequest(requestReader(frame, start, end), client, services, queues);
+    } catch (error) {
+      return rethrowDecodeError(error);
+    }
+  };
+}
+
+function rethrowDecodeError(error: unknown): never {
+  if (!(error instanceof DecodeError)) throw error;
+  throw new CloseConnectionError(`request cannot be decoded: ${error.message}`);
+}
+
+/**
+ * Decodes one large request per principal at a time. More connections therefore give a principal neither a
+ * larger share of the decoding time nor more partly decoded requests in memory. Each listener has separate
+ * queues, because nodes and clients are all `User:ANONYMOUS` without authentication.
+ */
+function enqueue<T>(queues: DecodingQueues, client: Client, decode: () => Promise<T>): Promise<T> {
+  const key = `${client.listener} ${principalText(client.principal)}`;
+  const decoding = queues.get(key)?.then(decode) ?? decode();
+  const dequeue = () => {
+    if (queues.get(key) === last) queues.delete(key);
+  };
+  const last: Promise<void> = decoding.then(dequeue, dequeue);
+  queues.set(key, last);
+  return decoding;
+}
+
+function processRequest(
+  reader: Reader,
+  client: Client,
+  services: Services,
+  queues: DecodingQueues,
+): Outcome | Promise<Outcome> {
+  if (reader.remaining < HEADER_BYTES_MIN) {
+    throw new CloseConnectionError(`request of ${reader.remaining} bytes is none`);
+  }
+  const { view, pos } = reader;
+  const requestBytes = reader.remaining;
+  const entry = requireEntry(view.getInt16(pos), client);
+  const version = view.getInt16(pos + 2);
+  const { api, min, max } = entry;
+  if (version < min || version > max) {
+    if (api.key === ApiVersions.key) {
+      const counts = services.counts.requests.of(api);
+      return unsupportedApiVersions(view.getInt32(pos + 4), entry, counts);
+    }
+    throw new CloseConnectionError(`${api.name} has no version ${version}`);
+  }
+  const decoded = decodeOrdinary(api, version, reader);
+  if (decoded !== null) return dispatch(entry, decoded, requestBytes, client, services, null);
+  const { pacer, clock } = services;
+  const steps = decodeLarge(api, version, reader.bytes.subarray(pos, reader.end));
+  let decodingMs = 0;
+  const measure = (step: () => void) => {
+    const startMs = clock.monotonic();
+    step();
+    decodingMs += clock.monotonic() - startMs;
+  };
+  return holdingFrame(
+    client,
+    enqueue(queues, client, () => pacer.runLater(steps, measure)).catch(rethrowDecodeError),
+    (large) => dispatch(entry, large, requestBytes, client, services, decodingMs),
+  );
+}
+
+/** `decodingMs` is the time that a large request took to decode; null for an ordinary request. */
+function dispatch(
+  entry: ApiEntry,
+  { header, request }: DecodedRequest,
+  requestBytes: number,
+  client: Client,
+  services: Services,
+  decodingMs: number | null,
+): Outcome | Promise<Outcome> {
+  const { api, handler } = entry;
+  const { correlationId, clientId, requestApiVersion: version } = header;
+  const isLarge = decodingMs !== null;
+  client.clientId = clientId;
+  const { quotas, clock } = services;
+  // What the node does for itself is nobody's, and others wait for it.
+  const throttle = quotas.areEnabled && !client.isNode
+    ? new RequestThrottle(quotas, client, clientId, requestBytes, clock, decodingMs ?? 0)
+    : null;
+  const counts = services.counts.requests.of(api, request);
+  counts.received(version);
+  const context: RequestContext = { services, client, clientId, version, throttle, isLarge };
+  const respond = (answer: Draft<Message> | null): Outcome | Promise<Outcome> => {
+    const body = throttle === null ? answer : throttled(handler, throttle, answer);
+    if (body === null) return null;
+    counts.answered(version, body);
+    const response = {
+      counts,
+      message: api.response,
+      version,
+      headerVersion: responseHeaderVersion(entry, version),
+      correlationId,
+      body,
+    };
+    return isLarge || (!areRecords(api.key) && isLongAnswer(body))
+      ? inSteps(context, encodedInSteps(response))
+      : response;
+  };
+  const refuse = (error: unknown) => {
+    const answer = inStepsIfLarge(context, failedInSteps(handler, error, request, context));
+    return answer instanceof Promise ? answer.then(respond) : respond(answer);
+  };
+  try {
+    const answer = handler.forwards === "all"
+      ? answerOrForward(handler, request, context)
+      : handler.handle(request, context);
+    throttle?.handled();
+    return answer instanceof Promise ? answer.then(respond, refuse) : respond(answer);
+  } catch (error) {
+    return refuse(error);
+  }
+}
+
+function requireEntry(key: number, client: Client): ApiEntry {
+  const entry = apiEntry(key);
+  if (entry?.api.listeners.includes(client.role)) return entry;
+  throw new CloseConnectionError(`API ${key} is not served on listener ${client.listener}`);
+}
+
+/** ApiVersions' answer keeps the old header, since the client cannot know what is spoken (KIP-511). */
+export function responseHeaderVersion({ api }: ApiEntry, version: number): number {
+  return api.key !== ApiVersions.key && isFlexible(api.response, version) ? 1 : 0;
+}
+
+/** A version of ApiVersions that is not known is answered in version 0, so that the client learns. */
+function unsupportedApiVersions(
+  correlationId: number,
+  { api, min, max }: ApiEntry,
+  counts: RequestCounts,
+): OutgoingResponse {
+  const body = {
+    errorCode: ErrorCode.UNSUPPORTED_VERSION,
+    apiKeys: [{ apiKey: api.key, minVersion: min, maxVersion: max }],
+  } as Draft<Message>;
+  counts.received(0);
+  counts.answered(0, body);
+  return { message: api.response, version: 0, headerVersion: 0, correlationId, body, counts };
+}

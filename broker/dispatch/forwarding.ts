@@ -1,0 +1,121 @@
+/**
+ * Clients ask any broker for what only the active controller decides. The broker hands such a request on,
+ * with the name and address of whoever asks, and the answer back (KIP-590).
+ */
+import { addressBytes } from "../../lib/ip_address.ts";
+import type { Steps } from "../../lib/pacer.ts";
+import { decode, decodeInSteps, encode, encodeInSteps } from "../../protocol/codec/codec.ts";
+import { Reader } from "../../protocol/codec/reader.ts";
+import { isFlexible } from "../../protocol/codec/shape.ts";
+import { Writer } from "../../protocol/codec/writer.ts";
+import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
+import { RequestHeader, ResponseHeader } from "../../protocol/headers.ts";
+import { Envelope } from "../../protocol/messages/58_envelope.ts";
+import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
+import { isNotController } from "./handle_request.ts";
+import type { ApiHandler, RequestContext } from "./api_handler.ts";
+import { principalBytes } from "../authentication/principal_serde.ts";
+import { CloseConnectionError } from "../network/connection.ts";
+import { auditChange, forwardingId } from "../audit/audit_requests.ts";
+
+const IPV4_BYTES = 4;
+
+/** Answers a request here if this node is the active controller, else by forwarding it. */
+export async function answerOrForward(
+  handler: ApiHandler,
+  request: Parameters<ApiHandler["handle"]>[0],
+  context: RequestContext,
+): Promise<Draft<Message> | null> {
+  return await auditChange(handler.api.name, request, context, (inner) =>
+    hereOrForwarded(
+      inner,
+      () => handler.handle(request, inner),
+      () => forward(handler.api, request, inner),
+    ));
+}
+
+/** Has the controller decide: in this process if it is the active one, and for clients elsewhere if not. */
+export async function hereOrForwarded<T>(
+  { client, services }: RequestContext,
+  here: () => T | Promise<T>,
+  forwarded: () => Promise<T>,
+): Promise<T> {
+  // Who came to the listener for controllers looks for the active one.
+  if (client.role === "controller") return await here();
+  if (services.controller.isActive) {
+    try {
+      return await here();
+    } catch (error) {
+      if (!isNotController(error)) throw error;
+    }
+  }
+  return await forwarded();
+}
+
+/**
+ * Has the active controller answer a request in the name of the client. Throws UNKNOWN_SERVER_ERROR where
+ * the nodes do not understand each other, and REQUEST_TIMED_OUT where there is no controller.
+ */
+export async function forward<Q extends Fields, S extends Fields>(
+  api: Api<Q, S>,
+  body: Draft<Message<Q>>,
+  context: RequestContext,
+): Promise<Decoded<Message<S>>> {
+  // Inside the process, the node has no principal that the controller would authorize. Without an Envelope, the
+  // request has the principal of the node's connection.
+  if (context.client.isNode) return await context.services.controllerChannel.ask(api, body);
+  return await auditChange(api.name, body, context, (inner) => sendEnvelope(api, body, inner));
+}
+
+function* encodeRequest<Q extends Fields>(
+  api: Api<Q>,
+  body: Draft<Message<Q>>,
+  { services, clientId, version }: RequestContext,
+): Steps<Uint8Array> {
+  const writer = new Writer();
+  encode(RequestHeader, isFlexible(api.request, version) ? 2 : 1, {
+    requestApiKey: api.key,
+    requestApiVersion: version,
+    correlationId: forwardingId(services.audit),
+    clientId,
+  }, writer);
+  yield* encodeInSteps(api.request, version, body, writer);
+  return writer.copy();
+}
+
+function* decodeResponse<S extends Fields>(
+  response: Message<S>,
+  version: number,
+  bytes: Uint8Array,
+): Steps<Decoded<Message<S>>> {
+  const reader = new Reader(bytes);
+  decode(ResponseHeader, isFlexible(response, version) ? 1 : 0, reader);
+  return yield* decodeInSteps(response, version, reader);
+}
+
+async function sendEnvelope<Q extends Fields, S extends Fields>(
+  api: Api<Q, S>,
+  body: Draft<Message<Q>>,
+  context: RequestContext,
+): Promise<Decoded<Message<S>>> {
+  const { services, client, version } = context;
+  const requestData = await services.pacer.run(encodeRequest(api, body, context));
+  const { errorCode, responseData } = await services.controllerChannel.ask(Envelope, {
+    requestData,
+    requestPrincipal: principalBytes(client.principal),
+    clientHostAddress: addressBytes(client.host) ?? new Uint8Array(IPV4_BYTES),
+  });
+  if (errorCode === ErrorCode.NONE) {
+    return await services.pacer.run(decodeResponse(api.response, version, responseData!));
+  }
+  services.logger.warn("the controller does not take a forwarded request", {
+    api: api.name,
+    version,
+    error: errorName(errorCode),
+  });
+  // The client connects anew and learns what can be served.
+  if (errorCode === ErrorCode.UNSUPPORTED_VERSION) {
+    throw new CloseConnectionError(`the controller does not know ${api.name} version ${version}`);
+  }
+  throw new KafkaError("UNKNOWN_SERVER_ERROR");
+}

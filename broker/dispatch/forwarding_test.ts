@@ -1,0 +1,184 @@
+import { assert, assertEquals } from "../../lib/assert.ts";
+import { pause, systemClock } from "../../lib/clock.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { decodeFrame, encodeFrame } from "../../peers/frames.ts";
+import { Writer } from "../../protocol/codec/writer.ts";
+import { Metadata } from "../../protocol/messages/03_metadata.ts";
+import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
+import { AlterConfigs } from "../../protocol/messages/33_alter_configs.ts";
+import { CreatePartitions } from "../../protocol/messages/37_create_partitions.ts";
+import { ElectLeaders } from "../../protocol/messages/43_elect_leaders.ts";
+import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
+import {
+  AlterPartitionReassignments,
+} from "../../protocol/messages/45_alter_partition_reassignments.ts";
+import {
+  ListPartitionReassignments,
+} from "../../protocol/messages/46_list_partition_reassignments.ts";
+import { AlterClientQuotas } from "../../protocol/messages/49_alter_client_quotas.ts";
+import { UpdateFeatures } from "../../protocol/messages/57_update_features.ts";
+import { Envelope } from "../../protocol/messages/58_envelope.ts";
+import { UnregisterBroker } from "../../protocol/messages/64_unregister_broker.ts";
+import { ANONYMOUS } from "../../security/principal.ts";
+import { principalBytes } from "../authentication/principal_serde.ts";
+import { TestCluster } from "../testing/test_cluster.ts";
+import type { WireClient } from "../testing/wire_client.ts";
+
+const timeoutMs = 10_000;
+const TOPIC = 2;
+const BROKER = 4;
+const BROKER_LOGGER = 8;
+
+/** Makes a topic of one partition and replica. Returns the answer's result. */
+async function makeTopic(client: WireClient, name: string, partitions = 1) {
+  const topics = [{ name, numPartitions: partitions, replicationFactor: 1 }];
+  const answer = await client.request(CreateTopics, 7, { topics, timeoutMs });
+  return answer.topics[0];
+}
+
+Deno.test("forwarding: whichever node is asked, the controller decides", async () => {
+  await using cluster = await TestCluster.start();
+  const { other } = await cluster.controllers();
+  const client = cluster.connect(other);
+  const made = await makeTopic(client, "t");
+  assertEquals([made.errorCode, made.numPartitions], [ErrorCode.NONE, 1]);
+  assertEquals((await makeTopic(client, "t")).errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
+
+  const more = { topics: [{ name: "t", count: 3, assignments: null }], timeoutMs };
+  const { results } = await client.request(CreatePartitions, 3, more);
+  assertEquals(results[0].errorCode, ErrorCode.NONE);
+
+  const { topics: moving } = await client.request(ListPartitionReassignments, 0, {
+    topics: null,
+    timeoutMs,
+  });
+  assertEquals(moving, []);
+  const moved = await client.request(AlterPartitionReassignments, 1, {
+    topics: [{ name: "t", partitions: [{ partitionIndex: 0, replicas: null }] }],
+    timeoutMs,
+  });
+  const [{ errorCode: notMoving }] = moved.responses[0].partitions;
+  assertEquals(notMoving, ErrorCode.NO_REASSIGNMENT_IN_PROGRESS);
+
+  const elected = await client.request(ElectLeaders, 2, {
+    topicPartitions: [{ topic: "t", partitions: [0] }],
+    timeoutMs,
+  });
+  const [{ errorCode: notNeeded }] = elected.replicaElectionResults[0].partitionResult;
+  assertEquals(notNeeded, ErrorCode.ELECTION_NOT_NEEDED);
+
+  const entity = [{ entityType: "client-id", entityName: "a" }];
+  const { entries } = await client.request(AlterClientQuotas, 1, {
+    entries: [{ entity, ops: [{ key: "request_percentage", value: 100 }] }],
+  });
+  assertEquals(entries[0].errorCode, ErrorCode.NONE);
+
+  const features = await client.request(UpdateFeatures, 2, {
+    featureUpdates: [{ feature: "none", maxVersionLevel: 1, upgradeType: 1 }],
+    timeoutMs,
+  });
+  assertEquals(features.errorCode, ErrorCode.INVALID_UPDATE_VERSION);
+  const unregistered = await client.request(UnregisterBroker, 0, { brokerId: 99 });
+  assertEquals(unregistered.errorCode, ErrorCode.BROKER_ID_NOT_REGISTERED);
+
+  const { responses } = await client.request(DeleteTopics, 6, {
+    topics: [{ name: "t" }],
+    timeoutMs,
+  });
+  assertEquals(responses[0].errorCode, ErrorCode.NONE);
+});
+
+Deno.test("forwarding: of configs the asked node does its own part, the controller the rest", async () => {
+  await using cluster = await TestCluster.start();
+  const { active, other } = await cluster.controllers();
+  const client = cluster.connect(other);
+  await makeTopic(client, "t");
+  const alter = (resourceType: number, resourceName: string | number, name: string) => ({
+    resourceType,
+    resourceName: `${resourceName}`,
+    configs: [{ name, configOperation: 0, value: name.endsWith("ms") ? "10000" : "WARN" }],
+  });
+  const { responses } = await client.request(IncrementalAlterConfigs, 1, {
+    resources: [
+      alter(TOPIC, "t", "retention.ms"),
+      alter(BROKER_LOGGER, other.id, "root"),
+      alter(TOPIC, "t", "retention.ms"),
+      alter(BROKER, other.id, "log.retention.ms"),
+      alter(BROKER, active.id, "log.retention.ms"),
+      alter(TOPIC, "none", "retention.ms"),
+    ],
+  });
+  const invalid = ErrorCode.INVALID_REQUEST;
+  assertEquals(
+    responses.map(({ errorCode }) => errorCode),
+    [invalid, 0, invalid, 0, invalid, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+  );
+  assertEquals([other.logger.level, active.logger.level], ["warn", "info"]);
+  const replaced = await client.request(AlterConfigs, 2, {
+    resources: [{
+      resourceType: TOPIC,
+      resourceName: "t",
+      configs: [{ name: "retention.ms", value: "5" }],
+    }],
+  });
+  assertEquals(replaced.responses.map(({ errorCode }) => errorCode), [0]);
+});
+
+Deno.test("forwarding: a client's quota for changes counts at the controller, whichever node it asks", async () => {
+  await using cluster = await TestCluster.start();
+  const { active, other } = await cluster.controllers();
+  const [client, direct] = [cluster.connect(other), cluster.connect(active)];
+  const entity = [{ entityType: "client-id", entityName: "test" }];
+  await client.request(AlterClientQuotas, 1, {
+    entries: [{ entity, ops: [{ key: "controller_mutation_rate", value: 0.01 }] }],
+  });
+  assertEquals((await makeTopic(direct, "a", 3)).errorCode, ErrorCode.NONE);
+  const answer = await client.request(CreateTopics, 7, {
+    topics: [{ name: "b", numPartitions: 1, replicationFactor: 1 }],
+    timeoutMs,
+  });
+  assertEquals(answer.topics[0].errorCode, ErrorCode.THROTTLING_QUOTA_EXCEEDED);
+  assert(answer.throttleTimeMs > 0);
+});
+
+Deno.test("forwarding: a topic that is asked for comes into being, whichever node is asked", async () => {
+  await using cluster = await TestCluster.start();
+  const { other } = await cluster.controllers();
+  const client = cluster.connect(other);
+  const ask = () => client.request(Metadata, 12, { topics: [{ name: "t" }] });
+  // In memory an answer needs no turn of the event loop: without a pause, no timer would ever have one.
+  while ((await ask()).topics[0].errorCode !== ErrorCode.NONE) await pause(systemClock, 1);
+});
+
+Deno.test("forwarding: an envelope has to hold what the controller decides, in a form that it knows", async () => {
+  await using cluster = await TestCluster.start(1);
+  const controller = cluster.connectController(cluster.nodes[0]);
+  const seal = async (
+    requestData: Uint8Array,
+    clientHostAddress: Uint8Array = new Uint8Array(4),
+  ) => {
+    const requestPrincipal = principalBytes(ANONYMOUS);
+    const envelope = { requestData, requestPrincipal, clientHostAddress };
+    return await controller.request(Envelope, 0, envelope);
+  };
+  const writer = new Writer();
+  encodeFrame(ListPartitionReassignments, 0, { correlationId: 7, clientId: "a" }, {}, writer);
+  const list = writer.copy().subarray(4);
+  const answered = await seal(list);
+  assertEquals(answered.errorCode, ErrorCode.NONE);
+  const frame = answered.responseData!;
+  assertEquals(decodeFrame(ListPartitionReassignments, 0, frame).topics, []);
+  writer.reset();
+  encodeFrame(Metadata, 12, { correlationId: 7, clientId: "a" }, {}, writer);
+  const refused: [Uint8Array, Uint8Array | undefined, number][] = [
+    [writer.copy().subarray(4), undefined, ErrorCode.INVALID_REQUEST],
+    [list, new Uint8Array(3), ErrorCode.INVALID_REQUEST],
+    [list.subarray(0, 9), undefined, ErrorCode.UNSUPPORTED_VERSION],
+    [new Uint8Array(2), undefined, ErrorCode.UNSUPPORTED_VERSION],
+    [new Uint8Array([0, 46, 0, 9, 0, 0, 0, 0]), undefined, ErrorCode.UNSUPPORTED_VERSION],
+  ];
+  for (const [data, address, error] of refused) {
+    assertEquals((await seal(data, address)).errorCode, error);
+  }
+});

@@ -1,0 +1,51 @@
+/** Decodes requests within the size limits: an ordinary request immediately, a large one incrementally. */
+import type { Steps } from "../../lib/pacer.ts";
+import { decode, decodeInSteps } from "../../protocol/codec/codec.ts";
+import { type InputLimits, NO_LIMIT, Reader, WorkLimitError } from "../../protocol/codec/reader.ts";
+import { isFlexible } from "../../protocol/codec/shape.ts";
+import { RequestHeader } from "../../protocol/headers.ts";
+import type { Api, Decoded, Message } from "../../protocol/schema/schema.ts";
+import { NAMED_MAX } from "./api_handler.ts";
+
+/** A request is large if it has more array elements than this; 256 bytes of a string count as one. */
+const ORDINARY_WORK_MAX = 2048;
+
+/** Valid requests use very long strings only for a few config values, such as certificates. */
+const LONG_STRINGS_MAX = 256;
+
+const LARGE: InputLimits = {
+  numbersMax: NAMED_MAX,
+  longStringsMax: LONG_STRINGS_MAX,
+  workMax: NO_LIMIT,
+};
+const ORDINARY: InputLimits = { ...LARGE, workMax: ORDINARY_WORK_MAX };
+
+export interface DecodedRequest {
+  readonly header: Decoded<typeof RequestHeader>;
+  readonly request: Decoded<Message>;
+}
+
+/** Creates the reader for `decodeOrdinary`. */
+export function requestReader(bytes: Uint8Array, start: number, end: number): Reader {
+  return new Reader(bytes, start, end, NAMED_MAX, ORDINARY);
+}
+
+const headerVersionOf = (api: Api, version: number) => isFlexible(api.request, version) ? 2 : 1;
+
+/** Returns null if the request is large. Throws `DecodeError`. */
+export function decodeOrdinary(api: Api, version: number, reader: Reader): DecodedRequest | null {
+  try {
+    const header = decode(RequestHeader, headerVersionOf(api, version), reader);
+    return { header, request: decode(api.request, version, reader) };
+  } catch (error) {
+    if (error instanceof WorkLimitError) return null;
+    throw error;
+  }
+}
+
+/** Decodes a request of any size. Throws `DecodeError`. */
+export function* decodeLarge(api: Api, version: number, bytes: Uint8Array): Steps<DecodedRequest> {
+  const reader = new Reader(bytes, 0, bytes.length, NAMED_MAX, LARGE);
+  const header = yield* decodeInSteps(RequestHeader, headerVersionOf(api, version), reader);
+  return { header, request: yield* decodeInSteps(api.request, version, reader) };
+}

@@ -1,0 +1,82 @@
+/** What request handlers work with: the parts of a running node. */
+import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
+import type { BrokerWatch } from "../../cluster/controller/broker_watch.ts";
+import type { Controller } from "../../cluster/controller/controller.ts";
+import type { ReplicaManager } from "../../cluster/replica_manager.ts";
+import type { GroupCoordinator } from "../../coordinator/group/group_coordinator.ts";
+import type { TransactionCoordinator } from "../../coordinator/transaction/transaction_coordinator.ts";
+import type { WriteMarker } from "../../coordinator/transaction/transaction_markers.ts";
+import type { BrokerConfig } from "../../config/broker_config.ts";
+import type { Clock } from "../../lib/clock.ts";
+import type { LogAreas } from "../../lib/log_areas.ts";
+import type { LogOutput } from "../../lib/log_output.ts";
+import type { Pacer } from "../../lib/pacer.ts";
+import type { ListenerRole } from "../../protocol/schema/schema.ts";
+import type { QuotaManagers } from "../../quota/quota_managers.ts";
+import type { RaftNode } from "../../raft/raft_node.ts";
+import type { Authorizer } from "../../security/authorizer.ts";
+import type { LogManager } from "../../storage/log_manager.ts";
+import type { AutoTopics } from "../handlers/shared/auto_topic_creation.ts";
+import type { ControllerChannel } from "./controller_channel.ts";
+import type { InternalTopicMonitor } from "../../server/internal_topic_monitor.ts";
+import type { LogArea } from "../configs/loggers.ts";
+import type { FetchSessions } from "../fetch/fetch_sessions.ts";
+import type { WaitingFetches } from "../fetch/waiting_fetch.ts";
+import type { NodeCounts } from "../metrics/node_counters.ts";
+import type { AccessLog } from "../authorization/denial_log.ts";
+import type { AuditLog } from "../audit/audit_log.ts";
+import type { ProducerIds } from "../handlers/shared/producer_ids.ts";
+import type { ValidatedTopics } from "../produce/validated_topics.ts";
+import type { AddPartitionsToTxnManager } from "../transactions/add_partitions_to_txn_manager.ts";
+import type { ReportKind, Reports } from "../../server/host/report_exchange.ts";
+import type { ClientTelemetry } from "../telemetry/client_telemetry.ts";
+
+/** The versions of an API that clients may use. */
+export interface AdvertisedApi {
+  readonly apiKey: number;
+  readonly minVersion: number;
+  readonly maxVersion: number;
+}
+
+export interface Services {
+  readonly nodeId: number;
+  readonly clusterId: string;
+  readonly config: BrokerConfig;
+  readonly clock: Clock;
+  /** Works off what takes long, in steps. */
+  readonly pacer: Pacer;
+  readonly logger: LogOutput;
+  readonly logAreas: LogAreas<LogArea>;
+  /** The metadata that is committed and known here. */
+  readonly image: MetadataImage;
+  readonly replicas: ReplicaManager;
+  readonly logs: LogManager;
+  /** Decides while this node is the active controller; others reach that one by the channel. */
+  readonly controller: Controller;
+  readonly controllerChannel: ControllerChannel;
+  readonly brokerWatch: BrokerWatch;
+  readonly raft: RaftNode;
+  readonly groups: GroupCoordinator;
+  readonly transactions: TransactionCoordinator;
+  /** Ends transactions in partitions that this node leads. */
+  readonly writeMarker: WriteMarker;
+  /** Asks the coordinators of transactions, wherever they are. */
+  readonly txnPartitions: AddPartitionsToTxnManager;
+  readonly fetchSessions: FetchSessions;
+  readonly waitingFetches: WaitingFetches;
+  readonly producerIds: ProducerIds;
+  readonly autoTopics: AutoTopics;
+  readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
+  readonly validatedTopics: ValidatedTopics;
+  readonly quotas: QuotaManagers;
+  /** Decides who may do what; null where everybody may do everything. */
+  readonly authorizer: Authorizer | null;
+  readonly accessLog: AccessLog;
+  readonly audit: AuditLog;
+  readonly counts: NodeCounts;
+  readonly telemetry: ClientTelemetry;
+  /** What only this process knows of the node; null where it serves nothing by HTTP. */
+  readonly report: (kind: ReportKind) => Promise<Reports[ReportKind] | null>;
+  /** What ApiVersions lists on listeners of a role. */
+  readonly advertisedApis: (role: ListenerRole) => readonly AdvertisedApi[];
+}

@@ -1,0 +1,57 @@
+/**
+ * Deleting records is done once no replica has them any more whose broker lives (`DelayedDeleteRecords`): followers
+ * hear of it with their next fetch, and say so with the one after that.
+ */
+import type { Partition, PartitionWatcher } from "../../../cluster/partition.ts";
+import type { Clock, Timer } from "../../../lib/clock.ts";
+
+/** A partition whose records before an offset were deleted here. */
+export interface Deletion {
+  readonly partition: Partition;
+  readonly offset: number;
+}
+
+const isDone = ({ partition, offset }: Deletion) =>
+  !partition.isLeader || partition.log.isOffline || partition.lowWatermark >= offset;
+
+/** Fulfils once all are deleted everywhere, or this node cannot tell any more, or the time is over. */
+export async function deletedEverywhere(
+  deletions: readonly Deletion[],
+  timeoutMs: number,
+  clock: Clock,
+): Promise<void> {
+  if (deletions.every(isDone)) return;
+  await new Promise<void>((resolve) =>
+    new DeletionWait(deletions, resolve).start(clock, timeoutMs)
+  );
+}
+
+class DeletionWait implements PartitionWatcher {
+  private timer: Timer | null = null;
+  /** The unfinished deletions. Only the partition that changes is checked again. */
+  private readonly pending = new Map<Partition, Deletion>();
+
+  constructor(deletions: readonly Deletion[], private readonly onOver: () => void) {
+    for (const deletion of deletions) {
+      if (!isDone(deletion)) this.pending.set(deletion.partition, deletion);
+    }
+  }
+
+  start(clock: Clock, timeoutMs: number): void {
+    this.timer = clock.schedule(timeoutMs, () => this.end());
+    for (const partition of this.pending.keys()) partition.watch(this);
+  }
+
+  partitionChanged(partition: Partition): void {
+    if (!isDone(this.pending.get(partition)!)) return;
+    partition.unwatch(this);
+    this.pending.delete(partition);
+    if (this.pending.size === 0) this.end();
+  }
+
+  private end(): void {
+    this.timer?.cancel();
+    for (const partition of this.pending.keys()) partition.unwatch(this);
+    this.onOver();
+  }
+}

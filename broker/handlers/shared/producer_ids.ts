@@ -1,0 +1,43 @@
+/** Producer ids for InitProducerId (22), from blocks that the controller hands out (KIP-730). */
+import { ErrorCode, errorName, KafkaError } from "../../../protocol/errors.ts";
+import { AllocateProducerIds } from "../../../protocol/messages/67_allocate_producer_ids.ts";
+import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
+
+/** How long a client waits for a block before it gets a retriable error, in milliseconds. */
+const ALLOCATION_TIMEOUT_MS = 3_000;
+
+export class ProducerIds {
+  private next = 0;
+  private end = 0;
+  private fetching: Promise<void> | null = null;
+
+  constructor(
+    private readonly controller: Pick<ControllerChannel, "ask">,
+    private readonly nodeId: number,
+    private readonly brokerEpoch: () => number,
+  ) {}
+
+  /** A producer id that nobody else gets. Throws `KafkaError` where the controller gives none. */
+  async generate(): Promise<number> {
+    while (this.next === this.end) {
+      this.fetching ??= this.fetchBlock().finally(() => this.fetching = null);
+      await this.fetching;
+    }
+    return this.next++;
+  }
+
+  private async fetchBlock(): Promise<void> {
+    const { errorCode, producerIdStart, producerIdLen } = await this.controller.ask(
+      AllocateProducerIds,
+      { brokerId: this.nodeId, brokerEpoch: this.brokerEpoch() },
+      ALLOCATION_TIMEOUT_MS,
+    ).catch((error) => {
+      if (!(error instanceof KafkaError) || error.errorName !== "REQUEST_TIMED_OUT") throw error;
+      // Older clients treat REQUEST_TIMED_OUT from InitProducerId as fatal.
+      throw new KafkaError("COORDINATOR_LOAD_IN_PROGRESS", error.message);
+    });
+    if (errorCode !== ErrorCode.NONE) throw new KafkaError(errorName(errorCode));
+    this.next = producerIdStart;
+    this.end = producerIdStart + producerIdLen;
+  }
+}
