@@ -9,7 +9,7 @@ import { ArgumentError, type Arguments } from "../lib/args.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM, timestamp } from "./command.ts";
 import { CONNECT_OPTIONS, withCluster } from "./connect.ts";
 import { BufferedOutput, complain, counted, Progress } from "./output.ts";
-import type { Serdes } from "../registry/serdes.ts";
+import type { Serdes } from "../services/registry/serdes.ts";
 import {
   chosenPartitions,
   ISOLATION_OPTION,

@@ -1,7 +1,7 @@
 /** `consume --schema`: decodes keys and values with the registry's schemas. */
 import type { CompactRecord, SchemaRendering } from "../client/record_files/write_compact.ts";
-import { markOf, renderData } from "../registry/schemas/payload.ts";
-import type { Serdes } from "../registry/serdes.ts";
+import { markOf, renderData } from "../services/registry/schemas/payload.ts";
+import type { Serdes } from "../services/registry/serdes.ts";
 
 const decoder = new TextDecoder();
 

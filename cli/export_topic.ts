@@ -1,17 +1,17 @@
 /** Runs `export` with the scan that the export API uses, so that both write the same bytes. */
 import type { ClusterClient } from "../client/cluster.ts";
-import type { Format } from "../console/records/content.ts";
+import type { Format } from "../services/console/records/content.ts";
 import {
   blockedPartitions,
   type ExportOptions,
   ExportText,
-} from "../console/search/export_text.ts";
-import { searchPiece, type SearchSpec } from "../console/search/piece.ts";
-import { type RangeRequest, rangesOf } from "../console/search/ranges.ts";
-import { TopicScan } from "../console/search/topic_scan.ts";
-import { withSchemas } from "../console/search/with_schemas.ts";
+} from "../services/console/search/export_text.ts";
+import { searchPiece, type SearchSpec } from "../services/console/search/piece.ts";
+import { type RangeRequest, rangesOf } from "../services/console/search/ranges.ts";
+import { TopicScan } from "../services/console/search/topic_scan.ts";
+import { withSchemas } from "../services/console/search/with_schemas.ts";
 import type { Arguments } from "../lib/args.ts";
-import type { Serdes } from "../registry/serdes.ts";
+import type { Serdes } from "../services/registry/serdes.ts";
 import { ExitCode, PROGRAM } from "./command.ts";
 import { withCluster } from "./connect.ts";
 import { complain, counted, print, Progress } from "./output.ts";

@@ -3,9 +3,9 @@ import { type ClusterClient, mayPass } from "../client/cluster.ts";
 import type { FetchedBatches, Isolation } from "../client/fetch.ts";
 import { LATEST, listOffsets, resolvePosition, type StartPosition } from "../client/reader.ts";
 import type { CompactRecord } from "../client/record_files/write_compact.ts";
-import { fetchExisting, unreadableError } from "../console/records/complete_read.ts";
-import { fetchStored } from "../console/records/fetch_stored.ts";
-import { storedBatches } from "../console/records/stored_records.ts";
+import { fetchExisting, unreadableError } from "../services/console/records/complete_read.ts";
+import { fetchStored } from "../services/console/records/fetch_stored.ts";
+import { storedBatches } from "../services/console/records/stored_records.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../protocol/records/read.ts";
 

@@ -2,9 +2,9 @@
 import type { ImportSchemas } from "../client/record_files/import_types.ts";
 import { ArgumentError, type Arguments } from "../lib/args.ts";
 import { systemClock } from "../lib/clock.ts";
-import { RegistryError } from "../registry/core/errors.ts";
-import { type PartOptions, RegistrySchemas } from "../registry/import_schemas.ts";
-import { type RegisteredSchema, Serdes } from "../registry/serdes.ts";
+import { RegistryError } from "../services/registry/core/errors.ts";
+import { type PartOptions, RegistrySchemas } from "../services/registry/import_schemas.ts";
+import { type RegisteredSchema, Serdes } from "../services/registry/serdes.ts";
 import { withRegistry } from "./schema_registry.ts";
 
 const LATEST = -1;

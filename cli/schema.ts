@@ -1,12 +1,16 @@
 /** `schema list|show|register|check|delete`. */
 import { ArgumentError, type Arguments } from "../lib/args.ts";
-import { deleteSubject, deleteVersion } from "../registry/core/deleting.ts";
-import { schemaNotFound, subjectNotFound, versionNotFound } from "../registry/core/errors.ts";
-import type { Reference } from "../registry/core/guid.ts";
-import { listSubjects } from "../registry/core/queries.ts";
-import { Registration, type SchemaRequest } from "../registry/core/registering.ts";
-import type { RegistryState, StoredSchema } from "../registry/core/state.ts";
-import { ALL_CONTEXTS } from "../registry/core/subjects.ts";
+import { deleteSubject, deleteVersion } from "../services/registry/core/deleting.ts";
+import {
+  schemaNotFound,
+  subjectNotFound,
+  versionNotFound,
+} from "../services/registry/core/errors.ts";
+import type { Reference } from "../services/registry/core/guid.ts";
+import { listSubjects } from "../services/registry/core/queries.ts";
+import { Registration, type SchemaRequest } from "../services/registry/core/registering.ts";
+import type { RegistryState, StoredSchema } from "../services/registry/core/state.ts";
+import { ALL_CONTEXTS } from "../services/registry/core/subjects.ts";
 import { type Command, ExitCode, JSON_OPTION, keyValue, onlyArgument } from "./command.ts";
 import { CONNECT_OPTIONS } from "./connect.ts";
 import { print, printLine } from "./output.ts";

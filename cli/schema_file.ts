@@ -1,7 +1,7 @@
 /** Reads the schema file of `schema register` and `schema check`. */
 import { ArgumentError, type Arguments } from "../lib/args.ts";
 import { decodeText, TextEncodingError } from "../lib/text_encoding.ts";
-import { SCHEMA_TYPES, type SchemaType } from "../registry/schemas/parsed_schema.ts";
+import { SCHEMA_TYPES, type SchemaType } from "../services/registry/schemas/parsed_schema.ts";
 
 export const SCHEMA_FILE_OPTIONS = {
   type: { value: "TYPE", summary: "avro, json or protobuf (default: from the file extension)." },

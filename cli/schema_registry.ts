@@ -2,9 +2,9 @@
 import type { Arguments } from "../lib/args.ts";
 import { afterSockets, systemClock } from "../lib/clock.ts";
 import { Pacer } from "../lib/pacer.ts";
-import { RegistryError } from "../registry/core/errors.ts";
-import { Registry } from "../registry/registry.ts";
-import { Serdes } from "../registry/serdes.ts";
+import { RegistryError } from "../services/registry/core/errors.ts";
+import { Registry } from "../services/registry/registry.ts";
+import { Serdes } from "../services/registry/serdes.ts";
 import { InputError, PROGRAM } from "./command.ts";
 import { clusterOpener } from "./connect.ts";
 import { complain } from "./output.ts";

@@ -21,14 +21,14 @@ export const LIBRARY = { mod: "mod.ts", embedded: "npm/embedded.ts" };
 export const WORKERS = {
   cleaner: "storage/cleaner/worker.ts",
   recovery: "storage/recovery/worker.ts",
-  search: "console/search/worker.ts",
+  search: "services/console/search/worker.ts",
 };
 
 /**
  * Directories that are copied unchanged and read at run time.
  * @type {Table}
  */
-export const ASSETS = { assets: "console/assets/", api_docs: "console/api_docs/" };
+export const ASSETS = { assets: "services/console/assets/", api_docs: "services/console/api_docs/" };
 
 /**
  * Packages with a Node-API addon. They cannot be bundled, so they stay in `node_modules`.

@@ -96,7 +96,7 @@ Deno.test("relocateReferences() rejects a worker or an asset that is not listed"
     assertThrows(
       () => relocateReferences("proxy/new.ts", `new URL("./${file}", import.meta.url)`),
       Error,
-      `proxy/new.ts refers to proxy/${file}, which is not in the distributions`,
+      `proxy/new.ts refers to services/proxy/${file}, which is not in the distributions`,
     );
   }
 });

@@ -2,9 +2,9 @@
 import type { Broker } from "./broker.ts";
 import { startBroker, type StartOptions as BrokerOptions } from "./start_broker.ts";
 import type { Mount } from "./service_host.ts";
-import { CONSOLE } from "../console/mount.ts";
-import { PROXY } from "../proxy/mount.ts";
-import { openSchemaValidator, REGISTRY } from "../registry/mount.ts";
+import { CONSOLE } from "../services/console/mount.ts";
+import { PROXY } from "../services/proxy/mount.ts";
+import { openSchemaValidator, REGISTRY } from "../services/registry/mount.ts";
 
 export type StartOptions = Omit<BrokerOptions, "mounts" | "openSchemaValidator">;
 

@@ -265,16 +265,16 @@ const EFFECTS: { readonly [N in TopicConfigName]?: () => void } = {
 
 /** Where the others are altered, and their effect looked at. */
 const ELSEWHERE: { readonly [N in TopicConfigName]?: string } = {
-  "confluent.key.schema.validation": "registry/record_schemas_test.ts",
-  "confluent.key.subject.name.strategy": "registry/record_schemas_test.ts",
-  "confluent.value.schema.validation": "registry/record_schemas_test.ts",
-  "confluent.value.subject.name.strategy": "registry/record_schemas_test.ts",
+  "confluent.key.schema.validation": "services/registry/record_schemas_test.ts",
+  "confluent.key.subject.name.strategy": "services/registry/record_schemas_test.ts",
+  "confluent.value.schema.validation": "services/registry/record_schemas_test.ts",
+  "confluent.value.subject.name.strategy": "services/registry/record_schemas_test.ts",
   "delete.retention.ms": "cleaner/log_cleaner_test.ts",
   "follower.replication.throttled.replicas": "broker/fetch/replication_test.ts",
   "leader.replication.throttled.replicas": "broker/fetch/replication_test.ts",
   "min.insync.replicas": "cluster/partition_test.ts",
   "takhin.encryption": "storage/encryption/encrypted_log_test.ts",
-  "takhin.schemas.first.id": "registry/store/write_safety_test.ts",
+  "takhin.schemas.first.id": "services/registry/store/write_safety_test.ts",
   "unclean.leader.election.enable": "cluster/controller/partitions_test.ts",
 };
 

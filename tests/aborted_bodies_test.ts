@@ -1,8 +1,8 @@
 import { TestBroker } from "../broker/testing/test_broker.ts";
-import { CONSOLE } from "../console/mount.ts";
+import { CONSOLE } from "../services/console/mount.ts";
 import { assertEquals } from "../lib/assert.ts";
-import { PROXY } from "../proxy/mount.ts";
-import { REGISTRY } from "../registry/mount.ts";
+import { PROXY } from "../services/proxy/mount.ts";
+import { REGISTRY } from "../services/registry/mount.ts";
 
 Deno.test("http: an aborted request body is not logged as an internal error", async () => {
   const options = { httpAddress: "127.0.0.1:0", mounts: [CONSOLE, REGISTRY, PROXY] };

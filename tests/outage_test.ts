@@ -1,8 +1,8 @@
 /** An unavailable partition or coordinator is never reported as empty. */
 import { committedOffsets } from "../client/group_offsets.ts";
-import type { LiveRecords } from "../console/api/live.ts";
-import type { Records } from "../console/api/records.ts";
-import { LiveClient } from "../console/live/testing/live_client.ts";
+import type { LiveRecords } from "../services/console/api/live.ts";
+import type { Records } from "../services/console/api/records.ts";
+import { LiveClient } from "../services/console/live/testing/live_client.ts";
 import { assertEquals } from "../lib/assert.ts";
 import {
   COMMITTED,

@@ -5,7 +5,7 @@ import { setPassword } from "../client/scram_passwords.ts";
 import { assertEquals } from "../lib/assert.ts";
 import { systemRandom } from "../lib/random.ts";
 import { logInAt } from "../security/sasl/client_login.ts";
-import { CONSOLE } from "../console/mount.ts";
+import { CONSOLE } from "../services/console/mount.ts";
 
 const MECHANISMS = ["SCRAM-SHA-256", "SCRAM-SHA-512"];
 

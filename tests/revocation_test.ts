@@ -12,8 +12,8 @@ import { WireClient } from "../broker/testing/wire_client.ts";
 import {
   file_takhin_console_v1_console,
   RecordService,
-} from "../console/grpc/generated/takhin/console/v1/console_pb.ts";
-import { OPERATIONS } from "../console/http/routes/mod.ts";
+} from "../services/console/grpc/generated/takhin/console/v1/console_pb.ts";
+import { OPERATIONS } from "../services/console/http/routes/mod.ts";
 import { assertEquals, assertRejects } from "../lib/assert.ts";
 import { altNames, basicConstraints, certificate } from "../lib/testing/certificates.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";

@@ -134,9 +134,9 @@ const WRAPPED: Record<string, string> = {
   "@node-rs/xxhash": "lib/xxh3.ts",
   "axe-core": "tests/web/browser.ts",
   esbuild: "tools/web.ts",
-  ajv: "registry/schemas/json/validation.ts",
-  "ajv/dist/2020.js": "registry/schemas/json/validation.ts",
-  "ajv-formats": "registry/schemas/json/validation.ts",
+  ajv: "services/registry/schemas/json/validation.ts",
+  "ajv/dist/2020.js": "services/registry/schemas/json/validation.ts",
+  "ajv-formats": "services/registry/schemas/json/validation.ts",
   "fast-check": "lib/fast_check.ts",
   "hdr-histogram-js": "lib/histogram.ts",
   jose: "lib/jwt.ts",
@@ -145,15 +145,15 @@ const WRAPPED: Record<string, string> = {
   pino: "lib/log_output.ts",
   "playwright-core": "tests/web/browser.ts",
   re2js: "lib/re2.ts",
-  react: "console/web/",
-  "react-dom/client": "console/web/",
+  react: "services/console/web/",
+  "react-dom/client": "services/console/web/",
   snappy: "lib/snappy.ts",
-  uplot: "console/web/ui/plot.ts",
+  uplot: "services/console/web/ui/plot.ts",
 };
 
 /** The console's page runs in a browser: of Takhin it has the types of the API, and nothing else. */
-const PAGE = "console/web/";
-const PAGE_TYPES = "console/api/";
+const PAGE = "services/console/web/";
+const PAGE_TYPES = "services/console/api/";
 
 /** Where clock, random and timers must be parameters. */
 const PURE = [

@@ -1,8 +1,8 @@
 /**
- * `deno task grpc`: writes the code for the messages and services in `console/grpc/proto`, by buf. It needs no
+ * `deno task grpc`: writes the code for the messages and services in `services/console/grpc/proto`, by buf. It needs no
  * network but for npm's packages.
  */
-const GRPC = decodeURIComponent(new URL("../console/grpc/", import.meta.url).pathname);
+const GRPC = decodeURIComponent(new URL("../services/console/grpc/", import.meta.url).pathname);
 const BUF = "npm:@bufbuild/buf@1.75.0";
 
 /** Writes into `folder/generated`. Throws where buf refuses the declarations. */

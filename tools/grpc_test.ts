@@ -15,7 +15,7 @@ Deno.test("the code for gRPC is what its declarations say: if not, run `deno tas
   const folder = await Deno.makeTempDir({ prefix: "takhin_grpc_" });
   try {
     await generate(folder);
-    const committed = new URL("../console/grpc/generated", import.meta.url).pathname;
+    const committed = new URL("../services/console/grpc/generated/", import.meta.url).pathname;
     assertEquals(await filesBelow(`${folder}/generated`), await filesBelow(committed));
   } finally {
     await Deno.remove(folder, { recursive: true });

@@ -1,5 +1,5 @@
 /**
- * `deno task web`: builds the console's page from `console/web/` into `console/assets/`, which is committed,
+ * `deno task web`: builds the console's page from `console/web/` into `services/console/assets/`, which is committed,
  * so that nobody needs these packages who only runs Takhin. `web_test.ts` fails where that is stale.
  */
 import { build, type Metafile } from "esbuild";
@@ -9,8 +9,8 @@ import { install, ROOT } from "./staging.ts";
 /** What the page is made of; the versions are those of `deno.json`. */
 const PACKAGES = ["react", "react-dom", "@base-ui/react", "@tanstack/react-virtual", "uplot"];
 
-const SOURCES = `${ROOT}console/web/`;
-export const ASSETS = `${ROOT}console/assets/`;
+const SOURCES = `${ROOT}services/console/web/`;
+export const ASSETS = `${ROOT}services/console/assets/`;
 
 function versionOf(name: string): string {
   const target = Object.values(project.imports).find((each) => each.startsWith(`npm:${name}@`));
@@ -128,5 +128,7 @@ if (import.meta.main) {
     await Deno.writeFile(ASSETS + name, content);
     bytes += content.length;
   }
-  console.log(`console/assets is written: ${files.size} files, ${Math.round(bytes / 1024)} KiB`);
+  console.log(
+    `services/console/assets is written: ${files.size} files, ${Math.round(bytes / 1024)} KiB`,
+  );
 }

@@ -1,7 +1,7 @@
 /** The schema registry with many versions, and records that come through the REST proxy. */
 import { Producer } from "../../client/producer.ts";
-import { encodeChange } from "../../registry/core/records.ts";
-import { SCHEMAS_TOPIC } from "../../registry/store/schemas_topic.ts";
+import { encodeChange } from "../../services/registry/core/records.ts";
+import { SCHEMAS_TOPIC } from "../../services/registry/store/schemas_topic.ts";
 import { cpuSeconds } from "../brokers/process_use.ts";
 import { type Part, scaled } from "../parts/part.ts";
 import { below, Results } from "../results.ts";

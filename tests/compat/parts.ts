@@ -108,25 +108,29 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: console,
     lane: "beside",
     seconds: { small: 60, full: 120 },
-    protects: ["console/", "tests/web/", "server/http/", "server/host"],
+    protects: ["services/console/", "tests/web/", "server/http/", "server/host"],
   },
   registry: {
     run: registry,
     lane: "beside",
     seconds: { small: 20, full: 20 },
-    protects: ["registry/"],
+    protects: ["services/registry/"],
   },
   proxy: {
     run: proxy,
     lane: "beside",
     seconds: { small: 15, full: 15 },
-    protects: ["proxy/", "client/record_writer.ts", "client/group_member"],
+    protects: ["services/proxy/", "client/record_writer.ts", "client/group_member"],
   },
   serializers: {
     run: serializers,
     lane: "beside",
     seconds: { small: 15, full: 15 },
-    protects: ["registry/schemas/", "registry/serdes.ts", "tests/compat/serializers/"],
+    protects: [
+      "services/registry/schemas/",
+      "services/registry/serdes.ts",
+      "tests/compat/serializers/",
+    ],
   },
   logins: {
     run: logins,
@@ -186,7 +190,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: consoleApi,
     lane: "beside",
     seconds: { small: 40, full: 135 },
-    protects: ["console/api/", "console/http/", "console/state/"],
+    protects: ["services/console/api/", "services/console/http/", "services/console/state/"],
   },
   strays: {
     run: strays,

@@ -1,6 +1,6 @@
 /** Masks and search filters see Avro logical types and top-level bytes as the console shows them. */
 import { assertEquals } from "../../lib/assert.ts";
-import { registryOf } from "../../registry/serdes.ts";
+import { registryOf } from "../../services/registry/serdes.ts";
 import { HttpNode } from "./http_node.ts";
 import { assertNoSecret, SECRET } from "./secret.ts";
 

@@ -3,13 +3,13 @@ import type { Role } from "../../server/service_host.ts";
 import { type Configs, createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
 import { Producer } from "../../client/producer.ts";
 import { apiKeyConfig, ROLES } from "../../config/api_keys.ts";
-import { CONSOLE } from "../../console/mount.ts";
+import { CONSOLE } from "../../services/console/mount.ts";
 import { assertEquals } from "../../lib/assert.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
-import { PROXY } from "../../proxy/mount.ts";
-import { REGISTRY } from "../../registry/mount.ts";
+import { PROXY } from "../../services/proxy/mount.ts";
+import { REGISTRY } from "../../services/registry/mount.ts";
 import { makeApiKey } from "../../security/api_keys.ts";
 
 export const PROXY_V2 = "application/vnd.kafka.v2+json";

@@ -8,13 +8,13 @@ import {
   createGrpcTransport,
   createGrpcWebTransport,
 } from "@connectrpc/connect-node";
-import { RecordService } from "../../console/grpc/generated/takhin/console/v1/console_pb.ts";
-import { addServices } from "../../console/grpc/services.ts";
-import { openConsole } from "../../console/http/app.ts";
-import { OPERATIONS } from "../../console/http/routes/mod.ts";
+import { RecordService } from "../../services/console/grpc/generated/takhin/console/v1/console_pb.ts";
+import { addServices } from "../../services/console/grpc/services.ts";
+import { openConsole } from "../../services/console/http/app.ts";
+import { OPERATIONS } from "../../services/console/http/routes/mod.ts";
 import { assert, assertEquals, assertMatch } from "../../lib/assert.ts";
-import { RestProxy } from "../../proxy/proxy.ts";
-import { openRegistryApp } from "../../registry/http/app.ts";
+import { RestProxy } from "../../services/proxy/proxy.ts";
+import { openRegistryApp } from "../../services/registry/http/app.ts";
 import { HttpNode, type Reply } from "./http_node.ts";
 import { assertNoSecret, encode, hasSecret, SECRET } from "./secret.ts";
 

@@ -1,8 +1,8 @@
 /** Masks match the fields of Avro, Protobuf and JSON Schema records, however the JSON renders them. */
 import { assertEquals, assertMatch } from "../../lib/assert.ts";
 import { concatenate } from "../../lib/bytes.ts";
-import type { SchemaType } from "../../registry/schemas/parsed_schema.ts";
-import { registryOf } from "../../registry/serdes.ts";
+import type { SchemaType } from "../../services/registry/schemas/parsed_schema.ts";
+import { registryOf } from "../../services/registry/serdes.ts";
 import { HttpNode } from "./http_node.ts";
 import { assertNoSecret, encode, SECRET } from "./secret.ts";
 

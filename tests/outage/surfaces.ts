@@ -1,8 +1,8 @@
 /** Every surface that derives something from offsets, sizes or records, and what it reports during an outage. */
 import { Scraped } from "../../broker/testing/scraped.ts";
 import { run } from "../../cli/testing/run.ts";
-import { LiveClient } from "../../console/live/testing/live_client.ts";
-import type { LiveMessage } from "../../console/api/live.ts";
+import { LiveClient } from "../../services/console/live/testing/live_client.ts";
+import type { LiveMessage } from "../../services/console/api/live.ts";
 import { COMMITTED, type OutageCluster, RECORDS_PER_PARTITION } from "./cluster.ts";
 
 // deno-lint-ignore no-explicit-any -- Each row selects the fields that it expects.

@@ -1,6 +1,6 @@
 /** What the export API, `takhin export` and `consume` include, and how they report it. */
 import { lines } from "../../cli/testing/run.ts";
-import type { Record } from "../../console/api/records.ts";
+import type { Record } from "../../services/console/api/records.ts";
 import {
   assert,
   assertEquals,

@@ -4,15 +4,15 @@ import type { FileContent, ReadOptions } from "../../client/record_files/types.t
 import { EXPORT_WRITERS, type ExportFormat } from "../../client/record_files/write.ts";
 import { formatCompact } from "../../client/record_files/write_compact.ts";
 import { recordDecoder } from "../../cli/decode_records.ts";
-import type { Format } from "../../console/records/content.ts";
-import { searchPiece } from "../../console/search/piece.ts";
-import { withSchemas } from "../../console/search/with_schemas.ts";
+import type { Format } from "../../services/console/records/content.ts";
+import { searchPiece } from "../../services/console/search/piece.ts";
+import { withSchemas } from "../../services/console/search/with_schemas.ts";
 import { assert, assertEquals } from "../../lib/assert.ts";
 import { fc } from "../../lib/fast_check.ts";
 import { buildBatch, type RecordInput } from "../../protocol/records/builder.ts";
-import { parserOf, withParsers } from "../../registry/schemas/parsers.ts";
-import { renderData, type SchemaMark } from "../../registry/schemas/payload.ts";
-import type { RegisteredSchema, Serdes } from "../../registry/serdes.ts";
+import { parserOf, withParsers } from "../../services/registry/schemas/parsers.ts";
+import { renderData, type SchemaMark } from "../../services/registry/schemas/payload.ts";
+import type { RegisteredSchema, Serdes } from "../../services/registry/serdes.ts";
 import { encode, fingerprint, records, SCHEMAS, withPrefix } from "./samples.ts";
 
 const PARTITION = 3;

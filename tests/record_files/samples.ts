@@ -2,8 +2,8 @@
 import { concatenate } from "../../lib/bytes.ts";
 import { fc } from "../../lib/fast_check.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
-import type { SchemaType } from "../../registry/schemas/parsed_schema.ts";
-import { headerOfGuid } from "../../registry/schemas/payload.ts";
+import type { SchemaType } from "../../services/registry/schemas/parsed_schema.ts";
+import { headerOfGuid } from "../../services/registry/schemas/payload.ts";
 
 export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 const hex = (text: string): Uint8Array => Uint8Array.fromHex(text.replaceAll(" ", ""));

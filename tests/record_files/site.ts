@@ -5,14 +5,14 @@ import type { WireClient } from "../../broker/testing/wire_client.ts";
 import { type Run, run } from "../../cli/testing/run.ts";
 import { requireNoError } from "../../client/cluster.ts";
 import { fetchRecords, LATEST, listOffsets } from "../../client/reader.ts";
-import { ConsoleNode } from "../../console/http/testing/console_node.ts";
+import { ConsoleNode } from "../../services/console/http/testing/console_node.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { EndTxn } from "../../protocol/messages/26_end_txn.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { buildBatch, type RecordInput } from "../../protocol/records/builder.ts";
 import type { Record } from "../../protocol/records/read.ts";
-import { type RegisteredSchema, registryOf } from "../../registry/serdes.ts";
+import { type RegisteredSchema, registryOf } from "../../services/registry/serdes.ts";
 import { pause, systemClock } from "../../lib/clock.ts";
 import type { SampleSchema } from "./samples.ts";
 

@@ -9,15 +9,15 @@ import type { Mount } from "../../server/service_host.ts";
 import { type AuthHeaders, Credentials } from "../../broker/testing/credentials.ts";
 import { SECURED } from "../../broker/testing/secured_broker.ts";
 import { type Configs, TestBroker } from "../../broker/testing/test_broker.ts";
-import { ServerReflection } from "../../console/grpc/generated/grpc/reflection/v1/reflection_pb.ts";
+import { ServerReflection } from "../../services/console/grpc/generated/grpc/reflection/v1/reflection_pb.ts";
 import {
   MetricsService,
   RecordService,
-} from "../../console/grpc/generated/takhin/console/v1/console_pb.ts";
-import { CONSOLE } from "../../console/mount.ts";
+} from "../../services/console/grpc/generated/takhin/console/v1/console_pb.ts";
+import { CONSOLE } from "../../services/console/mount.ts";
 import { assertEquals } from "../../lib/assert.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
-import { PROXY } from "../../proxy/mount.ts";
+import { PROXY } from "../../services/proxy/mount.ts";
 
 const encoder = new TextEncoder();
 

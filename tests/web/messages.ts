@@ -1,4 +1,4 @@
-import type { Records } from "../../console/api/records.ts";
+import type { Records } from "../../services/console/api/records.ts";
 import { assertEquals } from "../../lib/assert.ts";
 import {
   api,

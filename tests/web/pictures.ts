@@ -2,8 +2,8 @@
  * `deno task web:pictures`: makes the pictures of `docs/console.md`, from a node with invented data. Its charts
  * have an hour behind them, which no node of a minute's age has: the page is given that hour.
  */
-import type { Cluster, History } from "../../console/api/cluster.ts";
-import type { GroupHistory } from "../../console/api/groups.ts";
+import type { Cluster, History } from "../../services/console/api/cluster.ts";
+import type { GroupHistory } from "../../services/console/api/groups.ts";
 import { commitOffsets } from "../../client/group_offsets.ts";
 import { Producer } from "../../client/producer.ts";
 import { pause, systemClock } from "../../lib/clock.ts";

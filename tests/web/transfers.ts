@@ -1,5 +1,5 @@
 /** Records that go out of topics, into them, and back to where they came from. */
-import type { Records } from "../../console/api/records.ts";
+import type { Records } from "../../services/console/api/records.ts";
 import { assertEquals } from "../../lib/assert.ts";
 import type { Locator, Page } from "./browser.ts";
 import type { Stage } from "./stage.ts";

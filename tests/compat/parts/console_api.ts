@@ -5,7 +5,7 @@
 import { TestBroker } from "../../../broker/testing/test_broker.ts";
 import { commitOffsets } from "../../../client/group_offsets.ts";
 import { Producer } from "../../../client/producer.ts";
-import { CONSOLE } from "../../../console/mount.ts";
+import { CONSOLE } from "../../../services/console/mount.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { dataFolder, emptyFolder, PYTHON } from "../paths.ts";
 import { run } from "../processes.ts";

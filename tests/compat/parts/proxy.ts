@@ -1,7 +1,7 @@
 /** `proxy`: what is written by HTTP is read by Kafka's clients, and the reverse. */
 import { TestBroker } from "../../../broker/testing/test_broker.ts";
-import { PROXY } from "../../../proxy/mount.ts";
-import { REGISTRY } from "../../../registry/mount.ts";
+import { PROXY } from "../../../services/proxy/mount.ts";
+import { REGISTRY } from "../../../services/registry/mount.ts";
 import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { ownFile, PYTHON } from "../paths.ts";

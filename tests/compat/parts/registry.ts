@@ -3,8 +3,8 @@ import { produceBatch, RECORD_TIME_MS } from "../../../broker/testing/records.ts
 import { createTopic, TestBroker } from "../../../broker/testing/test_broker.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
-import { openSchemaValidator, REGISTRY } from "../../../registry/mount.ts";
-import { registryOf } from "../../../registry/serdes.ts";
+import { openSchemaValidator, REGISTRY } from "../../../services/registry/mount.ts";
+import { registryOf } from "../../../services/registry/serdes.ts";
 import { ownFile, PYTHON } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";

@@ -1,8 +1,8 @@
 /** `serializers`: records round-trip between Confluent's serializers and the REST proxy, the CLI and the console. */
 import { createTopic, TestBroker } from "../../../broker/testing/test_broker.ts";
-import { CONSOLE } from "../../../console/mount.ts";
-import { PROXY } from "../../../proxy/mount.ts";
-import { openSchemaValidator, REGISTRY } from "../../../registry/mount.ts";
+import { CONSOLE } from "../../../services/console/mount.ts";
+import { PROXY } from "../../../services/proxy/mount.ts";
+import { openSchemaValidator, REGISTRY } from "../../../services/registry/mount.ts";
 import { dataFolder, emptyFolder, ownFile, PYTHON } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";

@@ -1,5 +1,5 @@
 /** The schemas and values that are exchanged with Confluent's serializers. */
-import type { SchemaType } from "../../../registry/schemas/parsed_schema.ts";
+import type { SchemaType } from "../../../services/registry/schemas/parsed_schema.ts";
 
 export interface Case {
   /** Also the name of its topic, and of its native value in `confluent_serializers.py`. */

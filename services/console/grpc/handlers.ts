@@ -1,0 +1,67 @@
+/** gRPC's services for both ways in: Connect and gRPC-web on the HTTP address, gRPC itself on one of its own. */
+import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
+import { createConnectRouter } from "@connectrpc/connect";
+import {
+  type UniversalHandler,
+  universalServerRequestFromFetch,
+  universalServerResponseToFetch,
+} from "@connectrpc/connect/protocol";
+import { connectNodeAdapter } from "@connectrpc/connect-node";
+import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Operation } from "../http/operation.ts";
+import { OPERATIONS } from "../http/routes/mod.ts";
+import { valuesFor } from "./asker_value.ts";
+import { addServices } from "./services.ts";
+
+/** A message that somebody sends, in bytes. */
+const READ_BYTES_MAX = 16 * 1024 * 1024;
+
+export class GrpcHandlers {
+  private readonly byPath: ReadonlyMap<string, UniversalHandler>;
+  private readonly native: (request: Http2ServerRequest, response: Http2ServerResponse) => void;
+  private readonly askers = new WeakMap<object, Asker>();
+  /** Ends streams when the node ends. */
+  private readonly ending = new AbortController();
+
+  constructor(surface: Surface, operations: readonly Operation[]) {
+    const options = {
+      readMaxBytes: READ_BYTES_MAX,
+      shutdownSignal: this.ending.signal,
+      // The default decoder would replace invalid bytes in record data with U+FFFD.
+      jsonOptions: {
+        ignoreUnknownFields: true,
+        textDecoder: new TextDecoder("utf-8", { fatal: true }),
+      },
+    };
+    const router = createConnectRouter({ ...options, grpc: false });
+    addServices(router, surface, operations);
+    this.byPath = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
+    this.native = connectNodeAdapter({
+      ...options,
+      routes: (router) => addServices(router, surface, operations),
+      contextValues: (request) => valuesFor(this.askers.get(request)!),
+    });
+  }
+
+  /** Answers by Connect or gRPC-web; null where there is no such method. */
+  async answer(path: string, request: Request, asker: Asker): Promise<Response | null> {
+    const handler = this.byPath.get(path);
+    if (handler === undefined) return null;
+    const universal = universalServerRequestFromFetch(request, {});
+    const answer = await handler({ ...universal, contextValues: valuesFor(asker) });
+    return universalServerResponseToFetch(answer);
+  }
+
+  handle(request: Http2ServerRequest, response: Http2ServerResponse, asker: Asker): void {
+    this.askers.set(request, asker);
+    this.native(request, response);
+  }
+
+  close(): void {
+    this.ending.abort();
+  }
+}
+
+export function openGrpc(surface: Surface): GrpcHandlers {
+  return new GrpcHandlers(surface, OPERATIONS);
+}

@@ -1,0 +1,105 @@
+/** The services of `takhin.console.v1`. */
+import type { DescService } from "@bufbuild/protobuf";
+import type { ConnectRouter, HandlerContext } from "@connectrpc/connect";
+import type { Surface } from "../../../server/service_host.ts";
+import type { Operation } from "../http/operation.ts";
+import { askerOf } from "./asker_value.ts";
+import { connectError } from "./errors.ts";
+import { ServerReflection } from "./generated/grpc/reflection/v1/reflection_pb.ts";
+import { ServerReflection as OlderReflection } from "./generated/grpc/reflection/v1alpha/reflection_pb.ts";
+import {
+  ConfigService,
+  GroupService,
+  MetricsService,
+  RecordService,
+  TopicService,
+} from "./generated/takhin/console/v1/console_pb.ts";
+import { Reflection } from "./reflection.ts";
+import { search, tail, watch } from "./streams.ts";
+import { type Unary, unaryMethods } from "./unary.ts";
+
+const SERVICES = [TopicService, RecordService, GroupService, ConfigService, MetricsService];
+
+/** Methods that are operations of the REST API. */
+const UNARY: readonly (readonly [DescService, Readonly<Record<string, Unary>>])[] = [
+  [TopicService, {
+    listTopics: ["get", "/topics"],
+    getTopic: ["get", "/topics/{topic}"],
+    createTopic: ["post", "/topics"],
+    updateTopic: ["patch", "/topics/{topic}"],
+    deleteTopic: ["delete", "/topics/{topic}"],
+  }],
+  [RecordService, {
+    listRecords: ["get", "/topics/{topic}/records"],
+    produce: ["post", "/topics/{topic}/records"],
+  }],
+  [GroupService, {
+    listGroups: ["get", "/groups"],
+    getGroup: ["get", "/groups/{group}"],
+    setOffsets: ["post", "/groups/{group}/offsets"],
+    deleteGroup: ["delete", "/groups/{group}"],
+  }],
+  [ConfigService, {
+    getConfigs: ["get", "/configs/{kind}/{name}"],
+    updateConfigs: ["patch", "/configs/{kind}/{name}"],
+  }],
+];
+
+type Stream<Request> = (
+  surface: Surface,
+  request: Request,
+  context: HandlerContext,
+) => AsyncGenerator<unknown>;
+
+/**
+ * A call whose errors are reported like those of the REST API. It ends when the caller's credential is revoked, or when the
+ * caller may no longer read the topic that the request names.
+ */
+function streaming<Request extends object>(surface: Surface, stream: Stream<Request>) {
+  return async function* (request: Request, context: HandlerContext) {
+    const asker = askerOf(context);
+    const topic = "topic" in request ? String(request.topic) : null;
+    const denied = new AbortController();
+    const unwatch = surface.watchAccess(asker, topic, (error) => denied.abort(error));
+    const signal = AbortSignal.any([context.signal, denied.signal]);
+    try {
+      for await (const message of stream(surface, request, { ...context, signal })) {
+        surface.requireAccess(asker, topic);
+        yield message;
+      }
+      denied.signal.throwIfAborted();
+    } catch (error) {
+      throw connectError(denied.signal.reason ?? error, surface.logger);
+    } finally {
+      unwatch();
+    }
+  };
+}
+
+export function addServices(
+  router: ConnectRouter,
+  surface: Surface,
+  operations: readonly Operation[],
+): void {
+  const streams: Readonly<Record<string, object>> = {
+    [RecordService.typeName]: {
+      tail: streaming(surface, tail),
+      search: streaming(surface, search),
+    },
+    [MetricsService.typeName]: {
+      watch: streaming(surface, watch),
+    },
+  };
+  const unary = new Map(UNARY);
+  for (const service of SERVICES) {
+    router.service(service, {
+      ...unaryMethods(surface, operations, service, unary.get(service) ?? {}),
+      ...streams[service.typeName],
+    } as never);
+  }
+  const reflection = new Reflection([...SERVICES, ServerReflection, OlderReflection]);
+  const serverReflectionInfo = reflection.answer.bind(reflection);
+  router.service(ServerReflection, { serverReflectionInfo });
+  // The older protocol has the same messages under other names.
+  router.service(OlderReflection, { serverReflectionInfo } as never);
+}

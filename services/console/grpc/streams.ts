@@ -1,0 +1,215 @@
+/** Calls whose answers go on: records as they are written, what a search finds, and numbers of the node. */
+import { fromJson, type JsonValue } from "@bufbuild/protobuf";
+import type { HandlerContext } from "@connectrpc/connect";
+import type { Surface } from "../../../server/service_host.ts";
+import type { LiveMessage, LiveRecords } from "../api/live.ts";
+import { RecordFilter, SearchRequest as SearchRequestJson } from "../api/searches.ts";
+import { Encoding } from "../api/records.ts";
+import { checked } from "../http/run_operation.ts";
+import type { Receiver } from "../live/outlet.ts";
+import { RecordsChannel } from "../live/records_channel.ts";
+import { openScan } from "../search/open_scan.ts";
+import { searchesOf } from "../search/searches.ts";
+import { withFencedBrokers } from "../state/availability.ts";
+import { askerOf } from "./asker_value.ts";
+import {
+  type RecordFilter as FilterMessage,
+  type SearchRequest,
+  type SearchResponse,
+  SearchResponseSchema,
+  type TailRequest,
+  type TailResponse,
+  TailResponseSchema,
+  type WatchRequest,
+  type WatchResponse,
+  WatchResponseSchema,
+} from "./generated/takhin/console/v1/console_pb.ts";
+
+/** Matches of one message. */
+const MATCHES_MAX = 500;
+
+/** Holds what comes until the next message can be sent: one at a time. */
+class Passing implements Receiver {
+  private readonly messages: LiveMessage[] = [];
+  private onMessage = () => {};
+  /** Those who wait for room: the records of each node come by themselves. */
+  private readonly waiting: (() => void)[] = [];
+  isOver = false;
+
+  get hasRoom(): boolean {
+    return this.messages.length === 0 || this.isOver;
+  }
+
+  ready(): Promise<void> {
+    return this.hasRoom
+      ? Promise.resolve()
+      : new Promise((resolve) => void this.waiting.push(resolve));
+  }
+
+  private wake(): void {
+    for (const resolve of this.waiting.splice(0)) resolve();
+  }
+
+  send(message: LiveMessage): void {
+    this.messages.push(message);
+    this.onMessage();
+  }
+
+  end(): void {
+    this.isOver = true;
+    this.onMessage();
+    this.wake();
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<LiveMessage> {
+    for (;;) {
+      const message = this.messages.shift();
+      if (message !== undefined) {
+        yield message;
+        if (this.hasRoom) this.wake();
+      } else if (this.isOver) return;
+      else await new Promise<void>((resolve) => this.onMessage = resolve);
+    }
+  }
+}
+
+/** What REST takes for a filter. Throws `Problem` for what is none. */
+function filterOf(message: FilterMessage | undefined): RecordFilter {
+  if (message === undefined) return {};
+  const { $typeName: _, $unknown: __, fields, headers, ...rest } = message;
+  return checked(RecordFilter, {
+    ...rest,
+    fields,
+    headers: headers.map(({ name, value }) => ({ name, value })),
+  });
+}
+
+function fromOf({ from }: TailRequest) {
+  switch (from.case) {
+    case "oldest":
+      return from.value ? "oldest" : "newest";
+    case "time":
+      return { time: Number(from.value) };
+    case "offsets": {
+      const { offsets } = from.value;
+      return {
+        offsets: Object.fromEntries(Object.entries(offsets).map(([key, at]) => [key, String(at)])),
+      };
+    }
+    default:
+      return "newest";
+  }
+}
+
+const encodingOf = (name: string | undefined) =>
+  name === undefined ? name : checked(Encoding, name);
+
+export async function* tail(
+  surface: Surface,
+  request: TailRequest,
+  context: HandlerContext,
+): AsyncGenerator<TailResponse> {
+  const { topic, partitions, keyAs, valueAs } = request;
+  const passing = new Passing();
+  const subscribe = {
+    subscribe: `records:${topic}`,
+    ...(partitions.length === 0 ? {} : { partitions }),
+    from: fromOf(request),
+    filter: filterOf(request.filter),
+    keyAs: encodingOf(keyAs),
+    valueAs: encodingOf(valueAs),
+  } as const;
+  const own = { channel: "", surface, asker: askerOf(context), outlet: passing };
+  const channel = new RecordsChannel(own, topic, subscribe);
+  let failure: unknown = null;
+  const run = channel.run().catch((error) => failure = error).finally(() => passing.end());
+  const stop = () => channel.close();
+  context.signal.addEventListener("abort", stop);
+  try {
+    for await (const message of passing) {
+      const { items, next, leftOut, unavailablePartitions } = message as LiveRecords;
+      const json = { items, next, leftOut, unavailablePartitions } as unknown as JsonValue;
+      yield fromJson(TailResponseSchema, json, { ignoreUnknownFields: true });
+    }
+    if (failure !== null && !context.signal.aborted) throw failure;
+  } finally {
+    context.signal.removeEventListener("abort", stop);
+    passing.end();
+    stop();
+    await run;
+  }
+}
+
+export async function* search(
+  surface: Surface,
+  request: SearchRequest,
+  context: HandlerContext,
+): AsyncGenerator<SearchResponse> {
+  const { topic, partitions, from, to, order, limit = Infinity, keyAs, valueAs } = request;
+  const planned = checked(SearchRequestJson, {
+    ...filterOf(request.filter),
+    ...(partitions.length === 0 ? {} : { partitions }),
+    ...(from === undefined ? {} : { from: Number(from) }),
+    ...(to === undefined ? {} : { to: Number(to) }),
+    order,
+    keyAs,
+    valueAs,
+  });
+  const { worker } = searchesOf(surface);
+  const options = { surface, asker: askerOf(context), worker, order: "newest" } as const;
+  const { scan, client } = await openScan(topic, planned, options);
+  let [searchedBytes, searchedRecords, found] = [0, 0, 0];
+  try {
+    while (!scan.isDone && found < limit && !context.signal.aborted) {
+      const step = await scan.step(Math.min(MATCHES_MAX, limit - found));
+      searchedBytes += step.bytes;
+      searchedRecords += step.records;
+      found += step.found.length;
+      const progress = {
+        totalBytes: searchedBytes + scan.bytesLeft,
+        searchedBytes,
+        searchedRecords,
+      };
+      const items = step.found.map(({ text }) => JSON.parse(text));
+      yield fromJson(SearchResponseSchema, { items, ...progress }, { ignoreUnknownFields: true });
+    }
+  } finally {
+    client.close();
+  }
+}
+
+export async function* watch(
+  surface: Surface,
+  { after = -1n }: WatchRequest,
+  context: HandlerContext,
+): AsyncGenerator<WatchResponse> {
+  const asker = askerOf(context);
+  for (let lastTime = Number(after); !context.signal.aborted;) {
+    const history = await surface.reports.history(asker);
+    const { intervalMs, samples, missingNodes } = await withFencedBrokers(surface, history);
+    const fresh = samples.filter(({ timestamp }) => timestamp > lastTime);
+    if (fresh.length > 0 || lastTime < 0) {
+      yield fromJson(WatchResponseSchema, {
+        intervalMs,
+        samples: fresh as unknown as JsonValue[],
+        missingNodes,
+      });
+      lastTime = fresh.at(-1)?.timestamp ?? 0;
+    }
+    await restOrEnd(surface, intervalMs, context.signal);
+  }
+}
+
+/** Fulfils after a time, or once the call has ended. */
+function restOrEnd({ clock }: Surface, ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) return resolve();
+    const timer = clock.schedule(ms, end);
+    function end() {
+      signal.removeEventListener("abort", end);
+      timer.cancel();
+      resolve();
+    }
+    signal.addEventListener("abort", end);
+  });
+}

@@ -1,0 +1,169 @@
+/** What the console serves by HTTP: routes of the REST API, its document, and the page's files. */
+import { type Context, Hono } from "hono";
+import {
+  type Mounted,
+  pathOf,
+  type Place,
+  type Surface,
+  type Visit,
+} from "../../../server/service_host.ts";
+import { API_DOCS_FOLDER, ASSETS_FOLDER } from "../assets.ts";
+import { Assets } from "./assets.ts";
+import type { GrpcHandlers } from "../grpc/handlers.ts";
+import type { Live } from "../live/live.ts";
+import { importsOf } from "../records/imports.ts";
+import { closeSearches } from "../search/searches.ts";
+import { closeState, stateOf } from "../state/cluster_state.ts";
+import { ApiContext } from "./context.ts";
+import { openApiDocument } from "./openapi.ts";
+import type { Operation } from "./operation.ts";
+import { errorBody, Problem, toldProblem } from "./problem.ts";
+import { jsonOf, queryOf } from "./request.ts";
+import { OPERATIONS } from "./routes/mod.ts";
+import { runOperation } from "./run_operation.ts";
+
+const API = "/api/v1";
+
+/** The same by Connect and gRPC-web. */
+const GRPC = "/:service{(?:takhin\\.console|grpc\\.reflection)\\.[\\w.]+}/:method";
+
+/** What is told now may be otherwise in a moment. */
+const CACHE_CONTROL = "no-store";
+
+type Env = { Bindings: Visit };
+
+export interface ConsoleOptions {
+  /** Told of each answer, so that tests can hold it against what is declared. */
+  readonly onAnswer?: (operation: Operation, answer: unknown) => void;
+}
+
+/** `/topics/{topic}` as hono writes it. */
+function routeOf(path: string): string {
+  return API + path.replace(/\{(\w+)\}/g, ":$1");
+}
+
+class ConsoleApp implements Mounted {
+  private readonly app = new Hono<Env>({ getPath: (_, options) => pathOf(options!.env as Visit) });
+  private readonly assets = new Assets(ASSETS_FOLDER);
+  private readonly apiDocs = new Assets(API_DOCS_FOLDER);
+  /** Made for the first who wants it. */
+  private live: Live | null = null;
+  private grpc: GrpcHandlers | null = null;
+
+  /** The route table, for tests that must cover every route. */
+  get routes(): readonly { readonly method: string; readonly path: string }[] {
+    return this.app.routes;
+  }
+
+  constructor(private readonly surface: Surface, private readonly options: ConsoleOptions) {
+    const { app } = this;
+    app.get(`${API}/openapi.json`, (c) => c.json(openApiDocument(OPERATIONS, c.env.base + API)));
+    const docs = async (c: Context<Env>, next: () => Promise<void>) =>
+      await this.apiDocs.serve(c.req.raw, `/${c.req.param("file") ?? ""}`) ?? await next();
+    app.get(`${API}/docs`, docs).get(`${API}/docs/:file`, docs);
+    // The page's links are relative to the address without a slash.
+    app.get(`${API}/docs/`, (c) => c.redirect(`${c.env.base}${API}/docs`, 308));
+    for (const operation of OPERATIONS) this.serve(operation);
+    for (const [path, own] of Map.groupBy(OPERATIONS, ({ path }) => path)) {
+      this.refuseOthers(path, own.map(({ method }) => method.toUpperCase()));
+    }
+    app.get(`${API}/live`, async (c) => {
+      const { connectLive, openLive } = await import("./open_live.ts");
+      this.live ??= openLive(surface, OPERATIONS);
+      return connectLive(this.live, c.req.raw, c.env.asker);
+    });
+    app.all(GRPC, async (c) => {
+      const { openGrpc } = await import("../grpc/handlers.ts");
+      this.grpc ??= openGrpc(surface);
+      const answer = await this.grpc.answer(c.req.path, c.req.raw, c.env.asker);
+      return answer ?? this.answerError(c, nothingAt(c.req.path));
+    });
+    app.get("*", async (c, next) => {
+      // What takes long to find out is begun while the page loads.
+      if (c.req.path === "/") stateOf(surface).readers.get().catch(() => {});
+      return await this.page(c.req.raw, c.env) ?? await next();
+    });
+    app.notFound((c) => this.answerError(c, nothingAt(c.req.path)));
+    app.onError((error, c) => this.answerError(c, error));
+  }
+
+  private serve(operation: Operation): void {
+    const { method, path, status = 200 } = operation;
+    const { surface, options } = this;
+    this.app.on(method.toUpperCase(), routeOf(path), async (c) => {
+      using context = new ApiContext(surface, c.env.asker, c.req.raw);
+      const given = {
+        params: c.req.param(),
+        query: queryOf(c.env.url),
+        body: () => jsonOf(c.req.raw),
+      };
+      const answer = await runOperation(operation, given, context);
+      if (answer instanceof Response) {
+        // Nobody reads the body of an answer to HEAD: an export would wait for that for ever.
+        if (c.req.method === "HEAD") await answer.body?.cancel();
+        return answer;
+      }
+      options.onAnswer?.(operation, answer);
+      return c.json(answer as object, status, { "cache-control": CACHE_CONTROL });
+    });
+  }
+
+  /** Says which methods a path has, where it is asked by another one. */
+  private refuseOthers(path: string, methods: readonly string[]): void {
+    const allow = [...(methods.includes("GET") ? ["HEAD"] : []), "OPTIONS", ...methods].join(", ");
+    this.app.all(routeOf(path), (c) => {
+      c.header("allow", allow);
+      if (c.req.method === "OPTIONS") return c.body(null, 204);
+      const message = `${c.req.method} is not for this path; it takes ${methods.join(", ")}.`;
+      return this.answerError(c, new Problem(405, "INVALID_REQUEST", message));
+    });
+  }
+
+  private answerError(c: Context<Env>, error: unknown): Response {
+    const { logger } = this.surface;
+    const { path } = c.req;
+    const problem = toldProblem(error, logger, "a request to the console's API", { path });
+    if (problem.status === 503) c.header("retry-after", "1");
+    c.header("cache-control", CACHE_CONTROL);
+    return c.json(errorBody(problem), problem.status as 400);
+  }
+
+  /** The page or one of its files; null for all else. */
+  private async page(request: Request, place: Place): Promise<Response | null> {
+    const path = pathOf(place);
+    if (path.startsWith("/api/")) return null;
+    const response = await this.assets.serve(request, path);
+    if (response !== null || path !== "/") return response;
+    return new Response(`The console's page is not built. Its API is at ${API}/docs.\n`, {
+      headers: { "content-type": "text/plain; charset=utf-8" },
+    });
+  }
+
+  /** Whoever has to log in does that on the page. */
+  async welcome(request: Request, place: Place): Promise<Response | null> {
+    return request.method === "GET" || request.method === "HEAD"
+      ? await this.page(request, place)
+      : null;
+  }
+
+  handle(request: Request, visit: Visit): Response | Promise<Response> {
+    return this.app.fetch(request, visit);
+  }
+
+  close(): void {
+    this.live?.close();
+    this.grpc?.close();
+    importsOf(this.surface).close();
+    closeSearches(this.surface);
+    closeState(this.surface);
+  }
+}
+
+function nothingAt(path: string): Problem {
+  const remedy = path.startsWith("/api/") ? ` ${API}/docs tells what there is.` : "";
+  return new Problem(404, "RESOURCE_NOT_FOUND", `There is nothing at ${path}.${remedy}`);
+}
+
+export function openConsole(surface: Surface, options: ConsoleOptions = {}): ConsoleApp {
+  return new ConsoleApp(surface, options);
+}

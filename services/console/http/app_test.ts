@@ -1,0 +1,43 @@
+import { assertEquals, assertMatch } from "../../../lib/assert.ts";
+import { ConsoleNode } from "./testing/console_node.ts";
+
+Deno.test("api: says who asks, what there is, and why something is refused", async () => {
+  await using api = await ConsoleNode.start();
+  const { status, body } = await api.ask("GET", "/me", undefined, "read");
+  assertEquals([status, body], [200, { user: "User:ANONYMOUS", role: "read" }]);
+
+  const document = (await api.ask("GET", "/openapi.json")).body;
+  assertEquals(document.openapi, "3.1.0");
+  assertEquals(document.paths["/me"].get.operationId, "getMe");
+
+  const missing = await api.ask("GET", "/nothing");
+  assertEquals([missing.status, missing.body.error.name], [404, "RESOURCE_NOT_FOUND"]);
+  const other = await api.ask("DELETE", "/me");
+  assertEquals([other.status, other.headers.get("allow")], [405, "HEAD, OPTIONS, GET"]);
+  const unknown = await api.ask("GET", "/me?a=1");
+  assertEquals([unknown.status, unknown.body.error.field], [400, "a"]);
+  assertMatch(unknown.body.error.message, /no such field/);
+});
+
+Deno.test("api: a proxy may show it below a path, and take that away or leave it", async () => {
+  await using api = await ConsoleNode.start({
+    "takhin.http.proxies": "127.0.0.1",
+    "takhin.http.auth": "none",
+  });
+  const headers = { "x-forwarded-prefix": "/tools/kafka" };
+  for (const before of ["", "/tools/kafka"]) {
+    const url = `${api.node.broker.httpUrl}${before}/api/v1/me`;
+    assertEquals((await (await fetch(url, { headers })).json()).role, "admin");
+  }
+});
+
+Deno.test("api: is documented on a page of its own", async () => {
+  await using api = await ConsoleNode.start();
+  const page = await api.ask("GET", "/docs");
+  assertMatch(page.body, /docs\/swagger-ui-bundle\.js/);
+  assertEquals((await api.ask("GET", "/docs/")).body, page.body);
+  for (const name of ["swagger-ui-bundle.js", "swagger-ui.css", "begin.js"]) {
+    assertEquals((await api.ask("GET", `/docs/${name}`)).status, 200);
+  }
+  assertEquals((await api.ask("GET", "/docs/none.js")).status, 404);
+});

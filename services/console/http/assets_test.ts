@@ -1,0 +1,50 @@
+import { assertEquals, assertMatch } from "../../../lib/assert.ts";
+import { Assets } from "./assets.ts";
+
+/** Assets of a folder with these files. */
+async function withAssets(
+  files: Readonly<Record<string, string>>,
+  run: (get: (path: string, headers?: HeadersInit) => Promise<Response | null>) => Promise<void>,
+): Promise<void> {
+  const folder = await Deno.makeTempDir({ prefix: "takhin_assets_" });
+  try {
+    for (const [name, text] of Object.entries(files)) {
+      await Deno.writeTextFile(`${folder}/${name}`, text);
+    }
+    const assets = new Assets(new URL(`file://${folder}/`));
+    await run((path, headers) => assets.serve(new Request("http://a/", { headers }), path));
+  } finally {
+    await Deno.remove(folder, { recursive: true });
+  }
+}
+
+Deno.test("assets: come compressed, with headers that let browsers keep them", async () => {
+  const script = "let a = 1;\n".repeat(100);
+  await withAssets({ "index.html": "<p>", "main-4RBGSRK3.js": script }, async (get) => {
+    const page = (await get("/"))!;
+    assertEquals(await page.text(), "<p>");
+    assertEquals(page.headers.get("cache-control"), "no-cache");
+    assertMatch(page.headers.get("content-security-policy")!, /default-src 'none'/);
+
+    const gzipped = (await get("/main-4RBGSRK3.js", { "accept-encoding": "br, gzip" }))!;
+    assertEquals(gzipped.headers.get("content-encoding"), "gzip");
+    assertMatch(gzipped.headers.get("cache-control")!, /immutable/);
+    const stream = gzipped.body!.pipeThrough(new DecompressionStream("gzip"));
+    assertEquals(await new Response(stream).text(), script);
+
+    const plain = (await get("/main-4RBGSRK3.js", { "accept-encoding": "gzip;q=0" }))!;
+    assertEquals([plain.headers.get("content-encoding"), await plain.text()], [null, script]);
+    const etag = plain.headers.get("etag")!;
+    const known = await get("/main-4RBGSRK3.js", { "if-none-match": `"x", W/${etag}` });
+    assertEquals(known!.status, 304);
+  });
+});
+
+Deno.test("assets: nothing outside their folder is served", async () => {
+  await withAssets({ "a.txt": "a" }, async (get) => {
+    assertEquals(await (await get("/a.txt"))!.text(), "a");
+    for (const path of ["/", "/b.txt", "/../a.txt", "/%2e%2e/etc/passwd", "//etc/passwd"]) {
+      assertEquals(await get(path), null);
+    }
+  });
+});

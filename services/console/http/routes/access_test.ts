@@ -1,0 +1,77 @@
+import { assertEquals } from "../../../../lib/assert.ts";
+import { ConsoleNode } from "../testing/console_node.ts";
+
+const RULE = {
+  resourceType: "topic",
+  resourceName: "orders",
+  patternType: "prefixed",
+  principal: "User:app",
+  host: "*",
+  operation: "describe-configs",
+  permission: "allow",
+};
+
+const AUTHORIZED = {
+  "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+  "super.users": "User:ANONYMOUS",
+  "takhin.http.auth": "none",
+};
+
+Deno.test("access: rights are planned, created, listed and deleted", async () => {
+  await using api = await ConsoleNode.start(AUTHORIZED);
+  const planned = await api.ask("POST", "/acls?dryRun=true", { create: [RULE] });
+  assertEquals([planned.status, planned.body.created], [200, [RULE]]);
+  assertEquals((await api.ask("GET", "/acls")).body.total, 0);
+  await api.ask("POST", "/acls", { create: [RULE] });
+  const { items, isEnforced } = (await api.ask("GET", "/acls?q=user:app")).body;
+  assertEquals([items, isEnforced], [[RULE], true]);
+  const again = await api.ask("POST", "/acls", { create: [RULE], delete: [RULE] });
+  assertEquals([again.body.created, again.body.deleted], [[], [RULE]]);
+  assertEquals((await api.ask("GET", "/acls")).body.total, 0);
+});
+
+Deno.test("access: without an authorizer there are no rights, and it is said why", async () => {
+  await using api = await ConsoleNode.start();
+  assertEquals((await api.ask("GET", "/acls")).body.isEnforced, false);
+  const { status, body } = await api.ask("POST", "/acls", { create: [RULE] });
+  assertEquals([status, body.error.name], [409, "SECURITY_DISABLED"]);
+});
+
+Deno.test("access: a user gets a password, and is removed", async () => {
+  await using api = await ConsoleNode.start();
+  const set = (path: string) => api.ask("PUT", path, { password: "secret" });
+  assertEquals((await set("/users/alice?dryRun=true")).status, 200);
+  assertEquals((await api.ask("GET", "/users")).body.total, 0);
+  assertEquals((await set("/users/alice")).status, 200);
+  const credentials = [{ mechanism: "SCRAM-SHA-512", iterations: 4096 }];
+  assertEquals((await api.ask("GET", "/users")).body.items, [{ name: "alice", credentials }]);
+  assertEquals((await api.ask("DELETE", "/users/alice")).status, 200);
+  assertEquals((await api.ask("DELETE", "/users/alice")).status, 404);
+});
+
+Deno.test("access: quotas are planned, set and removed", async () => {
+  await using api = await ConsoleNode.start();
+  const entity = { user: null, clientId: "loader" };
+  const patch = (value: number | null) => ({ entity, values: { producer_byte_rate: value } });
+  const planned = await api.ask("PATCH", "/quotas?dryRun=true", patch(1000));
+  assertEquals(planned.body.changes, [{ name: "producer_byte_rate", before: null, after: 1000 }]);
+  assertEquals((await api.ask("GET", "/quotas")).body.total, 0);
+  await api.ask("PATCH", "/quotas", patch(1000));
+  const { items } = (await api.ask("GET", "/quotas")).body;
+  assertEquals(items, [{ entity, values: { producer_byte_rate: 1000 } }]);
+  await api.ask("PATCH", "/quotas", patch(null));
+  assertEquals((await api.ask("GET", "/quotas")).body.total, 0);
+  assertEquals((await api.ask("PATCH", "/quotas", { entity: {}, values: {} })).status, 400);
+});
+
+Deno.test("access: who may only view changes nothing", async () => {
+  await using api = await ConsoleNode.start(AUTHORIZED);
+  const requests = [
+    ["POST", "/acls", { create: [RULE] }],
+    ["PUT", "/users/alice", { password: "secret" }],
+    ["PATCH", "/quotas", { entity: { user: "a" }, values: { producer_byte_rate: 1 } }],
+  ] as const;
+  for (const [method, path, body] of requests) {
+    assertEquals((await api.ask(method, path, body, "write")).status, 403, path);
+  }
+});

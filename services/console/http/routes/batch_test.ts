@@ -1,0 +1,45 @@
+import { assertEquals } from "../../../../lib/assert.ts";
+import { ConsoleNode } from "../testing/console_node.ts";
+
+Deno.test("batch: each operation has its own answer, also after a failure", async () => {
+  await using api = await ConsoleNode.start();
+  const operations = [
+    { method: "POST", path: "/topics", body: { name: "a" } },
+    { method: "POST", path: "/topics", body: { name: "a" } },
+    { method: "POST", path: "/topics?dryRun=true", body: { name: "b", colour: "red" } },
+    { method: "GET", path: "/topics/a" },
+    { method: "POST", path: "/batch", body: { operations: [] } },
+    { method: "GET", path: "/groups/%zz" },
+  ];
+  const { status, body } = await api.ask("POST", "/batch", { operations });
+  assertEquals(status, 200);
+  const found = body.results.map((each: { status: number; body: { error?: { name: string } } }) => [
+    each.status,
+    each.body.error?.name,
+  ]);
+  assertEquals(found, [
+    [201, undefined],
+    [409, "TOPIC_ALREADY_EXISTS"],
+    [400, "INVALID_REQUEST"],
+    [200, undefined],
+    [404, "RESOURCE_NOT_FOUND"],
+    [400, "INVALID_REQUEST"],
+  ]);
+  const looking = await api.ask("POST", "/batch", { operations: operations.slice(0, 1) }, "view");
+  assertEquals(looking.body.results[0].status, 403);
+});
+
+Deno.test("reassignments: are checked before they are asked for", async () => {
+  await using api = await ConsoleNode.start();
+  await api.ask("POST", "/topics", { name: "a" });
+  const move = (replicas: number[] | null) => ({
+    partitions: [{ topic: "a", partition: 0, replicas }],
+  });
+  assertEquals((await api.ask("GET", "/reassignments")).body.items, []);
+  const plan = await api.ask("POST", "/reassignments?dryRun=true", move([1]));
+  assertEquals(plan.body.partitions, [{ topic: "a", partition: 0, before: [1], after: [1] }]);
+  const wrong = await api.ask("POST", "/reassignments?dryRun=true", move([1, 7]));
+  assertEquals([wrong.status, wrong.body.error.name], [409, "INVALID_REPLICA_ASSIGNMENT"]);
+  const none = await api.ask("POST", "/reassignments", move(null));
+  assertEquals(none.body.error.name, "NO_REASSIGNMENT_IN_PROGRESS");
+});

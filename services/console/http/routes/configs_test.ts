@@ -1,0 +1,35 @@
+import { createTopic } from "../../../../broker/testing/test_broker.ts";
+import { assertEquals } from "../../../../lib/assert.ts";
+import { ConsoleNode } from "../testing/console_node.ts";
+
+Deno.test("configs: are planned, changed and found again", async () => {
+  await using api = await ConsoleNode.start();
+  await createTopic(await api.node.connect(), "orders");
+  const path = "/configs/broker/default";
+  const patch = { configs: { "log.retention.ms": "5000" } };
+  const expected = [
+    { name: "log.retention.ms", before: null, after: "5000", sourceAfter: "all-brokers" },
+  ];
+  assertEquals((await api.ask("PATCH", `${path}?dryRun=true`, patch)).body.changes, expected);
+  const find = (configs: { name: string }[]) =>
+    configs.find(({ name }) => name === "log.retention.ms") as Record<string, unknown> | undefined;
+  assertEquals(find((await api.ask("GET", path)).body.configs), undefined);
+  assertEquals((await api.ask("PATCH", path, patch)).body.changes, expected);
+  const config = find((await api.ask("GET", path)).body.configs)!;
+  assertEquals([config.value, config.isSet], ["5000", true]);
+
+  const own = find((await api.ask("GET", "/configs/broker/1")).body.configs)!;
+  assertEquals([own.value, own.source, own.isSet], ["5000", "all-brokers", false]);
+
+  await api.ask("PATCH", "/configs/topic/orders", { configs: { "cleanup.policy": "compact" } });
+  const { items } = (await api.ask("GET", "/configs?q=cleanup.policy&set=true")).body;
+  assertEquals(items.map(({ entity, value }: { [name: string]: string }) => [entity, value]), [
+    ["orders", "compact"],
+  ]);
+
+  const wrong = await api.ask("PATCH", "/configs/topic/orders", { configs: { "no.such": "1" } });
+  assertEquals([wrong.status, wrong.body.error.name], [409, "INVALID_CONFIG"]);
+  const missing = await api.ask("GET", "/configs/broker/77");
+  assertEquals([missing.status, missing.body.error.name], [404, "BROKER_ID_NOT_REGISTERED"]);
+  assertEquals((await api.ask("PATCH", path, patch, "write")).status, 403);
+});

@@ -1,0 +1,85 @@
+import { createTopic } from "../../../../broker/testing/test_broker.ts";
+import type { ClusterClient } from "../../../../client/cluster.ts";
+import { commitOffsets } from "../../../../client/group_offsets.ts";
+import { Producer } from "../../../../client/producer.ts";
+import { assertEquals } from "../../../../lib/assert.ts";
+import { ConsoleNode } from "../testing/console_node.ts";
+
+const MINUTE = 60_000;
+
+/** Ten records in each of two partitions, a minute apart. */
+async function fill(client: ClusterClient, topic: string, beginMs: number): Promise<void> {
+  const producer = new Producer(client, { topic });
+  await producer.start();
+  for (let i = 0; i < 10; i++) {
+    const record = { value: new Uint8Array(10), timestamp: beginMs + i * MINUTE };
+    for (const partition of [0, 1]) await producer.send(record, partition);
+    await producer.flush();
+  }
+}
+
+Deno.test("groups: tell how far they are behind, in records and in time", async () => {
+  await using api = await ConsoleNode.start();
+  await createTopic(await api.node.connect(), "orders", { partitions: 2 });
+  using client = api.client();
+  await fill(client, "orders", Date.now() - 10 * MINUTE);
+  await commitOffsets(client, "billing", [{ topic: "orders", partition: 0, offset: 7 }]);
+  await commitOffsets(client, "mail", [{ topic: "orders", partition: 0, offset: 10 }]);
+
+  const { items, total } = (await api.ask("GET", "/groups?sort=lagSeconds")).body;
+  assertEquals(total, 2);
+  const [billing, mail] = items;
+  assertEquals([billing.groupId, billing.lag, billing.state, billing.members], [
+    "billing",
+    3,
+    "Empty",
+    0,
+  ]);
+  assertEquals(Math.floor(billing.lagSeconds / 60), 3);
+  assertEquals([mail.lag, mail.lagSeconds], [0, 0]);
+  assertEquals((await api.ask("GET", "/topics/orders/groups?q=bill")).body.total, 1);
+
+  const details = (await api.ask("GET", "/groups/billing")).body;
+  assertEquals(details.problems[0].code, "noMembers");
+  const [{ partition, committed, end, lag }] = details.partitions;
+  assertEquals([partition, committed, end, lag], [0, "7", "10", 3]);
+  const { samples } = (await api.ask("GET", "/groups/billing/history")).body;
+  assertEquals(samples.map((sample: { lag: number }) => sample.lag), [3]);
+  for (const path of ["/groups/none", "/groups/none/history"]) {
+    const missing = await api.ask("GET", path);
+    assertEquals([missing.status, missing.body.error.name], [404, "GROUP_ID_NOT_FOUND"]);
+  }
+});
+
+Deno.test("groups: go on where a dry run has said", async () => {
+  await using api = await ConsoleNode.start();
+  await createTopic(await api.node.connect(), "orders", { partitions: 2 });
+  using client = api.client();
+  const beginMs = Date.now() - 10 * MINUTE;
+  await fill(client, "orders", beginMs);
+  const path = "/groups/billing/offsets";
+  const set = async (targets: unknown[]) => {
+    const plan = await api.ask("POST", `${path}?dryRun=true`, { targets });
+    const done = await api.ask("POST", path, { targets }, "write");
+    assertEquals(done.body, { ...plan.body, ...(done.status === 200 ? { dryRun: false } : {}) });
+    return done;
+  };
+  const afterOf = async (...targets: unknown[]) =>
+    (await set(targets)).body.partitions.map(({ after }: { after: string }) => after);
+
+  assertEquals(await afterOf({ to: "latest", topic: "orders" }), ["10", "10"]);
+  assertEquals(await afterOf({ to: "earliest", topic: "orders", partitions: [1] }), ["0"]);
+  assertEquals(await afterOf({ to: "shift", by: "-3" }), ["7", "0"]);
+  assertEquals(await afterOf({ to: "time", timestamp: beginMs + 4 * MINUTE }), ["4", "4"]);
+  const one = { to: "offset", topic: "orders", partitions: [0], offset: "2", ifCommitted: "4" };
+  assertEquals(await afterOf(one), ["2"]);
+  const moved = await set([one]);
+  assertEquals([moved.status, moved.body.error.name], [409, "INVALID_REQUEST"]);
+  assertEquals((await api.ask("POST", path, { targets: [one] }, "read")).status, 403);
+
+  const forgotten = await api.ask("DELETE", `${path}?topic=orders&partition=1`);
+  assertEquals(forgotten.body.partitions, [{ topic: "orders", partition: 1, committed: "4" }]);
+  assertEquals((await api.ask("DELETE", "/groups/billing?dryRun=true")).body.partitions.length, 1);
+  assertEquals((await api.ask("DELETE", "/groups/billing")).status, 200);
+  assertEquals((await api.ask("GET", "/groups/billing")).status, 404);
+});

@@ -1,0 +1,84 @@
+/** What goes on in the cluster, and who takes part. */
+import type { ClientReport } from "../../../../server/service_host.ts";
+import { type Client, Clients, ClientsQuery } from "../../api/activity.ts";
+import { Availability, Cluster, History } from "../../api/cluster.ts";
+import { PAGE_LIMIT } from "../../api/common.ts";
+import { availabilityOf, withFencedBrokers } from "../../state/availability.ts";
+import { listPage } from "../../state/list_page.ts";
+import { clusterOverview } from "../../state/overview.ts";
+import { operation } from "../operation.ts";
+
+const cluster = operation({
+  method: "get",
+  path: "/cluster",
+  tag: "Cluster",
+  summary: "Nodes, disks, amounts, and what is wrong",
+  role: "view",
+  answer: Cluster,
+  run: (_, { surface, asker, cluster }) => clusterOverview(surface, asker, cluster),
+});
+
+const availability = operation({
+  method: "get",
+  path: "/availability",
+  tag: "Cluster",
+  summary: "Report unavailable brokers and partitions",
+  role: "view",
+  answer: Availability,
+  run: (_, { surface, asker }) => availabilityOf(surface, asker),
+});
+
+const history = operation({
+  method: "get",
+  path: "/history",
+  tag: "Cluster",
+  summary: "What went through all brokers in the last hour",
+  role: "view",
+  answer: History,
+  run: async (_, { surface, asker }) =>
+    withFencedBrokers(surface, await surface.reports.history(asker)),
+});
+
+const SORTED_BY_NUMBER = ["connections", "produced", "fetched", "throttledMs"];
+
+const clients = operation({
+  method: "get",
+  path: "/clients",
+  tag: "Activity",
+  summary: "Who is connected, and what they write and read",
+  role: "view",
+  query: ClientsQuery,
+  answer: Clients,
+  run: async ({ query }, { surface, asker }) => {
+    const { q = "", sort = "clientId", limit = PAGE_LIMIT, after } = query;
+    const { clients, missingNodes } = await surface.reports.clients(asker, query.internal);
+    const sees = surface.sightOf(asker, "TOPIC");
+    const seen = ({ bytes, topics }: ClientReport["produced"]) => {
+      return { bytes, topics: topics.filter(sees) };
+    };
+    const all = clients.map((client): Client => ({
+      ...client,
+      nodeIds: [...client.nodeIds],
+      produced: seen(client.produced),
+      fetched: seen(client.fetched),
+      metrics: { ...client.metrics },
+    }));
+    const nameOf = ({ clientId, host, user, software, listener }: Client) =>
+      [clientId, host, user, software, listener].join(" ");
+    const valueOf = (client: Client) =>
+      sort === "produced" || sort === "fetched" ? client[sort].bytes : client[sort];
+    const page = await listPage(surface, all, {
+      q,
+      order: query.order ?? (SORTED_BY_NUMBER.includes(sort) ? "desc" : "asc"),
+      limit,
+      after,
+      textOf: (client) =>
+        [nameOf(client), ...client.produced.topics, ...client.fetched.topics].join(" "),
+      nameOf,
+      valueOf,
+    });
+    return withFencedBrokers(surface, { ...page, missingNodes });
+  },
+});
+
+export const OVERVIEW_OPERATIONS = [cluster, availability, history, clients];

@@ -1,0 +1,120 @@
+/** Records of topics. */
+import { z } from "zod";
+import { Offset, PartitionIndex, queryInteger, TopicName } from "../../api/common.ts";
+import {
+  DownloadQuery,
+  Produced,
+  ProduceQuery,
+  ProduceRequest,
+  Record,
+  RecordPart,
+  RecordQuery,
+  Records,
+  RecordsQuery,
+  SchemaMessages,
+} from "../../api/records.ts";
+import { messageNames } from "../../state/records/record_schemas.ts";
+import { downloadPart } from "../../state/records/record_download.ts";
+import { previewRecords } from "../../state/records/record_preview.ts";
+import { produceRecords } from "../../state/records/record_writing.ts";
+import { recordsPage, wholeRecord } from "../../state/records/record_reading.ts";
+import { operation } from "../operation.ts";
+
+const tag = "Records";
+const path = "/topics/{topic}/records";
+const params = z.strictObject({ topic: TopicName });
+const recordParams = params.extend({
+  partition: z.preprocess(
+    (text) => typeof text === "string" && /^\d{1,10}$/.test(text) ? Number(text) : text,
+    PartitionIndex,
+  ),
+  offset: Offset,
+});
+
+const list = operation({
+  method: "get",
+  path,
+  tag,
+  summary: "Read records: the newest, or from a time or an offset on",
+  description: "The first of `after`, `offset`, `time` and `from` that is given counts.",
+  role: "read",
+  params,
+  query: RecordsQuery,
+  answer: Records,
+  run: ({ params: { topic }, query }, context) => recordsPage(context, topic, query),
+});
+
+const read = operation({
+  method: "get",
+  path: `${path}/{partition}/{offset}`,
+  tag,
+  summary: "One record with all of its bytes",
+  role: "read",
+  params: recordParams,
+  query: RecordQuery,
+  answer: Record,
+  run: ({ params: { topic, partition, offset }, query }, context) =>
+    wholeRecord(context, topic, partition, Number(offset), query),
+});
+
+const download = operation({
+  method: "get",
+  path: `${path}/{partition}/{offset}/{part}`,
+  tag,
+  summary: "Download the key or value of a record",
+  description: "The stored bytes are denied if they may contain a masked field.",
+  role: "read",
+  params: recordParams.extend({ part: RecordPart }),
+  query: DownloadQuery,
+  contentTypes: ["application/octet-stream"],
+  answer: z.string(),
+  async run({ params: { topic, part, ...position }, query: { decoded = false } }, context) {
+    const { bytes, extension } = await downloadPart(context, topic, position, part, decoded);
+    const name = `${topic}-${position.partition}-${position.offset}-${part}.${extension}`;
+    // Record data is untrusted, so a browser must never render it in the console's origin.
+    return new Response(bytes as Uint8Array<ArrayBuffer>, {
+      headers: {
+        "content-type": "application/octet-stream",
+        "content-disposition": `attachment; filename="${name}"`,
+        "content-security-policy": "default-src 'none'; sandbox",
+        "x-content-type-options": "nosniff",
+        "cache-control": "no-store, no-transform",
+      },
+    });
+  },
+});
+
+const produce = operation({
+  method: "post",
+  path,
+  tag,
+  summary: "Write records",
+  role: "write",
+  params,
+  query: ProduceQuery,
+  body: ProduceRequest,
+  status: 201,
+  answer: Produced,
+  run: ({ params: { topic }, query: { dryRun = false }, body }, context) =>
+    dryRun ? previewRecords(context, topic, body) : produceRecords(context, topic, body),
+});
+
+const messages = operation({
+  method: "get",
+  path: "/schemas/{id}/messages",
+  tag,
+  summary: "List the messages of a Protobuf schema",
+  role: "view",
+  params: z.strictObject({ id: queryInteger(1, 0x7fffffff) }),
+  query: z.strictObject({
+    subject: z.string().max(1_000).optional().meta({
+      description: "The subject in whose context the ID is looked up",
+    }),
+  }),
+  answer: SchemaMessages,
+  run: async ({ params: { id }, query: { subject } }, { surface, asker }) => ({
+    messages: [...await messageNames(surface, asker, id, subject)],
+  }),
+});
+
+export const RECORD_OPERATIONS = [list, read, download, produce, messages];

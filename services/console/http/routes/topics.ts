@@ -1,0 +1,156 @@
+/** Topics. */
+import { z } from "zod";
+import { PAGE_LIMIT } from "../../api/common.ts";
+import {
+  ChangeQuery,
+  EmptyTopicQuery,
+  NewTopic,
+  TopicChanged,
+  TopicCreated,
+  TopicDeleted,
+  TopicDetails,
+  TopicEmptied,
+  TopicHistory,
+  TopicPatch,
+  TopicProducers,
+  TopicProducersQuery,
+  Topics,
+  TopicsQuery,
+} from "../../api/topics.ts";
+import { pageOf } from "../../state/page.ts";
+import { producersOf } from "../../state/topics/producers.ts";
+import {
+  changeTopic,
+  createTopic,
+  deleteTopic,
+  emptyTopic,
+  requireTopic,
+} from "../../state/topics/topic_changes.ts";
+import { topicDetails } from "../../state/topics/topic_details.ts";
+import { topicsPage } from "../../state/topics/topic_rows.ts";
+import { operation } from "../operation.ts";
+
+const tag = "Topics";
+const path = "/topics/{topic}";
+const params = z.strictObject({
+  topic: z.string().min(1).max(249).meta({ description: "The topic's name", example: "orders" }),
+});
+
+const list = operation({
+  method: "get",
+  path: "/topics",
+  tag,
+  summary: "List topics",
+  role: "view",
+  query: TopicsQuery,
+  answer: Topics,
+  run: ({ query: { limit = PAGE_LIMIT, ...query } }, { surface, asker }) =>
+    topicsPage(surface, asker, { ...query, limit }),
+});
+
+const create = operation({
+  method: "post",
+  path: "/topics",
+  tag,
+  summary: "Create a topic",
+  role: "admin",
+  query: ChangeQuery,
+  body: NewTopic,
+  status: 201,
+  answer: TopicCreated,
+  run: ({ query: { dryRun = false }, body }, context) => createTopic(context, body, dryRun),
+});
+
+const read = operation({
+  method: "get",
+  path,
+  tag,
+  summary: "A topic with its partitions and settings",
+  role: "view",
+  params,
+  answer: TopicDetails,
+  run: ({ params: { topic } }, context) => topicDetails(context, topic),
+});
+
+const change = operation({
+  method: "patch",
+  path,
+  tag,
+  summary: "Add partitions, change settings",
+  role: "admin",
+  params,
+  query: ChangeQuery,
+  body: TopicPatch,
+  answer: TopicChanged,
+  run: ({ params: { topic }, query: { dryRun = false }, body }, context) =>
+    changeTopic(context, topic, body, dryRun),
+});
+
+const remove = operation({
+  method: "delete",
+  path,
+  tag,
+  summary: "Delete a topic and its records",
+  role: "admin",
+  params,
+  query: ChangeQuery,
+  answer: TopicDeleted,
+  run: ({ params: { topic }, query: { dryRun = false } }, context) =>
+    deleteTopic(context, topic, dryRun),
+});
+
+const empty = operation({
+  method: "delete",
+  path: `${path}/records`,
+  tag,
+  summary: "Delete the records of a topic, or those before an offset",
+  role: "admin",
+  params,
+  query: EmptyTopicQuery,
+  answer: TopicEmptied,
+  run({ params: { topic }, query: { dryRun = false, partition: partitions, before } }, context) {
+    const emptying = { partitions, before: before === undefined ? before : Number(before) };
+    return emptyTopic(context, topic, emptying, dryRun);
+  },
+});
+
+const producers = operation({
+  method: "get",
+  path: `${path}/producers`,
+  tag,
+  summary: "Who writes to a topic",
+  description: "Idempotent and transactional producers, which its leaders remember.",
+  role: "view",
+  params,
+  query: TopicProducersQuery,
+  answer: TopicProducers,
+  async run({ params, query: { limit = PAGE_LIMIT, order = "asc", q = "", after } }, context) {
+    const topic = requireTopic(context, params.topic);
+    const text = q.toLowerCase();
+    const { producers, unavailable } = await producersOf(context, topic);
+    const entries = producers
+      .filter(({ producerId, transactionalId }) =>
+        producerId.includes(text) || transactionalId?.toLowerCase().includes(text) === true
+      )
+      .map((item) => ({ item, value: item.partition, name: item.producerId }));
+    const page = await context.surface.pacer.run(pageOf(entries, { limit, order, after }));
+    return { ...page, unavailablePartitions: [...unavailable] };
+  },
+});
+
+const history = operation({
+  method: "get",
+  path: `${path}/history`,
+  tag,
+  summary: "What was changed of a topic, and when",
+  description: "From the metadata log: its beginning is deleted after a while.",
+  role: "view",
+  params,
+  answer: TopicHistory,
+  run({ params: { topic } }, context) {
+    const { surface, asker } = context;
+    return surface.reports.topicHistory(asker, requireTopic(context, topic));
+  },
+});
+
+export const TOPIC_OPERATIONS = [list, create, read, change, remove, empty, producers, history];

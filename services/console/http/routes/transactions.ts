@@ -1,0 +1,162 @@
+/** Transactions of all coordinators. */
+import { z } from "zod";
+import type { Surface } from "../../../../server/service_host.ts";
+import { unavailableCoordinators } from "../../../../client/availability.ts";
+import type { ClusterClient, Node } from "../../../../client/cluster.ts";
+import { requireNoError } from "../../../../client/cluster.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../../../config/internal_topics.ts";
+import { hashOf } from "../../../../lib/java_hash.ts";
+import { isRetriable, KafkaError } from "../../../../protocol/errors.ts";
+import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
+import { DescribeTransactions } from "../../../../protocol/messages/65_describe_transactions.ts";
+import { ListTransactions } from "../../../../protocol/messages/66_list_transactions.ts";
+import {
+  ActivityChangeQuery,
+  type Transaction,
+  TransactionAborted,
+  Transactions,
+  TransactionsQuery,
+} from "../../api/activity.ts";
+import { PAGE_LIMIT } from "../../api/common.ts";
+import { stateOf } from "../../state/cluster_state.ts";
+import { listPage } from "../../state/list_page.ts";
+import { operation } from "../operation.ts";
+
+const ONGOING = "Ongoing";
+
+/** Asked about at once. */
+const DESCRIBED_MAX = 500;
+
+interface Listing {
+  readonly transactions: readonly { readonly transaction: Transaction; readonly node: Node }[];
+  /** Brokers whose transactions are missing. */
+  readonly unavailable: number[];
+}
+
+/** All transactions, or only the one with `onlyId`. */
+async function listed(surface: Surface, cluster: ClusterClient, onlyId?: string): Promise<Listing> {
+  const { nodes } = stateOf(surface);
+  const partitions = surface.topics.get(TRANSACTION_STATE_TOPIC)?.partitions ?? [];
+  const responded = new Set<number>();
+  const transactions = await nodes.askAll(async (node) => {
+    const { errorCode, transactionStates } = await nodes.whole(
+      () => cluster.askNode(node, ListTransactions, { stateFilters: [], producerIdFilters: [] }),
+      ({ errorCode }) => [errorCode],
+    );
+    requireNoError(errorCode);
+    const ids = transactionStates.map(({ transactionalId }) => transactionalId)
+      .filter((id) => onlyId === undefined || id === onlyId);
+    const found = await described(surface, cluster, node, ids);
+    responded.add(node.id);
+    return found.map((transaction) => ({ transaction, node }));
+  });
+  const relevant = partitions.filter((_, index) =>
+    onlyId === undefined || index === hashOf(onlyId) % partitions.length
+  );
+  return { transactions, unavailable: unavailableCoordinators(relevant, responded) };
+}
+
+async function described(
+  surface: Surface,
+  cluster: ClusterClient,
+  coordinator: Node,
+  ids: readonly string[],
+): Promise<Transaction[]> {
+  const found: Transaction[] = [];
+  for (let i = 0; i < ids.length; i += DESCRIBED_MAX) {
+    const { transactionStates } = await cluster.askNode(coordinator, DescribeTransactions, {
+      transactionalIds: ids.slice(i, i + DESCRIBED_MAX),
+    });
+    for (const each of transactionStates) {
+      if (isRetriable(each.errorCode)) requireNoError(each.errorCode);
+      // It may have ended for good in between.
+      if (each.errorCode !== 0) continue;
+      const startedAt = each.transactionStartTimeMs < 0 ? null : each.transactionStartTimeMs;
+      found.push({
+        transactionalId: each.transactionalId,
+        state: each.transactionState,
+        coordinator: coordinator.id,
+        producerId: String(each.producerId),
+        producerEpoch: each.producerEpoch,
+        startedAt,
+        durationMs: startedAt === null
+          ? null
+          : Math.max(0, Math.round(surface.clock.now()) - startedAt),
+        timeoutMs: each.transactionTimeoutMs,
+        topics: each.topics.map(({ topic, partitions }) => ({
+          topic,
+          partitions: [...partitions],
+        })),
+      });
+    }
+  }
+  return found;
+}
+
+const list = operation({
+  method: "get",
+  path: "/transactions",
+  tag: "Activity",
+  summary: "List transactions",
+  role: "view",
+  query: TransactionsQuery,
+  answer: Transactions,
+  run: async ({ query }, { surface, cluster }) => {
+    const { q = "", sort = "transactionalId", limit = PAGE_LIMIT, after } = query;
+    const { transactions, unavailable } = await listed(surface, cluster);
+    const all = transactions.map(({ transaction }) => transaction);
+    const page = await listPage(surface, all, {
+      q,
+      order: query.order ?? (sort === "durationMs" ? "desc" : "asc"),
+      limit,
+      after,
+      textOf: ({ transactionalId }) => transactionalId,
+      nameOf: ({ transactionalId }) => transactionalId,
+      valueOf: (transaction) => transaction[sort],
+    });
+    return { ...page, unavailableCoordinators: unavailable };
+  },
+});
+
+const abort = operation({
+  method: "delete",
+  path: "/transactions/{transactionalId}",
+  tag: "Activity",
+  summary: "Abort an open transaction",
+  description: "Its producer is fenced: it gets an error with its next request",
+  role: "admin",
+  params: z.object({ transactionalId: z.string().min(1).max(1_000) }),
+  query: ActivityChangeQuery,
+  answer: TransactionAborted,
+  run: async ({ params, query: { dryRun = false } }, { surface, asker, cluster }) => {
+    const { transactionalId } = params;
+    const { transactions: [found], unavailable } = await listed(surface, cluster, transactionalId);
+    if (found === undefined && unavailable.length > 0) {
+      const message = `The transaction coordinator of "${transactionalId}" is unavailable`;
+      throw new KafkaError("COORDINATOR_NOT_AVAILABLE", message);
+    }
+    if (found === undefined) {
+      const message = `There is no transaction of ${transactionalId}`;
+      throw new KafkaError("TRANSACTIONAL_ID_NOT_FOUND", message);
+    }
+    const { transaction, node } = found;
+    if (transaction.state !== ONGOING) {
+      const message = `${transactionalId} has no open transaction: it is ${transaction.state}`;
+      throw new KafkaError("INVALID_TXN_STATE", message);
+    }
+    if (!dryRun) {
+      // As Kafka's `Admin.fenceProducers` does: whoever comes anew with the id ends what was open.
+      await cluster.retrying(async () => {
+        const { errorCode } = await cluster.askNode(node, InitProducerId, {
+          transactionalId,
+          transactionTimeoutMs: transaction.timeoutMs!,
+        });
+        requireNoError(errorCode);
+      });
+      surface.auditOf(asker).changed("AbortTransaction", { transactionalId });
+    }
+    return { dryRun, warnings: [], transaction };
+  },
+});
+
+export const TRANSACTION_OPERATIONS = [list, abort];

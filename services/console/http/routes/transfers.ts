@@ -1,0 +1,124 @@
+/** Records that come into a topic from a file, or go back to where they came from. */
+import { z } from "zod";
+import { TopicName } from "../../api/common.ts";
+import {
+  ImportFailure,
+  ImportId,
+  ImportQuery,
+  ImportReport,
+  ImportStatus,
+  ResendQuery,
+  ResendRequest,
+  Resent,
+} from "../../api/transfers.ts";
+import { findTarget, requireWriteAccess } from "../../../../client/record_files/import_target.ts";
+import { KafkaError } from "../../../../protocol/errors.ts";
+import { createImport } from "../../records/import_records.ts";
+import { importsOf } from "../../records/imports.ts";
+import { Resending } from "../../records/resend.ts";
+import { Turns } from "../../../../lib/turns.ts";
+import { maskingClientOf, masksOf, viewOf } from "../../records/view_of.ts";
+import { Matcher } from "../../search/matcher.ts";
+import { operation } from "../operation.ts";
+import { Problem } from "../problem.ts";
+
+const tag = "Records";
+const params = z.strictObject({ topic: TopicName });
+
+/** A cross-origin page can send these types, or none, without a CORS preflight. */
+const FORM_TYPES = /^\s*(?:$|;|text\/plain|application\/x-www-form-urlencoded)/i;
+
+/** The content decides the format, so the Content-Type only has to be safe. Throws `Problem`. */
+function requireAcceptableType(headers: Headers): void {
+  const type = headers.get("content-type") ?? "";
+  // The HTTP server has checked Origin. Only old browsers omit it from a POST, so they must pass a preflight.
+  const isUnchecked = !headers.has("origin") && /^Mozilla\//.test(headers.get("user-agent") ?? "");
+  if (!/^\s*multipart\//i.test(type) && !(isUnchecked && FORM_TYPES.test(type))) return;
+  const message =
+    'Send the file itself as the body, with "Content-Type: application/octet-stream".';
+  throw new Problem(415, "INVALID_REQUEST", message);
+}
+
+const importAll = operation({
+  method: "post",
+  path: "/topics/{topic}/import",
+  tag,
+  summary: "Import records from a CSV, JSON Lines or JSON file",
+  description: "The body may have any size. Rejected records are listed, and the others are " +
+    "written. If the import fails after it has started, the error response also has all fields " +
+    "of this response, including `written` and `resume`.",
+  role: "write",
+  params,
+  query: ImportQuery,
+  bodyTypes: ["application/jsonl", "application/json", "text/csv", "application/octet-stream"],
+  answer: ImportReport,
+  failure: ImportFailure,
+  async run({ params: { topic }, query }, { surface, asker, cluster, request }) {
+    const headers = request?.headers ?? new Headers();
+    requireAcceptableType(headers);
+    const target = await findTarget(cluster, topic);
+    await requireWriteAccess(cluster, topic).catch((error) => {
+      if (error instanceof KafkaError && error.errorName === "TOPIC_AUTHORIZATION_FAILED") {
+        surface.auditOf(asker).denied("Produce", {
+          operation: "WRITE",
+          resource: `Topic:${topic}`,
+        });
+      }
+      throw error;
+    });
+    const contentType = headers.get("content-type") ?? "";
+    const job = await createImport(surface, { cluster, topic, target, query, contentType });
+    const { id, dryRun = false, prefix: isPrefix = false } = query;
+    const { status, problem } = await importsOf(surface)
+      .run({ id, asker, topic, dryRun, isPrefix, job }, request?.body ?? new Blob().stream());
+    const { id: _id, topic: _topic, state: _state, error, ...report } = status;
+    if (problem === null) return report;
+    const init = { status: problem.status, headers: { "cache-control": "no-store" } };
+    return Response.json({ error, ...report }, init);
+  },
+});
+
+const listImports = operation({
+  method: "get",
+  path: "/imports",
+  tag,
+  summary: "List your running and recent imports on this node",
+  role: "write",
+  answer: z.object({ items: z.array(ImportStatus) }),
+  run: (_, { surface, asker }) => ({ items: importsOf(surface).list(asker) }),
+});
+
+const showImport = operation({
+  method: "get",
+  path: "/imports/{id}",
+  tag,
+  summary: "Get the progress or the outcome of one of your imports on this node",
+  role: "write",
+  params: z.strictObject({ id: ImportId }),
+  answer: ImportStatus,
+  run: ({ params: { id } }, { surface, asker }) => importsOf(surface).find(id, asker),
+});
+
+const resend = operation({
+  method: "post",
+  path: "/topics/{topic}/resend",
+  tag,
+  summary: "Send the records of a dead-letter topic back to where they came from",
+  description: "Each request does a part of it. Go on with `next` until that is null.",
+  role: "write",
+  params,
+  query: ResendQuery,
+  body: ResendRequest,
+  answer: Resent,
+  async run({ params: { topic }, query: { dryRun = false }, body }, { surface, asker }) {
+    using cluster = maskingClientOf(surface, asker);
+    const masks = masksOf(surface, asker, topic);
+    const matcher = new Matcher(body.filter ?? {}, masks);
+    const view = viewOf(surface, asker, topic);
+    const turns = new Turns(surface);
+    const options = { client: cluster, topic, request: body, dryRun, masks, matcher, view, turns };
+    return await new Resending(options).run();
+  },
+});
+
+export const TRANSFER_OPERATIONS = [importAll, listImports, showImport, resend];

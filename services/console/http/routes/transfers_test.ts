@@ -1,0 +1,148 @@
+import { createTopic } from "../../../../broker/testing/test_broker.ts";
+import { Producer } from "../../../../client/producer.ts";
+import { fetchRecords } from "../../../../client/reader.ts";
+import { assertEquals, assertMatch } from "../../../../lib/assert.ts";
+import { KafkaError } from "../../../../protocol/errors.ts";
+import type { RecordInput } from "../../../../protocol/records/builder.ts";
+import { ConsoleNode } from "../testing/console_node.ts";
+
+const encode = (text: string) => new TextEncoder().encode(text);
+
+async function start(topics: readonly string[], configs: Record<string, string> = {}) {
+  const api = await ConsoleNode.start(configs);
+  for (const topic of topics) await createTopic(await api.node.connect(), topic);
+  return api;
+}
+
+async function produce(api: ConsoleNode, topic: string, records: readonly RecordInput[]) {
+  using client = api.client();
+  const producer = new Producer(client, { topic });
+  await producer.start();
+  for (const record of records) await producer.send(record);
+  await producer.flush();
+}
+
+async function read(api: ConsoleNode, topic: string): Promise<RecordInput[]> {
+  using client = api.client();
+  const { records } = await fetchRecords(client, topic, 0, 0);
+  return records.map(({ key, value, headers, timestamp }) => ({ key, value, headers, timestamp }));
+}
+
+/** What a spreadsheet, a parser of lines or one of JSON may stumble over. */
+const RECORDS: readonly RecordInput[] = [
+  { key: encode("c-17"), value: encode('{"id":9007199254740993}'), headers: [], timestamp: 1 },
+  { key: null, value: encode('=1+1,"x"\r\ny\n'), headers: [], timestamp: 2 },
+  { key: new Uint8Array([0, 255]), value: null, headers: [], timestamp: 3 },
+  {
+    key: encode("'-a"),
+    value: encode(""),
+    headers: [[encode("a"), encode("1")], [encode("b"), null], [encode("a"), new Uint8Array([0])]],
+    timestamp: 4,
+  },
+  { key: null, value: encode("x".repeat(100_000)), headers: [], timestamp: 5 },
+];
+
+for (const [format, type] of [["jsonl", "application/jsonl"], ["csv", "text/csv"]]) {
+  Deno.test(`export: as ${format}, all comes back by an import as it was`, async () => {
+    await using api = await start(["orders", "copy"]);
+    await produce(api, "orders", RECORDS);
+    const exported = await api.ask("POST", `/topics/orders/export?format=${format}`, {});
+    assertEquals(exported.headers.get("content-type")?.split(";")[0], type);
+    const url = `${api.node.broker.httpUrl}/api/v1/topics/copy/import`;
+    const headers = { "content-type": type };
+    const response = await fetch(url, { method: "POST", body: exported.body, headers });
+    const { written, problems } = await response.json();
+    assertEquals([written, problems], [RECORDS.length, []]);
+    assertEquals(await read(api, "copy"), RECORDS);
+  });
+}
+
+Deno.test("import: wrong lines are told, and the others are written", async () => {
+  await using api = await start(["orders"]);
+  const lines = [
+    '{"value":{"data":"a"}}',
+    "{",
+    '{"value":{"data":"b","truncated":true}}',
+    '{"value":{"encoding":"hex","data":"0g"}}',
+    '{"key":null,"value":null}',
+  ];
+  const url = `${api.node.broker.httpUrl}/api/v1/topics/orders/import`;
+  const headers = { "content-type": "application/jsonl" };
+  const response = await fetch(url, { method: "POST", body: lines.join("\n"), headers });
+  const { written, refused, problems } = await response.json();
+  assertEquals([written, refused], [2, 3]);
+  assertEquals(problems.map(({ line }: { line: number }) => line), [2, 3, 4]);
+  assertEquals((await read(api, "orders")).length, 2);
+  assertEquals((await api.ask("POST", "/topics/orders/import", {}, "read")).status, 403);
+});
+
+Deno.test("export: can be forbidden, and shows nothing that is hidden", async () => {
+  await using api = await start(["orders"], {
+    "takhin.export.role": "admin",
+    "takhin.mask.fields": "email",
+  });
+  await produce(api, "orders", [{ value: encode('{"email":"a@b.c"}'), timestamp: 1 }]);
+  assertEquals((await api.ask("POST", "/topics/orders/export", {}, "write")).status, 403);
+  const { body } = await api.ask("POST", "/topics/orders/export", {});
+  assertEquals(JSON.parse(body).value.data, '{"email":"***"}');
+  const none = await api.ask("POST", "/topics/orders/export", { text: "a@b.c" });
+  assertEquals(none.body, "");
+});
+
+Deno.test("resend: dead letters go back to where they came from, without what tells of the failure", async () => {
+  await using api = await start(["dead", "orders", "payments"]);
+  const from = (topic: string): [Uint8Array, Uint8Array][] => [
+    [encode("trace"), encode("7")],
+    [encode("__connect.errors.topic"), encode(topic)],
+    [encode("__connect.errors.exception.message"), encode("no")],
+  ];
+  const letter = (text: string, headers: RecordInput["headers"]) => ({
+    key: null,
+    value: encode(text),
+    headers,
+    timestamp: 1,
+  });
+  await produce(api, "dead", [
+    letter("a", from("orders")),
+    letter("b", from("payments")),
+    letter("c", from("gone")),
+    letter("stray", []),
+  ]);
+  const topics = [{ topic: "orders", records: 1 }, { topic: "payments", records: 1 }];
+  const plan = await api.ask("POST", "/topics/dead/resend?dryRun=true", {});
+  assertEquals([plan.body.topics, plan.body.refused], [topics, 2]);
+  assertEquals(await read(api, "orders"), []);
+  const { body } = await api.ask("POST", "/topics/dead/resend", {});
+  assertEquals([body.topics, body.refused, body.next], [topics, 2, null]);
+  assertEquals(await read(api, "orders"), [letter("a", [[encode("trace"), encode("7")]])]);
+  const chosen = await api.ask("POST", "/topics/dead/resend", {
+    to: "payments",
+    filter: { text: "stray" },
+  });
+  assertEquals(chosen.body.topics, [{ topic: "payments", records: 1 }]);
+});
+
+Deno.test("resend: a failure reports the records that were already written", async () => {
+  await using api = await start(["dead", "orders"]);
+  const letter = (topic: string): RecordInput => ({
+    value: encode("x"),
+    headers: [[encode("x-original-topic"), encode(topic)]],
+    timestamp: 1,
+  });
+  await produce(api, "dead", [letter("orders"), letter("orders"), letter("full"), letter("full")]);
+  await createTopic(await api.node.connect(), "full");
+  const { surface } = api.node.broker;
+  const clientOf = surface.clientOf.bind(surface);
+  surface.clientOf = (...args) => {
+    const client = clientOf(...args);
+    const askLeader = client.askLeader.bind(client);
+    client.askLeader = (topic, ...rest) =>
+      topic === "full"
+        ? Promise.reject(new KafkaError("POLICY_VIOLATION"))
+        : askLeader(topic, ...rest);
+    return client;
+  };
+  const { status, body } = await api.ask("POST", "/topics/dead/resend", {});
+  assertEquals(status, 409);
+  assertMatch(body.error.message, /has written: 2 to orders,/);
+});

@@ -1,0 +1,120 @@
+/** Users with a password that the cluster keeps (SCRAM, RFC 5802). */
+import { z } from "zod";
+import type { ClusterClient } from "../../../../client/cluster.ts";
+import { requireNoError } from "../../../../client/cluster.ts";
+import {
+  removeUser,
+  SCRAM_MECHANISMS,
+  setPassword,
+  userNotFound,
+} from "../../../../client/scram_passwords.ts";
+import { DescribeUserScramCredentials } from "../../../../protocol/messages/50_describe_user_scram_credentials.ts";
+import {
+  AccessChangeQuery,
+  type User,
+  UserChanged,
+  UserPassword,
+  Users,
+  UsersQuery,
+} from "../../api/access.ts";
+import { PAGE_LIMIT } from "../../api/common.ts";
+import { listPage } from "../../state/list_page.ts";
+import type { ApiContext } from "../context.ts";
+import { operation } from "../operation.ts";
+
+type MechanismName = User["credentials"][number]["mechanism"];
+
+const DEFAULT_MECHANISM = "SCRAM-SHA-512";
+
+/**
+ * Callers who change their own password revoke their credential with the first of several requests. Stopping
+ * there would leave the old password valid for the other mechanism.
+ */
+function uninterruptedClient({ surface, asker }: ApiContext): ClusterClient {
+  surface.requireAccess(asker);
+  return surface.clientOf({ ...asker, revocation: undefined });
+}
+
+const UserName = z.object({ user: z.string().min(1).max(1_000).meta({ example: "alice" }) });
+
+function nameOf(code: number): MechanismName {
+  return SCRAM_MECHANISMS.find((each) => each.code === code)!.name as MechanismName;
+}
+
+async function usersOf(cluster: ClusterClient): Promise<User[]> {
+  const { errorCode, errorMessage, results } = await cluster.ask(DescribeUserScramCredentials, {
+    users: null,
+  });
+  requireNoError(errorCode, errorMessage);
+  return results.map(({ user, credentialInfos }) => ({
+    name: user,
+    credentials: credentialInfos.map(({ mechanism, iterations }) => ({
+      mechanism: nameOf(mechanism),
+      iterations,
+    })),
+  }));
+}
+
+const list = operation({
+  method: "get",
+  path: "/users",
+  tag: "Access",
+  summary: "List users",
+  description: "Those whose passwords the cluster keeps (SCRAM)",
+  role: "admin",
+  query: UsersQuery,
+  answer: Users,
+  run: async ({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) =>
+    await listPage(context.surface, await usersOf(context.cluster), {
+      q,
+      order,
+      limit,
+      after,
+      textOf: ({ name }) => name,
+      nameOf: ({ name }) => name,
+      valueOf: ({ name }) => name,
+    }),
+});
+
+const set = operation({
+  method: "put",
+  path: "/users/{user}",
+  tag: "Access",
+  summary: "Set a user's password",
+  description: "The user's credentials for other mechanisms get the new password too.",
+  role: "admin",
+  params: UserName,
+  query: AccessChangeQuery,
+  body: UserPassword,
+  answer: UserChanged,
+  run: async ({ params: { user }, query: { dryRun = false }, body }, context) => {
+    const { password, mechanism = DEFAULT_MECHANISM, iterations } = body;
+    if (!dryRun) {
+      using cluster = uninterruptedClient(context);
+      await setPassword(cluster, user, password, { mechanism, iterations });
+    }
+    return { dryRun, warnings: [], name: user };
+  },
+});
+
+const remove = operation({
+  method: "delete",
+  path: "/users/{user}",
+  tag: "Access",
+  summary: "Remove a user's passwords",
+  role: "admin",
+  params: UserName,
+  query: AccessChangeQuery,
+  answer: UserChanged,
+  run: async ({ params: { user }, query: { dryRun = false } }, context) => {
+    if (!dryRun) {
+      using cluster = uninterruptedClient(context);
+      await removeUser(cluster, user);
+    } else if (!(await usersOf(context.cluster)).some(({ name }) => name === user)) {
+      throw userNotFound(user);
+    }
+    return { dryRun, warnings: [], name: user };
+  },
+});
+
+export const USER_OPERATIONS = [list, set, remove];

@@ -1,0 +1,36 @@
+/** What somebody is told of over a WebSocket. */
+import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Receiver } from "./outlet.ts";
+
+export interface Channel {
+  /** Tells until it is closed. Throws what ends it. */
+  run(): Promise<void>;
+  close(): void;
+}
+
+export interface ChannelContext {
+  /** As it was subscribed to, such as `records:orders`. */
+  readonly channel: string;
+  readonly surface: Surface;
+  readonly asker: Asker;
+  readonly outlet: Receiver;
+}
+
+/** Fails a channel as soon as its caller may no longer read `topic`, even if it is idle or has records buffered. */
+export function whileReadable(
+  channel: Channel,
+  { surface, asker }: ChannelContext,
+  topic: string,
+): Channel {
+  return {
+    run: () =>
+      new Promise((resolve, reject) => {
+        const unwatch = surface.watchAccess(asker, topic, (error) => {
+          reject(error);
+          channel.close();
+        });
+        channel.run().then(resolve, reject).finally(unwatch);
+      }),
+    close: () => channel.close(),
+  };
+}

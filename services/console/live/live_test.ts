@@ -1,0 +1,150 @@
+import { createTopic } from "../../../broker/testing/test_broker.ts";
+import { Producer } from "../../../client/producer.ts";
+import { assert, assertEquals } from "../../../lib/assert.ts";
+import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
+import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
+import type { LiveChanges, LiveError, LiveList, LiveRecords } from "../api/live.ts";
+import type { Topic, TopicDetails } from "../api/topics.ts";
+import { ConsoleNode } from "../http/testing/console_node.ts";
+import { LiveClient } from "./testing/live_client.ts";
+
+const encode = (text: string) => new TextEncoder().encode(text);
+
+/** A node with the topic `orders`. */
+async function start(partitions = 1) {
+  const api = await ConsoleNode.start();
+  await createTopic(await api.node.connect(), "orders", { partitions });
+  return api;
+}
+
+async function produce({ node }: ConsoleNode, values: readonly string[], partition?: number) {
+  using client = node.broker.surface.ownClient("test");
+  const producer = new Producer(client, { topic: "orders" });
+  await producer.start();
+  for (const value of values) {
+    await producer.send({ value: encode(value), timestamp: 1 }, partition);
+  }
+  await producer.flush();
+}
+
+const valuesOf = (messages: readonly LiveRecords[]) =>
+  messages.flatMap(({ items }) => items.map(({ value }) => value?.data));
+
+const numbers = (from: number, count: number) =>
+  Array.from({ length: count }, (_, i) => String(from + i));
+
+Deno.test("live: a burst of 1,000 records arrives whole and in order", async () => {
+  await using api = await start();
+  await using page = await LiveClient.connect(api.node.broker.httpUrl!);
+  page.send({ subscribe: "records:orders" });
+  assertEquals((await page.next<LiveRecords>("records")).next, { 0: "0" });
+  await produce(api, numbers(0, 1_000));
+  const messages = await page.records(1_000);
+  assertEquals(valuesOf(messages), numbers(0, 1_000));
+  assertEquals(messages.at(-1)!.next, { 0: "1000" });
+  assertEquals(messages.reduce((sum, { leftOut }) => sum + leftOut, 0), 0);
+});
+
+Deno.test("live: whoever comes again goes on where he was, in each partition", async () => {
+  await using api = await start(2);
+  const offsets: Record<string, string> = {};
+  {
+    await using page = await LiveClient.connect(api.node.broker.httpUrl!);
+    page.send({ subscribe: "records:orders", from: "oldest" });
+    Object.assign(offsets, (await page.next<LiveRecords>("records")).next);
+    await produce(api, numbers(0, 3), 1);
+    for (const { next } of await page.records(3)) Object.assign(offsets, next);
+  }
+  assertEquals(offsets, { 0: "0", 1: "3" });
+  await produce(api, ["a"], 0);
+  await produce(api, ["b"], 1);
+  await using page = await LiveClient.connect(api.node.broker.httpUrl!);
+  page.send({ subscribe: "records:orders", from: { offsets } });
+  assertEquals(valuesOf(await page.records(2)).toSorted(), ["a", "b"]);
+});
+
+Deno.test("live: only what a filter wants is sent, and deleted records are counted", async () => {
+  await using api = await start();
+  await produce(api, ['{"n":1}', '{"n":2}', '{"n":3}']);
+  await (await api.node.connect()).request(DeleteRecords, 2, {
+    topics: [{ name: "orders", partitions: [{ partitionIndex: 0, offset: 1 }] }],
+    timeoutMs: 10_000,
+  });
+  await using page = await LiveClient.connect(api.node.broker.httpUrl!);
+  page.send({
+    subscribe: "records:orders",
+    from: { offsets: { 0: "0" } },
+    filter: { fields: ["$.n >= 3"] },
+  });
+  const messages = await page.records(1);
+  assertEquals(valuesOf(messages), ['{"n":3}']);
+  assertEquals(messages.reduce((sum, { leftOut }) => sum + leftOut, 0), 1);
+});
+
+Deno.test("live: numbers come whole at first, then what has changed", async () => {
+  await using api = await start();
+  await using page = await LiveClient.connect(api.node.broker.httpUrl!);
+  page.send({ subscribe: "topics", query: { sort: "name" } });
+  const first = await page.next<LiveList<Topic>>("list");
+  assertEquals(first.items.map(({ name, records }) => [name, records]), [["orders", 0]]);
+  await produce(api, numbers(0, 5));
+  let changed = first;
+  while (changed.items[0]?.records !== 5) changed = await page.next<LiveList<Topic>>("list");
+  await createTopic(await api.node.connect(), "payments");
+  const added = await page.next<LiveList<Topic>>("list");
+  assertEquals(added.items.some(({ name }) => name === "payments"), true);
+  page.send({ unsubscribe: "topics" });
+  page.send({ subscribe: "topic:orders" });
+  const { changes } = await page.next<LiveChanges<TopicDetails>>("changes");
+  assertEquals([changes.name, changes.partitionDetails?.[0].end], ["orders", "5"]);
+  await produce(api, ["x"]);
+  const later = await page.next<LiveChanges<TopicDetails>>("changes");
+  assertEquals(later.changes.name, undefined);
+});
+
+Deno.test("live: what cannot be told is refused with the reason", async () => {
+  await using api = await start();
+  await using page = await LiveClient.connect(api.node.broker.httpUrl!);
+  const refusal = async (request: Parameters<LiveClient["send"]>[0]) => {
+    page.send(request);
+    const { channel, error } = await page.next<LiveError>("error").catch((error) =>
+      JSON.parse(error.message)
+    );
+    return [channel, error.name, error.message];
+  };
+  const [, name, message] = await refusal("{");
+  assertEquals(name, "INVALID_REQUEST");
+  assert(message.includes("not valid JSON"), message);
+  const [channel, unknown] = await refusal({ subscribe: "records:none" });
+  assertEquals([channel, unknown], ["records:none", "UNKNOWN_TOPIC_OR_PARTITION"]);
+  assertEquals((await refusal({ subscribe: "nothing" }))[1], "INVALID_REQUEST");
+  const filter = { fields: ["n == 1"] };
+  const [, , why] = await refusal({ subscribe: "records:orders", filter });
+  assert(why.includes("does not begin with $"), why);
+  page.send({ subscribe: "records:orders" });
+  await page.next("records");
+  await (await api.node.connect()).request(DeleteTopics, 5, {
+    topicNames: ["orders"],
+    timeoutMs: 10_000,
+  });
+  const gone = await page.next("error").catch((error) => JSON.parse(error.message));
+  assertEquals(gone.error.name, "UNKNOWN_TOPIC_OR_PARTITION");
+});
+
+Deno.test("live: whoever may only view metadata gets no records", async () => {
+  await using api = await start();
+  await api.ask("GET", "/me", undefined, "view");
+  await using page = await LiveClient.connect(api.node.broker.httpUrl!);
+  page.send({ subscribe: "records:orders", from: "oldest" });
+  const refused = await page.next("error").catch((error) => JSON.parse(error.message));
+  assertEquals(refused.error.name, "CLUSTER_AUTHORIZATION_FAILED");
+});
+
+Deno.test("live: connections end with the node", async () => {
+  const api = await start();
+  const page = await LiveClient.connect(api.node.broker.httpUrl!);
+  page.send({ subscribe: "records:orders" });
+  await page.next("records");
+  await api[Symbol.asyncDispose]();
+  assertEquals(await page.closed, 1001);
+});

@@ -1,0 +1,158 @@
+/** `records:NAME`: the records of a topic as they are written. */
+import { ascending, partitionsUnavailableError } from "../../../client/availability.ts";
+import { type ClusterClient, ConnectionError } from "../../../client/cluster.ts";
+import type { Record } from "../api/records.ts";
+import type { Subscribe } from "../api/live.ts";
+import { RecordTail, type TailPiece } from "../records/record_tail.ts";
+import type { RecordView } from "../records/record_view.ts";
+import { partitionsOf, startOffsets } from "../records/starts.ts";
+import { storedBatches } from "../records/stored_records.ts";
+import { Turns } from "../../../lib/turns.ts";
+import { maskingClientOf, masksOf, viewOf } from "../records/view_of.ts";
+import { Matcher } from "../search/matcher.ts";
+import { stateOf } from "../state/cluster_state.ts";
+import { topicOffsets } from "../state/topics/topic_offsets.ts";
+import type { Channel, ChannelContext } from "./channel.ts";
+
+/** A message has about so much, in characters, or a single record. */
+const MESSAGE_CHARACTERS = 128 * 1024;
+
+export class RecordsChannel implements Channel {
+  private readonly client: ClusterClient;
+  private readonly view: RecordView;
+  private readonly matcher: Matcher;
+  private readonly turns: Turns;
+  private tail: RecordTail | null = null;
+  private closed = false;
+  private unavailable: readonly number[] = [];
+
+  /** Throws `ConditionError` for a filter that is none. */
+  constructor(
+    private readonly context: ChannelContext,
+    private readonly topic: string,
+    private readonly request: Subscribe,
+  ) {
+    const { surface, asker } = context;
+    const { filter = {}, keyAs, valueAs } = request;
+    this.matcher = new Matcher(filter, masksOf(surface, asker, topic));
+    this.view = viewOf(surface, asker, topic, { keyFormat: keyAs, valueFormat: valueAs });
+    this.turns = new Turns(surface);
+    this.client = maskingClientOf(surface, asker);
+  }
+
+  async run(): Promise<void> {
+    const { client, topic, context: { surface, asker } } = this;
+    const { clock } = surface;
+    const { partitions: given, from = "newest", filter } = this.request;
+    const partitions = await partitionsOf(client, topic, given);
+    // A start position can only be resolved by the leader, but a subscriber may resume at its own offsets.
+    const resumed = typeof from === "object" && "offsets" in from ? from.offsets : {};
+    this.unavailable = await this.findUnavailable(partitions);
+    const unresolved = this.unavailable.filter((partition) => resumed[partition] === undefined);
+    if (unresolved.length > 0) {
+      surface.requireAccess(asker, topic);
+      throw partitionsUnavailableError(topic, unresolved);
+    }
+    const offsets = await startOffsets(client, topic, partitions, from);
+    if (this.closed) return;
+    // The first message tells the caller that the subscription has succeeded.
+    surface.requireAccess(asker, topic);
+    // Whoever comes again later says where he was in each partition.
+    this.tell([], offsets, 0);
+    const isolation = filter?.isolation;
+    const take = (piece: TailPiece) => this.take(piece);
+    const takesNewPartitions = given === undefined;
+    this.tail = new RecordTail({
+      client,
+      clock,
+      topic,
+      offsets,
+      isolation,
+      takesNewPartitions,
+      take,
+      availability: {
+        check: (partitions) => this.checkAvailability(partitions),
+        fetchFrom: (leader, fetch) => this.fetchFrom(leader, fetch),
+      },
+    });
+    await this.tail.run();
+  }
+
+  private async findUnavailable(partitions: readonly number[]): Promise<number[]> {
+    const { surface } = this.context;
+    const image = surface.topics.get(this.topic);
+    if (image === undefined) return [];
+    const { ends } = (await topicOffsets(stateOf(surface).nodes, [image])).get(this.topic)!;
+    return ascending(partitions.filter((partition) => ends[partition] === null));
+  }
+
+  private async checkAvailability(partitions: readonly number[]): Promise<readonly number[]> {
+    const unavailable = await this.findUnavailable(partitions);
+    const hasChanged = unavailable.join() !== this.unavailable.join();
+    this.unavailable = unavailable;
+    if (hasChanged && !this.closed) this.tell([], new Map(), 0);
+    return unavailable;
+  }
+
+  private async fetchFrom<T>(leader: number, fetch: () => Promise<T>): Promise<T> {
+    const { nodes } = stateOf(this.context.surface);
+    const node = (await nodes.client.nodes()).find(({ id }) => id === leader);
+    if (node === undefined) throw new ConnectionError(`broker ${leader} is fenced`);
+    return await nodes.monitor.read(node, fetch);
+  }
+
+  private tell(items: readonly Record[], next: ReadonlyMap<number, number>, leftOut: number): void {
+    const { channel, outlet } = this.context;
+    const places = Object.fromEntries(Array.from(next, ([key, at]) => [key, String(at)]));
+    outlet.send({
+      type: "records",
+      channel,
+      items,
+      next: places,
+      leftOut,
+      unavailablePartitions: this.unavailable,
+    });
+  }
+
+  private async take({ partition, fetched, offset, leftOut }: TailPiece): Promise<number> {
+    const { outlet } = this.context;
+    const hidesAborted = this.request.filter?.isolation === "committed";
+    this.turns.hadRest();
+    let next = offset;
+    let missed = leftOut;
+    let items: Record[] = [];
+    let characters = 0;
+    const flush = async () => {
+      this.tell(items, new Map([[partition, next]]), missed);
+      missed = characters = 0;
+      items = [];
+      if (outlet.hasRoom) return;
+      await outlet.ready();
+      this.turns.hadRest();
+    };
+    for (const batch of storedBatches(fetched, offset)) {
+      for (const record of batch.records) {
+        if (this.closed) return next;
+        if (hidesAborted && record.transaction === "aborted") continue;
+        const decoded = await this.view.decode(record);
+        if (this.matcher.matches(decoded)) {
+          const shown = this.view.shown(partition, decoded);
+          items.push(shown);
+          characters += (shown.key?.data.length ?? 0) + (shown.value?.data.length ?? 0) + 500;
+          next = record.offset + 1;
+          if (characters >= MESSAGE_CHARACTERS) await flush();
+        }
+        await this.turns.next();
+      }
+      next = batch.nextOffset;
+    }
+    if (items.length > 0 || missed > 0) await flush();
+    return next;
+  }
+
+  close(): void {
+    this.closed = true;
+    this.tail?.close();
+    this.client.close();
+  }
+}

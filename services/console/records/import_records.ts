@@ -1,0 +1,191 @@
+/** Translates between the REST API and the import pipeline: options in, reports and errors out. */
+import type { Surface } from "../../../server/service_host.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { RecordImport } from "../../../client/record_files/import.ts";
+import { formatHintOf, tableOptions } from "../../../client/record_files/import_options.ts";
+import type { ImportReport as Report } from "../../../client/record_files/import_report.ts";
+import { type ImportTarget, TopicRules } from "../../../client/record_files/import_target.ts";
+import { ResumeError } from "../../../client/record_files/import_token.ts";
+import {
+  type ImportOptionName,
+  type ImportSchemas,
+  InvalidOptionError,
+} from "../../../client/record_files/import_types.ts";
+import { readRecordFile } from "../../../client/record_files/read.ts";
+import { type ReadOptions, RecordFileError } from "../../../client/record_files/types.ts";
+import { BodyAbortedError } from "../../../lib/body_aborted.ts";
+import { charsetOf, encodingNamed, TextEncodingError } from "../../../lib/text_encoding.ts";
+import { Turns } from "../../../lib/turns.ts";
+import { RegistryError } from "../../registry/core/errors.ts";
+import type { FileProblem, ImportQuery, ImportReport } from "../api/transfers.ts";
+import { Problem } from "../http/problem.ts";
+
+const OPTION_NAMES = {
+  encoding: "encoding=",
+  format: "format=",
+  separator: "separator=",
+  columns: "columns=",
+  table: "table=true",
+  keyColumn: "keyColumn=",
+  types: "types=",
+  dialect: "dialect=",
+  discardTimestamps: "keepTimestamps=false",
+} as const;
+
+/** A record is parsed in one step on the node's event loop, so its text is limited by what the topic can accept. */
+const RECORD_CHARACTERS_MIN = 16 * 1024 * 1024;
+/** JSON escapes a byte in up to six characters, and an export can add the original bytes in base64. */
+const CHARACTERS_PER_BYTE_MAX = 8;
+
+async function recordCharactersMaxOf(surface: Surface, topic: string): Promise<number> {
+  // The caller may lack the DescribeConfigs permission.
+  using cluster = surface.ownClient("import");
+  const rules = await TopicRules.load(cluster, topic);
+  return Math.max(RECORD_CHARACTERS_MIN, CHARACTERS_PER_BYTE_MAX * (rules?.bytesMax ?? 0));
+}
+
+function parametersOf(options: readonly ImportOptionName[]): string[] {
+  return options.map((name) => name === "discardTimestamps" ? "keepTimestamps" : name);
+}
+
+/** Throws `Problem`. */
+function readOptionsOf(query: ImportQuery, contentType: string): ReadOptions {
+  const { encoding = charsetOf(contentType), format, separator, columns, dialect } = query;
+  try {
+    return {
+      separator,
+      columns,
+      dialect,
+      defaultDialect: "export",
+      optionNames: OPTION_NAMES,
+      encoding: encoding === undefined ? undefined : encodingNamed(encoding),
+      format: format === "jsonl" ? "json" : format,
+      formatHint: formatHintOf(contentType.split(";")[0]),
+      table: tableOptions(query, OPTION_NAMES),
+      discardTimestamps: query.keepTimestamps === false,
+      discardPartitions: query.keepPartitions !== true,
+    };
+  } catch (error) {
+    if (!(error instanceof TextEncodingError || error instanceof InvalidOptionError)) throw error;
+    const field = error instanceof InvalidOptionError ? error.option : "encoding";
+    throw new Problem(409, "INVALID_REQUEST", `${field}: ${error.message}.`, field);
+  }
+}
+
+async function openSchemas(
+  surface: Surface,
+  topic: string,
+  { message, keyMessage }: ImportQuery,
+): Promise<ImportSchemas> {
+  const { RegistrySchemas } = await import("../../registry/import_schemas.ts");
+  const { sharedRegistry } = await import("../../registry/registry.ts");
+  const { registryOf } = await import("../../registry/serdes.ts");
+  return new RegistrySchemas({
+    topic,
+    registry: sharedRegistry(surface),
+    serdes: registryOf(surface),
+    key: { message: keyMessage, messageOption: "keyMessage=" },
+    value: { message, messageOption: "message=" },
+  });
+}
+
+export interface ImportRequest {
+  readonly cluster: ClusterClient;
+  readonly topic: string;
+  readonly target: ImportTarget;
+  readonly query: ImportQuery;
+  readonly contentType: string;
+}
+
+/** Throws `Problem`. */
+export async function createImport(
+  surface: Surface,
+  request: ImportRequest,
+): Promise<RecordImport> {
+  const { cluster, topic, target, query, contentType } = request;
+  const { dryRun, prefix: isPrefix, resume: resumeToken, keepPartitions } = query;
+  if (isPrefix && !dryRun) {
+    throw new Problem(409, "INVALID_REQUEST", "prefix: It requires dryRun=true.", "prefix");
+  }
+  const readOptions = {
+    ...readOptionsOf(query, contentType),
+    recordCharactersMax: await recordCharactersMaxOf(surface, topic),
+  };
+  try {
+    return new RecordImport({
+      cluster,
+      topic,
+      target,
+      dryRun,
+      isPrefix,
+      resumeToken,
+      keepPartitions,
+      read: (chunks) => readRecordFile(chunks, readOptions),
+      openSchemas: () => openSchemas(surface, topic, query),
+      discardTimestampsName: OPTION_NAMES.discardTimestamps,
+      clock: surface.clock,
+      turns: new Turns(surface),
+    });
+  } catch (error) {
+    throw asProblem(error);
+  }
+}
+
+/** Converts the errors that are specific to an import, and returns all others unchanged. */
+export function asProblem(error: unknown): unknown {
+  if (error instanceof RecordFileError) {
+    return new Problem(409, "INVALID_REQUEST", error.message.replace(/\.?$/, "."));
+  }
+  if (error instanceof ResumeError) {
+    return new Problem(409, "INVALID_REQUEST", `${error.message}.`, "resume");
+  }
+  if (error instanceof BodyAbortedError) {
+    return new Problem(error.status, "INVALID_REQUEST", error.message);
+  }
+  if (error instanceof RegistryError) {
+    const message = `The schema registry cannot be read: ${error.message}.`;
+    return new Problem(503, "BROKER_NOT_AVAILABLE", message);
+  }
+  return error;
+}
+
+function fileProblemOf(error: unknown): FileProblem | null {
+  if (!(error instanceof RecordFileError)) return null;
+  const { line, reason: message, options, cause } = error;
+  const encodings = cause instanceof TextEncodingError ? [...cause.candidates] : [];
+  return { line, message, options: parametersOf(options), encodings };
+}
+
+export function reportJson(report: Report, dryRun: boolean, error?: unknown): ImportReport {
+  const { written, bytesRead, records, tombstones, skipped, alreadyWritten, detected } = report;
+  return {
+    written,
+    refused: report.rejected,
+    problems: report.problems.map(({ line, ordinal, message, options }) => (
+      { line, record: ordinal, message, options: parametersOf(options) }
+    )),
+    dryRun,
+    bytesRead,
+    records,
+    tombstones,
+    skipped,
+    alreadyWritten,
+    warnings: report.warnings.map(({ code, line, message }) => ({
+      code,
+      message: line === null ? message : `Line ${line}: ${message}`,
+      remedy: null,
+      values: line === null ? {} : { line } as Record<string, number>,
+    })),
+    detected: detected && {
+      format: detected.format,
+      encoding: detected.encoding,
+      separator: detected.separator ?? null,
+      columns: detected.columns?.slice() ?? null,
+    },
+    unconfirmed: report.unconfirmedCount,
+    unconfirmedRanges: [...report.unconfirmed],
+    resume: report.resumeToken,
+    preview: [...report.preview],
+    fileProblem: fileProblemOf(error),
+  };
+}

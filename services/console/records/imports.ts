@@ -1,0 +1,163 @@
+/** The running and recent imports of a node, so that a client that lost its connection can learn the outcome. */
+import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { RecordImport } from "../../../client/record_files/import.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import type { ImportStatus } from "../api/transfers.ts";
+import { errorBody, Problem, toldProblem } from "../http/problem.ts";
+import { asProblem, reportJson } from "./import_records.ts";
+
+/** Dry runs are counted separately, so that long imports do not block previews. */
+export const RUNNING_MAX = 4;
+const RETAINED_MAX = 200;
+const RETAINED_PER_PRINCIPAL_MAX = 20;
+const RETENTION_MS = 24 * 60 * 60 * 1000;
+
+export interface ImportRun {
+  readonly id: string | undefined;
+  readonly asker: Asker;
+  readonly topic: string;
+  readonly dryRun: boolean;
+  /** A prefix may end before its first record. */
+  readonly isPrefix: boolean;
+  readonly job: RecordImport;
+}
+
+export interface ImportOutcome {
+  readonly status: ImportStatus;
+  readonly problem: Problem | null;
+}
+
+interface Running extends ImportRun {
+  readonly id: string;
+}
+
+interface Retained {
+  readonly asker: Asker;
+  readonly status: ImportStatus;
+  readonly endedMs: number;
+}
+
+function isSamePrincipal({ principal: a }: Asker, { principal: b }: Asker): boolean {
+  return a.type === b.type && a.name === b.name;
+}
+
+/** An API key that was created under the name of a revoked one is not the same caller. */
+function isOwner(owner: Asker, caller: Asker): boolean {
+  if (!isSamePrincipal(owner, caller)) return false;
+  return owner.principal.type !== "ApiKey" || (owner.revocation?.() ?? null) === null;
+}
+
+function runningStatus({ id, topic, dryRun, job }: Running): ImportStatus {
+  const report = { ...reportJson(job.report, dryRun), resume: job.checkpoint() };
+  return { id, topic, state: "running", error: null, ...report };
+}
+
+function requireRecords({ job: { report }, isPrefix }: Running): void {
+  if (report.records + report.skipped + report.alreadyWritten > 0) return;
+  if (isPrefix && report.rejected === 0) return;
+  const [first] = report.problems;
+  const message = first === undefined
+    ? "The request body contains no records."
+    : `Every record was rejected. Line ${first.line}: ${first.message.replace(/\.?$/, ".")}`;
+  throw new Problem(409, "INVALID_REQUEST", message);
+}
+
+function progressNote({ written, unconfirmed }: ImportStatus): string {
+  if (written + unconfirmed === 0) return "No records were written.";
+  return `Records written: ${written}, unconfirmed: ${unconfirmed}. To write the rest, send the ` +
+    "file again with the token in `resume` as the resume parameter.";
+}
+
+export class Imports {
+  private readonly running = new Set<Running>();
+  /** The oldest comes first. */
+  private retained: Retained[] = [];
+
+  constructor(private readonly surface: Surface) {}
+
+  /** Throws only if the import cannot start. */
+  async run(request: ImportRun, body: AsyncIterable<Uint8Array>): Promise<ImportOutcome> {
+    const run = { ...request, id: request.id ?? crypto.randomUUID() };
+    const { id, asker, topic, dryRun, job } = run;
+    this.admit(run);
+    const unwatch = this.surface.watchAccess(asker, null, (error) => job.stop(error));
+    let problem: Problem | null = null;
+    let cause: unknown;
+    try {
+      await job.run(body);
+      requireRecords(run);
+    } catch (error) {
+      cause = error;
+      problem = toldProblem(asProblem(error), this.surface.logger, "an import", { topic });
+    } finally {
+      unwatch();
+      this.running.delete(run);
+    }
+    const report = reportJson(job.report, dryRun, cause);
+    const status: ImportStatus = { id, topic, state: "completed", error: null, ...report };
+    if (problem !== null) {
+      const { error } = errorBody(problem);
+      if (!dryRun) error.message += ` ${progressNote(status)}`;
+      Object.assign(status, { state: "failed", error });
+    }
+    if (!dryRun || request.id !== undefined) this.retain(asker, status);
+    return { status, problem };
+  }
+
+  private admit(run: Running): void {
+    const { id, asker, dryRun } = run;
+    const running = [...this.running];
+    if (running.some((other) => other.id === id && isSamePrincipal(other.asker, asker))) {
+      const message = `The import ${id} is still running. Wait for it, or use another ID.`;
+      throw new Problem(409, "INVALID_REQUEST", message, "id");
+    }
+    if (running.filter((other) => other.dryRun === dryRun).length >= RUNNING_MAX) {
+      const message = `This node is already running ${RUNNING_MAX} imports. Retry later.`;
+      throw new Problem(429, "THROTTLING_QUOTA_EXCEEDED", message);
+    }
+    this.retained = this.retained
+      .filter((old) => old.status.id !== id || !isSamePrincipal(old.asker, asker));
+    this.running.add(run);
+  }
+
+  private retain(asker: Asker, status: ImportStatus): void {
+    const { retained } = this;
+    retained.push({ asker, status, endedMs: this.surface.clock.monotonic() });
+    const own = retained.filter((each) => isSamePrincipal(each.asker, asker));
+    if (own.length > RETAINED_PER_PRINCIPAL_MAX) retained.splice(retained.indexOf(own[0]), 1);
+    if (retained.length > RETAINED_MAX) retained.shift();
+  }
+
+  /** The caller's imports: the running ones, then the most recent. */
+  list(asker: Asker): ImportStatus[] {
+    const sinceMs = this.surface.clock.monotonic() - RETENTION_MS;
+    this.retained = this.retained.filter(({ endedMs }) => endedMs >= sinceMs);
+    const isOwn = (entry: Running | Retained) => isOwner(entry.asker, asker);
+    return [
+      ...[...this.running].filter(isOwn).map(runningStatus),
+      ...this.retained.filter(isOwn).map(({ status }) => status).reverse(),
+    ];
+  }
+
+  /** Throws RESOURCE_NOT_FOUND. */
+  find(id: string, asker: Asker): ImportStatus {
+    const found = this.list(asker).find((status) => status.id === id);
+    if (found !== undefined) return found;
+    const message = `Import ${id} not found. Only the node that received it knows it, for a day.`;
+    throw new KafkaError("RESOURCE_NOT_FOUND", message);
+  }
+
+  /** Stops the running imports while the node can still respond with their outcomes. */
+  close(): void {
+    const reason = new Problem(503, "BROKER_NOT_AVAILABLE", "The node is shutting down.");
+    for (const { job } of this.running) job.stop(reason);
+  }
+}
+
+const opened = new WeakMap<Surface, Imports>();
+
+export function importsOf(surface: Surface): Imports {
+  let imports = opened.get(surface);
+  if (imports === undefined) opened.set(surface, imports = new Imports(surface));
+  return imports;
+}

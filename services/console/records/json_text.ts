@@ -1,0 +1,51 @@
+/** Record data as JSON text. */
+import { parseExactJson } from "../../../lib/exact_json.ts";
+
+/** JSON is looked into up to this length, in bytes: parsing takes time for all others, too. */
+const JSON_BYTES_MAX = 1024 * 1024;
+
+const [QUOTE, BACKSLASH, COLON] = ['"', "\\", ":"].map((character) => character.charCodeAt(0));
+
+export function startsLikeJson(text: string): boolean {
+  return /^\s*[{[]/.test(text);
+}
+
+/** The object or array in a text, with exact numbers; undefined if there is none. */
+export function jsonOf(text: string): unknown {
+  if (!startsLikeJson(text) || text.length > JSON_BYTES_MAX) return undefined;
+  try {
+    return parseExactJson(text);
+  } catch (error) {
+    // Very deep nesting overflows the parser's stack.
+    if (error instanceof SyntaxError || error instanceof RangeError) return undefined;
+    throw error;
+  }
+}
+
+export function isValidJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch (error) {
+    if (error instanceof SyntaxError || error instanceof RangeError) return false;
+    throw error;
+  }
+}
+
+/** Whether the text is a JSON object or array. This is faster than `jsonOf`, which keeps numbers exact. */
+export function isJsonContainer(text: string): boolean {
+  return startsLikeJson(text) && text.length <= JSON_BYTES_MAX && isValidJson(text);
+}
+
+/** The number of object keys in valid JSON text, including duplicates. */
+export function countKeys(text: string): number {
+  let count = 0;
+  let isInString = false;
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
+    if (code === BACKSLASH) i++;
+    else if (code === QUOTE) isInString = !isInString;
+    else if (code === COLON && !isInString) count++;
+  }
+  return count;
+}

@@ -1,0 +1,83 @@
+import { createTopic, TestBroker } from "../../../broker/testing/test_broker.ts";
+import { Producer } from "../../../client/producer.ts";
+import { assert, assertEquals } from "../../../lib/assert.ts";
+import { type Clock, systemClock } from "../../../lib/clock.ts";
+import { RecordTail, type TailPiece } from "./record_tail.ts";
+import { storedBatches } from "./stored_records.ts";
+
+/** A node with the topic `orders`, to which `write` adds so many records. */
+async function start() {
+  const node = await TestBroker.start();
+  await createTopic(await node.connect(), "orders");
+  const client = node.broker.surface.ownClient("test");
+  const write = async (count: number) => {
+    const producer = new Producer(client, { topic: "orders" });
+    await producer.start();
+    for (let i = 0; i < count; i++) await producer.send({ timestamp: 1, value: new Uint8Array(1) });
+    await producer.flush();
+  };
+  const dispose = async () => {
+    client.close();
+    await node[Symbol.asyncDispose]();
+  };
+  return { client, write, [Symbol.asyncDispose]: dispose };
+}
+
+function offsetsIn({ fetched, offset }: TailPiece): number[] {
+  return [...storedBatches(fetched, offset)].flatMap(({ records }) =>
+    records.map((record) => record.offset)
+  );
+}
+
+/** Follows until an offset was read, at the pace of `rest`. */
+async function follow(
+  node: Awaited<ReturnType<typeof start>>,
+  last: number,
+  clock: Clock,
+  rest: (seen: number) => Promise<void>,
+) {
+  const seen: number[] = [];
+  let leftOut = 0;
+  const tail: RecordTail = new RecordTail({
+    client: node.client,
+    clock,
+    topic: "orders",
+    offsets: new Map([[0, 0]]),
+    async take(piece) {
+      seen.push(...offsetsIn(piece));
+      leftOut += piece.leftOut;
+      if (seen.at(-1) === last) tail.close();
+      await rest(seen.length);
+      return seen.at(-1)! + 1;
+    },
+  });
+  await tail.run();
+  return { seen, leftOut };
+}
+
+Deno.test("tail: whoever was at the end and is too slow goes on near it, and is told what he missed", async () => {
+  await using node = await start();
+  await node.write(1);
+  let late = 0;
+  const clock: Clock = { ...systemClock, monotonic: () => systemClock.monotonic() + late };
+  const { seen, leftOut } = await follow(node, 30_001, clock, async (count) => {
+    if (count === 1) await node.write(1); // He has seen the end once.
+    if (count !== 2) return;
+    await node.write(30_000);
+    late += 60_000;
+  });
+  assert(leftOut > 10_000, String(leftOut));
+  assertEquals(seen.length + leftOut, 30_002);
+});
+
+Deno.test("tail: who reads what is old misses nothing, however slow he is", async () => {
+  await using node = await start();
+  await node.write(30_000);
+  let late = 0;
+  const clock: Clock = { ...systemClock, monotonic: () => systemClock.monotonic() + late };
+  const { seen, leftOut } = await follow(node, 29_999, clock, () => {
+    late += 60_000;
+    return Promise.resolve();
+  });
+  assertEquals([seen.length, leftOut], [30_000, 0]);
+});

@@ -1,0 +1,165 @@
+/** Records of a topic as somebody sees them. */
+import { formatOriginal } from "../../../client/record_files/original.ts";
+import { type BatchView, NO_SEQUENCE } from "../../../protocol/records/batch.ts";
+import { compressionName } from "../../../protocol/records/compression/compression.ts";
+import { type Header, type MarkedPayload, markOf } from "../../registry/schemas/payload.ts";
+import {
+  contentJson,
+  type ContentOptions,
+  type Decoded,
+  type Format,
+  isLossy,
+  SHOWN_BYTES_MAX,
+} from "./content.ts";
+import { HIDDEN, type Masks } from "./masks.ts";
+import type { BatchJson, ContentJson, RecordJson, TimestampType } from "./record_json.ts";
+import type { StoredRecord } from "./stored_records.ts";
+
+/**
+ * Makes JSON of data that says which schema it was written with; null where that is not so. What is known already
+ * comes at once, the rest by a promise.
+ */
+export type DecodeBySchema = (
+  payload: MarkedPayload,
+  topic: string,
+  isKey: boolean,
+) => Decoded | null | Promise<Decoded | null>;
+
+/** A record with what schemas have made of its key and value, where they were written with one. */
+export interface DecodedRecord {
+  readonly record: StoredRecord;
+  readonly key: Decoded | null;
+  readonly value: Decoded | null;
+}
+
+export interface RecordViewOptions {
+  readonly topic: string;
+  readonly masks: Masks;
+  readonly decode?: DecodeBySchema | null;
+  readonly keyFormat?: Format;
+  readonly valueFormat?: Format;
+  /** Of each key and value; Infinity for all. */
+  readonly bytesMax?: number;
+  /** For exports: add the original bytes to keys and values whose text does not determine them. */
+  readonly withOriginal?: boolean;
+}
+
+const NO_TIMESTAMP = -1;
+
+const lenient = new TextDecoder();
+const keepingBom = new TextDecoder("utf-8", { ignoreBOM: true });
+
+function headerName(bytes: Uint8Array): Omit<RecordJson["headers"][number], "value"> {
+  const name = keepingBom.decode(bytes);
+  if (!isLossy(bytes, name)) return { name };
+  return { name, nameLossy: true, nameOriginal: formatOriginal(bytes, { text: name }) };
+}
+
+function named([name, value]: StoredRecord["headers"][number]): Header {
+  return [lenient.decode(name), value];
+}
+
+function markIn({ key, value, headers }: StoredRecord, isKey: boolean): MarkedPayload | null {
+  const bytes = isKey ? key : value;
+  return bytes && markOf(bytes, isKey, headers.length === 0 ? [] : headers.map(named));
+}
+
+/** The key or value as the caller may see it. `options.masks` must be those of the record. */
+export function partJson(
+  decoded: DecodedRecord,
+  part: "key" | "value",
+  options: ContentOptions,
+): ContentJson | null {
+  const { record } = decoded;
+  const isUndecodable = !options.masks.isEmpty && decoded[part] === null &&
+    markIn(record, part === "key") !== null;
+  const own = isUndecodable ? { ...options, namesSchema: true } : options;
+  return contentJson(record[part], decoded[part], own);
+}
+
+/** A header's value as the caller may see it. `options.masks` must be those of the record. */
+export function headerJson(
+  name: string,
+  value: Uint8Array | null,
+  options: ContentOptions,
+): ContentJson | null {
+  const shown = contentJson(value, null, options);
+  return options.masks.hidesHeader(name) ? hidden(shown) : shown;
+}
+
+function batchJson(batch: BatchView): BatchJson {
+  const { hasProducerId, baseSequence } = batch;
+  return {
+    baseOffset: String(batch.baseOffset),
+    records: batch.recordCount,
+    bytes: batch.size,
+    compression: compressionName(batch.compression),
+    leaderEpoch: batch.leaderEpoch,
+    producerId: hasProducerId ? String(batch.producerId) : null,
+    producerEpoch: hasProducerId ? batch.producerEpoch : null,
+    baseSequence: baseSequence === NO_SEQUENCE ? null : baseSequence,
+  };
+}
+
+function timestampType(batch: BatchView, timestamp: number): TimestampType {
+  if (timestamp === NO_TIMESTAMP) return "none";
+  return batch.isLogAppendTime ? "append" : "create";
+}
+
+export class RecordView {
+  constructor(private readonly options: RecordViewOptions) {}
+
+  private decoded(record: StoredRecord, isKey: boolean) {
+    const { decode, topic } = this.options;
+    if (!decode) return null;
+    const marked = markIn(record, isKey);
+    return marked && decode(marked, topic, isKey);
+  }
+
+  /** Looks into a record: at once where no schema has to be looked up. */
+  decode(record: StoredRecord): DecodedRecord | Promise<DecodedRecord> {
+    const key = this.decoded(record, true);
+    const value = record.control === null ? this.decoded(record, false) : null;
+    if (!(key instanceof Promise) && !(value instanceof Promise)) return { record, key, value };
+    return Promise.all([key, value]).then(([key, value]) => ({ record, key, value }));
+  }
+
+  /** The record in JSON, as `decode` has it. */
+  show(partition: number, record: StoredRecord): RecordJson | Promise<RecordJson> {
+    const decoded = this.decode(record);
+    return decoded instanceof Promise
+      ? decoded.then((decoded) => this.shown(partition, decoded))
+      : this.shown(partition, decoded);
+  }
+
+  shown(partition: number, decoded: DecodedRecord): RecordJson {
+    const { record } = decoded;
+    const { topic, keyFormat = "auto", valueFormat = "auto" } = this.options;
+    const { bytesMax = SHOWN_BYTES_MAX, withOriginal } = this.options;
+    const masks = this.options.masks.forRecord(record);
+    const { batch, timestamp } = record;
+    const type = timestampType(batch, timestamp);
+    return {
+      topic,
+      partition,
+      offset: String(record.offset),
+      timestamp: type === "none" ? null : String(timestamp),
+      timestampType: type,
+      key: partJson(decoded, "key", { format: keyFormat, bytesMax, masks, withOriginal }),
+      value: partJson(decoded, "value", { format: valueFormat, bytesMax, masks, withOriginal }),
+      headers: record.headers.map(([bytes, value]) => ({
+        ...headerName(bytes),
+        // A leading byte-order mark must not exempt a header from its mask.
+        value: headerJson(lenient.decode(bytes), value, { format: "auto", bytesMax, masks }),
+      })),
+      control: record.control,
+      transaction: record.transaction,
+      batch: batchJson(batch),
+    };
+  }
+}
+
+function hidden(content: ContentJson | null): ContentJson | null {
+  if (content === null) return null;
+  return { ...content, encoding: "text", data: HIDDEN, truncated: false, masked: true };
+}

@@ -1,0 +1,224 @@
+/**
+ * Sends the records of a dead-letter topic back to where they came from. A request does a part of it and tells
+ * where to go on. What is there at the beginning is all: records that fail again and come back are left alone.
+ */
+import { ReadDeniedError } from "../../../server/service_host.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { FAILURE_HEADERS, ORIGIN_HEADERS } from "../../../client/dead_letters.ts";
+import { Producer } from "../../../client/producer.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../../client/reader.ts";
+import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
+import type { RecordInput } from "../../../protocol/records/builder.ts";
+import type { ResendRequest, Resent } from "../api/transfers.ts";
+import { Problem, problemOf } from "../http/problem.ts";
+import type { Matcher } from "../search/matcher.ts";
+import { fetchStored } from "./fetch_stored.ts";
+import type { Masks } from "./masks.ts";
+import { headerJson, type RecordView } from "./record_view.ts";
+import { partitionsOf } from "./starts.ts";
+import { storedBatches, type StoredRecord } from "./stored_records.ts";
+import type { Turns } from "../../../lib/turns.ts";
+
+/** Of one request. */
+const RECORDS_MAX = 10_000;
+const BYTES_MAX = 64 * 1024 * 1024;
+const FETCH_BYTES = 1024 * 1024;
+const PROBLEMS_MAX = 100;
+
+/** Errors for which a record is left where it is, and the others go on. */
+const NOWHERE: readonly ErrorName[] = [
+  "UNKNOWN_TOPIC_OR_PARTITION",
+  "INVALID_TOPIC_EXCEPTION",
+  "TOPIC_AUTHORIZATION_FAILED",
+];
+
+export interface ResendOptions {
+  readonly client: ClusterClient;
+  readonly topic: string;
+  readonly request: ResendRequest;
+  readonly dryRun: boolean;
+  readonly masks: Masks;
+  readonly matcher: Matcher;
+  readonly view: RecordView;
+  readonly turns: Turns;
+}
+
+const lenient = new TextDecoder();
+
+type Offsets = Map<number, number>;
+
+const written = (offsets: Offsets) =>
+  Object.fromEntries(Array.from(offsets, ([partition, offset]) => [partition, String(offset)]));
+
+function unmaskedTarget(topic: string): string {
+  return `Cannot resend to ${topic}: it does not mask the same fields (takhin.mask.fields). ` +
+    "Choose a topic that does, or use a role that takhin.mask.exempt.role exempts.";
+}
+
+export class Resending {
+  private readonly producers = new Map<string, Producer | KafkaError>();
+  private readonly counts = new Map<string, number>();
+  private readonly delivered = new Map<string, number>();
+  private readonly places = new WeakMap<RecordInput, { partition: number; offset: string }>();
+  private readonly problems: { partition: number; offset: string; message: string }[] = [];
+  private refused = 0;
+  private records = 0;
+  private bytes = 0;
+
+  constructor(private readonly options: ResendOptions) {}
+
+  /** Throws `KafkaError`. */
+  async run(): Promise<Resent> {
+    const { client, topic, request, dryRun, masks } = this.options;
+    const partitions = await partitionsOf(client, topic);
+    if (request.to !== undefined && !masks.alsoApplyTo(request.to)) {
+      throw new ReadDeniedError(unmaskedTarget(request.to));
+    }
+    const given = (offsets: ResendRequest["from"], time: number) =>
+      offsets === undefined
+        ? listOffsets(client, topic, partitions, time)
+        : new Map(Object.entries(offsets).map(([key, at]) => [Number(key), Number(at)]));
+    const from = await given(request.from, EARLIEST);
+    const until = await given(request.until, LATEST);
+    try {
+      for (const partition of from.keys()) await this.resend(partition, from, until);
+      for (const producer of this.producers.values()) {
+        if (producer instanceof Producer) await producer.flush();
+      }
+    } catch (error) {
+      throw await this.withProgress(error);
+    }
+    const isDone = [...from].every(([partition, offset]) => offset >= (until.get(partition) ?? 0));
+    return {
+      dryRun,
+      warnings: [],
+      topics: Array.from(this.counts, ([topic, records]) => ({ topic, records })),
+      refused: this.refused,
+      problems: this.problems,
+      next: isDone ? null : { from: written(from), until: written(until) },
+    };
+  }
+
+  /** Adds what was written to an error, because repeating the request duplicates those records. */
+  private async withProgress(error: unknown): Promise<unknown> {
+    const problem = problemOf(error);
+    if (problem === null || this.options.dryRun || this.records === 0) return error;
+    for (const producer of this.producers.values()) {
+      if (producer instanceof Producer) await producer.settle();
+    }
+    const counts = Array.from(this.delivered, ([topic, count]) => `${count} to ${topic}`);
+    const message = `${problem.message} Records that this request has written: ` +
+      `${counts.join(", ") || "none"}, and possibly those of a batch that failed. ` +
+      "Repeating the request writes them again.";
+    return new Problem(problem.status, problem.errorName, message);
+  }
+
+  private get isFull(): boolean {
+    return this.records >= RECORDS_MAX || this.bytes >= BYTES_MAX;
+  }
+
+  /** Sends what a partition has, as far as there is room for it in one request. */
+  private async resend(partition: number, from: Offsets, until: Offsets): Promise<void> {
+    const { client, topic, matcher, view, turns } = this.options;
+    const end = until.get(partition) ?? 0;
+    for (let offset = from.get(partition)!; offset < end && !this.isFull;) {
+      const wanted = new Map([[partition, offset]]);
+      const limits = { maxWaitMs: 0, bytesMax: FETCH_BYTES, isolation: "committed" } as const;
+      const fetched = (await client.retrying(() => fetchStored(client, topic, wanted, limits)))
+        .get(partition)!;
+      if (fetched.bytes.length === 0) {
+        if (fetched.lastStableOffset < end) {
+          const message = "An open transaction holds back what comes from here on; " +
+            "send it back from this offset once that has ended";
+          this.refuse(partition, String(offset), message);
+        }
+        return void from.set(partition, end);
+      }
+      for (const batch of storedBatches(fetched, offset)) {
+        this.bytes += batch.bytes;
+        if (batch.unreadable !== null) {
+          this.refuse(partition, String(batch.unreadable.offset), batch.unreadable.reason);
+        }
+        for (const record of batch.records) {
+          if (record.offset >= end) break;
+          const isSent = record.transaction !== "aborted" &&
+            matcher.matches(await view.decode(record));
+          if (isSent) await this.send(partition, record);
+          await turns.next();
+        }
+        offset = Math.min(end, batch.nextOffset);
+        from.set(partition, offset);
+        if (offset >= end || this.isFull) break;
+      }
+    }
+  }
+
+  private refuse(partition: number, offset: string, message: string): void {
+    this.refused++;
+    if (this.problems.length < PROBLEMS_MAX) this.problems.push({ partition, offset, message });
+  }
+
+  private originOf({ headers }: StoredRecord, masks: Masks): string | null {
+    const { to, header } = this.options.request;
+    if (to !== undefined) return to;
+    const names = header === undefined ? ORIGIN_HEADERS : [header.toLowerCase()];
+    const found = headers.findLast(([name]) => names.includes(lenient.decode(name).toLowerCase()));
+    if (!found?.[1]) return null;
+    // The response quotes the topic, so a masked header must not be used as one.
+    const options = { format: "text", bytesMax: Infinity, masks } as const;
+    const shown = headerJson(lenient.decode(found[0]), found[1], options)!;
+    return shown.masked ? null : shown.data;
+  }
+
+  private async send(partition: number, record: StoredRecord): Promise<void> {
+    const { dryRun, request: { keepHeaders } } = this.options;
+    const place = { partition, offset: String(record.offset) };
+    const masks = this.options.masks.forRecord(record);
+    const origin = this.originOf(record, masks);
+    if (origin === null) {
+      const message = "No header says where it came from; name the header, or the topic";
+      return this.refuse(place.partition, place.offset, message);
+    }
+    if (!masks.alsoApplyTo(origin)) {
+      return this.refuse(place.partition, place.offset, unmaskedTarget(origin));
+    }
+    const producer = await this.producerFor(origin);
+    if (producer instanceof KafkaError) {
+      return this.refuse(place.partition, place.offset, `${origin}: ${producer.message}`);
+    }
+    this.records++;
+    this.counts.set(origin, (this.counts.get(origin) ?? 0) + 1);
+    if (dryRun) return;
+    const headers = keepHeaders
+      ? record.headers
+      : record.headers.filter(([name]) => !FAILURE_HEADERS.test(lenient.decode(name)));
+    const input = { key: record.key, value: record.value, headers, timestamp: record.timestamp };
+    this.places.set(input, place);
+    await producer.send(input);
+  }
+
+  /** The error where the topic cannot be written to. */
+  private async producerFor(topic: string): Promise<Producer | KafkaError> {
+    const known = this.producers.get(topic);
+    if (known !== undefined) return known;
+    const { client, dryRun } = this.options;
+    let producer: Producer | KafkaError;
+    try {
+      await client.topic(topic);
+      producer = new Producer(client, {
+        topic,
+        onRefused: (record, error) => {
+          const { partition, offset } = this.places.get(record)!;
+          this.counts.set(topic, this.counts.get(topic)! - 1);
+          this.refuse(partition, offset, `${topic}: ${error.message}`);
+        },
+      }, ({ count }) => this.delivered.set(topic, (this.delivered.get(topic) ?? 0) + count));
+      if (!dryRun) await producer.start();
+    } catch (error) {
+      if (!(error instanceof KafkaError) || !NOWHERE.includes(error.errorName)) throw error;
+      producer = error;
+    }
+    this.producers.set(topic, producer);
+    return producer;
+  }
+}

@@ -1,0 +1,49 @@
+/** Records of a topic as this node shows them to somebody. */
+import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { type Mask, masksForRole } from "../../../config/mask_fields.ts";
+import { renderData } from "../../registry/schemas/payload.ts";
+import { Masks } from "./masks.ts";
+import { type DecodeBySchema, RecordView, type RecordViewOptions } from "./record_view.ts";
+
+/** The rules that hold for somebody. */
+export function masksFor({ config }: Pick<Surface, "config">, { role }: Asker): readonly Mask[] {
+  return masksForRole(config, role);
+}
+
+/**
+ * The only client of a caller that can fetch masked topics. Its records may leave the node only through a
+ * `RecordView`, or into a topic with the same masks.
+ */
+export function maskingClientOf(surface: Surface, asker: Asker): ClusterClient {
+  return surface.clientOf(asker, { appliesMasks: true });
+}
+
+export type ViewOptions = Omit<RecordViewOptions, "topic" | "masks" | "decode">;
+
+/** What is hidden from somebody in a topic. */
+export function masksOf(surface: Pick<Surface, "config">, asker: Asker, topic: string): Masks {
+  return new Masks(masksFor(surface, asker), topic);
+}
+
+/** Reads what was written with a schema of the registry, which is loaded for the first such record. */
+function decoder(surface: Surface): DecodeBySchema {
+  return async ({ mark, data }, topic, isKey) => {
+    const { registryOf } = await import("../../registry/serdes.ts");
+    const schema = await registryOf(surface).schemaOf(mark, topic, isKey);
+    const rendered = schema && renderData(schema.parsed, data, { logicalTypes: true });
+    if (schema === null || rendered === null) return null;
+    const { id, type, subject, isAmbiguous } = schema;
+    return { ...rendered, id, type, subject, isAmbiguous };
+  };
+}
+
+export function viewOf(
+  surface: Surface,
+  asker: Asker,
+  topic: string,
+  options: ViewOptions = {},
+): RecordView {
+  const [masks, decode] = [masksOf(surface, asker, topic), decoder(surface)];
+  return new RecordView({ ...options, topic, masks, decode });
+}

@@ -1,0 +1,103 @@
+import { parseMask } from "../../../config/mask_fields.ts";
+import { assertEquals, assertThrows } from "../../../lib/assert.ts";
+import { BatchView } from "../../../protocol/records/batch.ts";
+import { buildBatch } from "../../../protocol/records/builder.ts";
+import { Masks } from "../records/masks.ts";
+import type { StoredRecord } from "../records/stored_records.ts";
+import { ConditionError, parseCondition } from "./conditions.ts";
+import { type Filter, Matcher } from "./matcher.ts";
+
+const encode = (text: string) => new TextEncoder().encode(text);
+const batch = new BatchView(buildBatch([{ timestamp: 1 }]));
+
+function record(value: string | Uint8Array | null, rest: Partial<StoredRecord> = {}): StoredRecord {
+  const bytes = typeof value === "string" ? encode(value) : value;
+  const plain = { offset: 0, timestamp: 1, key: null, headers: [], control: null };
+  return { ...plain, value: bytes, transaction: null, batch, ...rest };
+}
+
+function matches(filter: Filter, found: StoredRecord, ...masks: string[]): boolean {
+  const matcher = new Matcher(filter, new Masks(masks.map(parseMask), "orders"));
+  return matcher.matches({ record: found, key: null, value: null });
+}
+
+Deno.test("conditions on fields compare numbers exactly, and texts by their characters", () => {
+  const order = record(
+    '{"id":9007199254740993,"price":12.50,"state":"paid","tags":["new",7],"items":[{"n":1},{"n":5}]}',
+  );
+  const cases: [string, boolean][] = [
+    ["$.id == 9007199254740993", true],
+    ["$.id == 9007199254740992", false],
+    ["$.id > 9007199254740992", true],
+    ["$.price == 12.5", true],
+    ["$.price<=12.49", false],
+    ['$.state == "paid"', true],
+    ["$.state == paid", true],
+    ["$['state'] contains ai", true],
+    ["$.state == 1", false],
+    ["$.tags contains 7", true],
+    ["$.tags[1] == 7", true],
+    ["$.items.n == 5", true],
+    ["$.items[0].n == 5", false],
+    ["$.items[*].n >= 5", true],
+    ["$.gone exists", false],
+    ["$.tags", true],
+    ["$.gone != 1", true],
+    ["$.state != paid", false],
+  ];
+  for (const [condition, expected] of cases) {
+    assertEquals([condition, matches({ fields: [condition] }, order)], [condition, expected]);
+  }
+  assertEquals(matches({ fields: ["$.id"] }, record("no JSON")), false);
+});
+
+Deno.test("a condition that is none is refused with the reason", () => {
+  for (const text of ["id == 3", "$.a ~ 3", "$.a ==", "$.a == two words", "$.a exists 3"]) {
+    assertThrows(() => parseCondition(text), ConditionError);
+  }
+});
+
+Deno.test("text is found in keys, values and headers, in bytes that are no text, too", () => {
+  assertEquals(
+    matches({ text: "c-17" }, record(new Uint8Array([0xff, ...encode("c-17"), 0]))),
+    true,
+  );
+  assertEquals(matches({ text: "c-17" }, record("x", { key: encode("c-17") })), true);
+  assertEquals(
+    matches({ text: "c-17" }, record("x", { headers: [[encode("id"), encode("c-17")]] })),
+    true,
+  );
+  assertEquals(matches({ text: "É" }, record("é")), false);
+  assertEquals(matches({ text: "É", ignoreCase: true }, record("é")), true);
+});
+
+Deno.test("keys are found as they are shown, tombstones and headers by what they are", () => {
+  assertEquals(matches({ key: "c-1" }, record("x", { key: encode("c-17") })), false);
+  assertEquals(matches({ key: "c-17" }, record("x", { key: encode("c-17") })), true);
+  assertEquals(
+    matches({ key: "00000007" }, record("x", { key: new Uint8Array([0, 0, 0, 7]) })),
+    true,
+  );
+  assertEquals(matches({ key: "" }, record("x")), false);
+  assertEquals([
+    matches({ tombstones: true }, record(null)),
+    matches({ tombstones: false }, record(null)),
+  ], [true, false]);
+  const traced = record("x", {
+    headers: [[encode("trace"), encode("a")], [encode("trace"), encode("b")]],
+  });
+  assertEquals(matches({ headers: [{ name: "trace", value: "b" }] }, traced), true);
+  assertEquals(matches({ headers: [{ name: "trace", value: "c" }] }, traced), false);
+  assertEquals(matches({ headers: [{ name: "trace" }, { name: "span" }] }, traced), false);
+  assertEquals(matches({}, record("x", { control: "COMMIT" })), false);
+});
+
+Deno.test("nobody finds what is hidden from him", () => {
+  const hidden = record('{"id":1,"email":"a@b.c"}', {
+    headers: [[encode("email"), encode("a@b.c")]],
+  });
+  assertEquals(matches({ text: "a@b.c" }, hidden, "email"), false);
+  assertEquals(matches({ fields: ['$.email == "a@b.c"'] }, hidden, "email"), false);
+  assertEquals(matches({ headers: [{ name: "email", value: "a@b.c" }] }, hidden, "email"), false);
+  assertEquals(matches({ fields: ["$.id == 1"] }, hidden, "email"), true);
+});

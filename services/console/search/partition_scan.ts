@@ -1,0 +1,213 @@
+/** The way of a search through one partition: piece by piece, from either end. */
+import type { ClusterClient } from "../../../client/cluster.ts";
+import type { FetchedBatches } from "../../../client/fetch.ts";
+import { EARLIEST, LATEST, listOffset, listOffsets } from "../../../client/reader.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import { BatchView } from "../../../protocol/records/batch.ts";
+import type { Unreadable } from "../api/records.ts";
+import { fetchExisting, unreadableError } from "../records/complete_read.ts";
+import { fetchStored } from "../records/fetch_stored.ts";
+import type { Found, Piece, PieceResult, SearchSpec } from "./piece.ts";
+
+/** A piece has about so many bytes: what it takes to fetch one holds up others. */
+const PIECE_BYTES = 512 * 1024;
+/** Of what is searched backward at a time: with some room, since it is only known how large records were. */
+const WINDOW_BYTES = 400 * 1024;
+
+/** A window that turns out to be so many times too large is given up for a smaller one. */
+const WINDOWS_MAX = 4;
+
+/** What is assumed of a record until some were seen, in bytes. */
+const RECORD_BYTES = 200;
+
+export interface PartitionRange {
+  readonly partition: number;
+  /** Offsets that are searched, `to` not included. */
+  readonly from: number;
+  readonly to: number;
+  /** Of an offset, as far as it is known; null where it is not. */
+  readonly bytesPerOffset: number | null;
+  /** Whether `to` was the end of the partition. */
+  readonly reachesEnd: boolean;
+}
+
+/** Searches a piece, with whatever schemas it takes. */
+export type SearchPiece = (piece: Omit<Piece, "schemas">) => Promise<PieceResult>;
+
+export interface ScanContext {
+  readonly client: ClusterClient;
+  readonly spec: SearchSpec;
+  readonly search: SearchPiece;
+}
+
+/** What a step has brought. */
+export interface Step {
+  readonly bytes: number;
+  readonly records: number;
+  readonly unreadable: readonly Unreadable[];
+}
+
+const NOTHING: Step = { bytes: 0, records: 0, unreadable: [] };
+
+export class PartitionScan {
+  /** Matches that have not been taken, in the order in which they were looked for. */
+  readonly found: Found[] = [];
+  /** All up to this time is searched, as far as the partition is in order. */
+  reachedTime: number;
+  private from: number;
+  private to: number;
+  private searchedBytes = 0;
+  private searchedOffsets = 0;
+  /** Whether compacted offsets were found since `to` was set. */
+  private hasGaps = false;
+
+  constructor(
+    private readonly context: ScanContext,
+    private readonly range: PartitionRange,
+    private readonly isBackward: boolean,
+    private readonly charactersMax: number,
+  ) {
+    ({ from: this.from, to: this.to } = range);
+    this.reachedTime = isBackward ? Infinity : -Infinity;
+  }
+
+  get isDone(): boolean {
+    return this.from >= this.to;
+  }
+
+  get bytesLeft(): number {
+    return Math.round((this.to - this.from) * this.bytesPerOffset);
+  }
+
+  private get bytesPerOffset(): number {
+    if (this.searchedOffsets > 0) return this.searchedBytes / this.searchedOffsets;
+    return this.range.bytesPerOffset ?? RECORD_BYTES;
+  }
+
+  /** Searches the next piece for so many matches at most. Throws `KafkaError`. */
+  async step(matchesMax: number): Promise<Step> {
+    const before = this.to - this.from;
+    const step = this.isBackward ? await this.backward(matchesMax) : await this.forward(matchesMax);
+    this.searchedBytes += step.bytes;
+    this.searchedOffsets += before - (this.to - this.from);
+    if (this.isDone && this.hasGaps) await this.extendPastCompaction();
+    return step;
+  }
+
+  /**
+   * Compaction may have removed a record in favor of one that was written after the export started. Stopping
+   * at the original end would then lose the key. This ends as soon as a pass finds only uncompacted offsets.
+   */
+  private async extendPastCompaction(): Promise<void> {
+    const { client, spec } = this.context;
+    const { partition, reachesEnd } = this.range;
+    if (spec.export === undefined || !reachesEnd) return;
+    const ends = await listOffsets(client, spec.topic, [partition], LATEST, spec.filter.isolation);
+    this.to = Math.max(this.to, ends.get(partition)!);
+    this.hasGaps = false;
+  }
+
+  private async forward(matchesMax: number): Promise<Step> {
+    const result = await this.look(this.from, "first", matchesMax);
+    if (result === null) {
+      this.from = this.to;
+      return NOTHING;
+    }
+    this.from = result.to;
+    this.hasGaps ||= result.hasGaps;
+    this.found.push(...result.found);
+    this.reachedTime = Math.max(this.reachedTime, result.lastTime);
+    return result;
+  }
+
+  /** Offsets are all that can be asked for, so it takes as many as a piece is likely to have. */
+  private async backward(matchesMax: number): Promise<Step> {
+    const count = Math.max(1, Math.floor(WINDOW_BYTES / Math.max(1, this.bytesPerOffset)));
+    const start = Math.max(this.from, this.to - count);
+    let found: Found[] = [];
+    let edge = start;
+    let [bytes, records, firstTime] = [0, 0, Infinity];
+    const unreadable: Unreadable[] = [];
+    for (let at = start; at < this.to;) {
+      // What comes with the first records anyhow is searched as well.
+      const lowest = at === start ? this.from : at;
+      const result = await this.look(at, "last", matchesMax, lowest);
+      if (result === null) break;
+      bytes += result.bytes;
+      records += result.records;
+      unreadable.push(...result.unreadable);
+      found.push(...result.found);
+      if (result.from !== at) edge = result.from;
+      firstTime = Math.min(firstTime, result.firstTime);
+      const offsets = result.to - Math.min(at, result.from);
+      at = result.to;
+      const fitting = Math.max(1, Math.floor(WINDOW_BYTES * offsets / Math.max(1, result.bytes)));
+      if (this.to - at <= WINDOWS_MAX * fitting) continue;
+      // Records are larger here than those behind them: what is far from the end is left for later.
+      at = edge = this.to - fitting;
+      found = [];
+      bytes = records = unreadable.length = 0;
+      firstTime = Infinity;
+    }
+    if (found.length > matchesMax) edge = Math.max(edge, found.at(-matchesMax - 1)!.offset + 1);
+    // What lies before the edge had too many matches: it is searched again.
+    found = found.filter(({ offset }) => offset >= edge).reverse();
+    this.found.push(...found);
+    this.to = edge;
+    if (edge > start && found.length > 0) firstTime = found.at(-1)!.timestamp;
+    this.reachedTime = Math.min(this.reachedTime, firstTime);
+    return { bytes, records, unreadable };
+  }
+
+  /**
+   * Searches from an offset on, or from where its batch begins, but not below `lowest`. Null where there is
+   * nothing any more.
+   */
+  private async look(
+    offset: number,
+    keep: Piece["keep"],
+    matchesMax: number,
+    lowest = offset,
+  ): Promise<PieceResult | null> {
+    const { spec, search } = this.context;
+    const { charactersMax, to, range: { partition } } = this;
+    let fetched: FetchedBatches;
+    try {
+      fetched = await this.fetch(offset);
+    } catch (error) {
+      if (spec.export !== undefined) throw error;
+      if (!(error instanceof KafkaError) || error.errorName !== "OFFSET_OUT_OF_RANGE") throw error;
+      // Records were deleted since it began.
+      const begin = await listOffset(this.context.client, spec.topic, partition, EARLIEST);
+      this.from = Math.max(this.from, Math.min(to, begin));
+      if (begin <= offset || begin >= to) return null;
+      return await this.look(begin, keep, matchesMax);
+    }
+    if (fetched.bytes.length === 0) return null;
+    const from = Math.max(lowest, Math.min(offset, new BatchView(fetched.bytes).baseOffset));
+    const limits = { keep, matchesMax, charactersMax };
+    const result = await search({ spec, partition, fetched, from, to, ...limits });
+    if (spec.export !== undefined) {
+      const reason = "The batch is incomplete or has invalid offsets";
+      const stalled = result.to > offset ? undefined : { offset, lastOffset: to - 1, reason };
+      const unreadable = result.unreadable[0] ?? stalled;
+      if (unreadable !== undefined) throw unreadableError(spec.topic, partition, unreadable);
+    }
+    return result.to > offset ? result : null;
+  }
+
+  private fetch(from: number): Promise<FetchedBatches> {
+    const { client, spec } = this.context;
+    const { topic, filter: { isolation } } = spec;
+    const { partition } = this.range;
+    const options = { isolation, maxWaitMs: 0, bytesMax: PIECE_BYTES };
+    if (spec.export !== undefined) {
+      const { topicId } = spec.export;
+      return fetchExisting(client, { topic, topicId, partition, offset: from }, options);
+    }
+    return client.retrying(async () => {
+      const answer = await fetchStored(client, topic, new Map([[partition, from]]), options);
+      return answer.get(partition)!;
+    });
+  }
+}

@@ -1,0 +1,190 @@
+/**
+ * Looks through one piece of a partition: decompresses, parses and matches. It is done in a worker, so what goes
+ * in and out is plain data, and what is found is text already.
+ */
+import type { FetchedBatches } from "../../../client/fetch.ts";
+import { EXPORT_WRITERS, type ExportFormat } from "../../../client/record_files/write.ts";
+import type { Mask } from "../../../config/mask_fields.ts";
+import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../../protocol/records/read.ts";
+import type { RecordFilter } from "../api/searches.ts";
+import type { Unreadable } from "../api/records.ts";
+import { type Format, SHOWN_BYTES_MAX } from "../records/content.ts";
+import { Masks } from "../records/masks.ts";
+import { RecordView } from "../records/record_view.ts";
+import { storedBatches, type StoredRecord, type Wanted } from "../records/stored_records.ts";
+import { Matcher } from "./matcher.ts";
+import {
+  mayBeMarked,
+  type PortableSchema,
+  type SchemaNeed,
+  schemaReader,
+} from "./portable_schemas.ts";
+
+/** What is searched for, and how it is to be told. */
+export interface SearchSpec {
+  readonly topic: string;
+  readonly filter: RecordFilter;
+  /** Milliseconds since 1970; records of `toTime` itself are not wanted. */
+  readonly fromTime: number;
+  readonly toTime: number;
+  readonly masks: readonly Mask[];
+  readonly keyFormat: Format;
+  readonly valueFormat: Format;
+  /** Set for an export, which neither truncates nor skips a record. */
+  readonly export?: {
+    readonly format: ExportFormat;
+    /** The topic's ID when the export started. */
+    readonly topicId: string;
+  };
+}
+
+export interface Piece {
+  readonly spec: SearchSpec;
+  readonly schemas: readonly PortableSchema[];
+  readonly partition: number;
+  readonly fetched: FetchedBatches;
+  /** Offsets that are to be searched, `to` not included. */
+  readonly from: number;
+  readonly to: number;
+  /** Which matches are told where there are too many for one answer. */
+  readonly keep: "first" | "last";
+  readonly matchesMax: number;
+  readonly charactersMax: number;
+}
+
+export interface Found {
+  readonly offset: number;
+  readonly timestamp: number;
+  /** The record, as JSON or a line of CSV. */
+  readonly text: string;
+}
+
+export interface PieceResult {
+  /** In the order of their offsets. */
+  readonly found: readonly Found[];
+  /** What has been searched; the rest of the piece had too many matches. */
+  readonly from: number;
+  readonly to: number;
+  readonly bytes: number;
+  readonly records: number;
+  /** Of the records that were searched; Infinity and -Infinity where there were none. */
+  readonly firstTime: number;
+  readonly lastTime: number;
+  readonly unreadable: readonly Unreadable[];
+  /** Whether compaction has removed some of the offsets that were searched. */
+  readonly hasGaps: boolean;
+  /** Where this is not empty, the piece is to be searched again with these schemas. */
+  readonly needed: readonly SchemaNeed[];
+}
+
+/** Keeps as many matches as there may be, from one end on. */
+class Matches {
+  found: Found[] = [];
+  private characters = 0;
+  /** The offset behind the last one that was dropped, or in front of the first. */
+  edge: number | null = null;
+
+  constructor(private readonly piece: Piece) {}
+
+  get isFull(): boolean {
+    const { matchesMax, charactersMax } = this.piece;
+    return this.found.length >= matchesMax || this.characters >= charactersMax;
+  }
+
+  add(each: Found): void {
+    this.found.push(each);
+    this.characters += each.text.length;
+    if (this.piece.keep === "first") return;
+    const { matchesMax, charactersMax } = this.piece;
+    while (
+      this.found.length > matchesMax ||
+      (this.found.length > 1 && this.characters > charactersMax)
+    ) {
+      const dropped = this.found.shift()!;
+      this.characters -= dropped.text.length;
+      this.edge = dropped.offset + 1;
+    }
+  }
+}
+
+function wantedBy({ fromTime, toTime }: SearchSpec, matcher: Matcher): Wanted {
+  return {
+    batch: (batch) =>
+      !batch.isControl && batch.maxTimestamp >= fromTime &&
+      !(batch.isLogAppendTime && batch.maxTimestamp >= toTime),
+    data: (data, batch) => matcher.mayBeIn(data) || mayBeMarked(data, batch),
+  };
+}
+
+function isInTime({ timestamp }: StoredRecord, { fromTime, toTime }: SearchSpec): boolean {
+  return timestamp >= fromTime && timestamp < toTime;
+}
+
+export async function searchPiece(piece: Piece): Promise<PieceResult> {
+  const { decode, needed } = await schemaReader(piece.schemas);
+  const { spec, partition, fetched, from, to, keep } = piece;
+  const { topic, filter } = spec;
+  const masks = new Masks(spec.masks, topic);
+  const matcher = new Matcher(filter, masks);
+  const isExport = spec.export !== undefined;
+  const writer = EXPORT_WRITERS[spec.export?.format ?? "jsonl"];
+  const view = new RecordView({
+    topic,
+    masks,
+    keyFormat: spec.keyFormat,
+    valueFormat: spec.valueFormat,
+    bytesMax: isExport ? Infinity : SHOWN_BYTES_MAX,
+    withOriginal: isExport,
+    decode,
+  });
+  const matches = new Matches(piece);
+  const unreadable: Unreadable[] = [];
+  let [bytes, records, next, firstTime, lastTime] = [0, 0, from, Infinity, -Infinity];
+  let hasGaps = false;
+  const result = (to: number): PieceResult => ({
+    found: matches.found,
+    from: matches.edge ?? from,
+    to,
+    bytes,
+    records,
+    firstTime,
+    lastTime,
+    unreadable,
+    hasGaps,
+    needed: [...needed.values()],
+  });
+  const batchBytesMax = isExport ? MAX_DECOMPRESSED_BATCH_BYTES : undefined;
+  for (const batch of storedBatches(fetched, from, wantedBy(spec, matcher), batchBytesMax)) {
+    hasGaps ||= batch.hasGaps || batch.nextOffset - batch.recordCount > next;
+    bytes += batch.bytes;
+    records += batch.recordCount;
+    if (batch.firstTime < firstTime) firstTime = batch.firstTime;
+    if (batch.unreadable !== null && batch.unreadable.offset < to) {
+      const { offset, lastOffset, reason } = batch.unreadable;
+      unreadable.push({
+        partition,
+        offset: String(offset),
+        lastOffset: String(lastOffset),
+        reason,
+      });
+    }
+    for (const record of batch.records) {
+      if (record.offset >= to) break;
+      if (!isInTime(record, spec)) continue;
+      const isDecided = record.transaction === null || record.transaction === "committed";
+      if (filter.isolation === "committed" && !isDecided) continue;
+      const decoded = view.decode(record);
+      if (decoded instanceof Promise || !matcher.matches(decoded)) continue;
+      const text = writer.format(view.shown(partition, decoded));
+      matches.add({ offset: record.offset, timestamp: record.timestamp, text });
+      if (keep === "first" && matches.isFull) {
+        lastTime = Math.max(lastTime, record.timestamp);
+        return result(record.offset + 1);
+      }
+    }
+    if (batch.lastTime > lastTime) lastTime = batch.lastTime;
+    next = Math.min(to, batch.nextOffset);
+    if (next === to) break;
+  }
+  return result(next);
+}

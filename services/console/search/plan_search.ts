@@ -1,0 +1,44 @@
+/** Plans a search from its request, and from the masks and partition sizes that this node knows. */
+import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { SearchRequest } from "../api/searches.ts";
+import { masksFor } from "../records/view_of.ts";
+import { sizeOf } from "../state/topics/log_sizes.ts";
+import { stateOf } from "../state/cluster_state.ts";
+import { parseCondition } from "./conditions.ts";
+import type { SearchSpec } from "./piece.ts";
+import type { PartitionSize } from "./ranges.ts";
+
+export type PlannedSearch = Omit<SearchRequest, "limit">;
+
+/** Throws `ConditionError`. */
+export function specOf(
+  surface: Pick<Surface, "config">,
+  asker: Asker,
+  topic: string,
+  { partitions: _, from = -Infinity, to = Infinity, order: __, keyAs, valueAs, ...filter }:
+    PlannedSearch,
+): SearchSpec {
+  filter.fields?.forEach(parseCondition);
+  return {
+    topic,
+    filter,
+    fromTime: from,
+    toTime: to,
+    masks: masksFor(surface, asker),
+    keyFormat: keyAs ?? "auto",
+    valueFormat: valueAs ?? "auto",
+  };
+}
+
+/** What a partition takes where its leader has it, in bytes; null where that is not known. */
+export async function sizesOf(
+  surface: Surface,
+  topic: string,
+): Promise<PartitionSize> {
+  const sizes = await stateOf(surface).sizes.get();
+  const partitions = surface.topics.get(topic)?.partitions ?? [];
+  return (partition) => {
+    const leader = partitions[partition]?.leader;
+    return leader === undefined ? null : sizeOf(sizes, leader, topic, partition);
+  };
+}

@@ -1,0 +1,51 @@
+/** The offsets of each partition that a search or an export has to read. */
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../../client/reader.ts";
+import type { SearchRequest } from "../api/searches.ts";
+import { offsetsAt, partitionsOf } from "../records/starts.ts";
+import type { PartitionRange } from "./partition_scan.ts";
+
+/**
+ * Producers set timestamps, so a record can follow newer ones by an unbounded delay. A search finds records that are
+ * late by up to this time, and all late records of a partition whose remainder is no larger.
+ */
+const LATE_MS = 5 * 60 * 1000;
+const REST_BYTES = 64 * 1024 * 1024;
+
+export type RangeRequest = Pick<SearchRequest, "partitions" | "from" | "to" | "isolation">;
+
+/** The size of a partition in bytes, or null if it is unknown. */
+export type PartitionSize = (partition: number) => number | null;
+
+/** Without `sizeOf`, ranges extend to the end, so that no late record is missed. Throws `KafkaError`. */
+export async function rangesOf(
+  client: ClusterClient,
+  topic: string,
+  { partitions: given, from, to, isolation }: RangeRequest,
+  sizeOf: PartitionSize | null,
+): Promise<PartitionRange[]> {
+  const partitions = await partitionsOf(client, topic, given);
+  const [begins, ends] = await Promise.all([
+    listOffsets(client, topic, partitions, EARLIEST),
+    listOffsets(client, topic, partitions, LATEST, isolation),
+  ]);
+  const starts = from === undefined ? begins : await offsetsAt(client, topic, partitions, from);
+  const [stops, lateStops] = to === undefined || sizeOf === null ? [ends, ends] : await Promise.all(
+    [to, to + LATE_MS].map((time) => offsetsAt(client, topic, partitions, time)),
+  );
+  return partitions.map((partition) => {
+    const [begin, end] = [begins.get(partition)!, ends.get(partition)!];
+    const size = sizeOf?.(partition);
+    const bytesPerOffset = !size || end === begin ? null : size / (end - begin);
+    const restBytes = (end - stops.get(partition)!) * (bytesPerOffset ?? Infinity);
+    const readsRest = sizeOf === null || restBytes <= REST_BYTES;
+    const stop = readsRest ? end : Math.min(end, lateStops.get(partition)!);
+    return {
+      partition,
+      from: starts.get(partition)!,
+      to: stop,
+      reachesEnd: stop === end,
+      bytesPerOffset,
+    };
+  });
+}

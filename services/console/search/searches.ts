@@ -1,0 +1,140 @@
+/** The searches of a node: two at work at a time, the others wait their turn. */
+import type { Asker, Surface } from "../../../server/service_host.ts";
+import { every, type Timer } from "../../../lib/clock.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import { MATCHES_LIMIT, type SearchRequest } from "../api/searches.ts";
+import { toldProblem } from "../http/problem.ts";
+import { openScan } from "./open_scan.ts";
+import { SearchInWorker } from "./search_in_worker.ts";
+import { SearchJob } from "./search_job.ts";
+
+/** At work at the same time. */
+const RUNNING_MAX = 2;
+/** Remembered, with what they have found. */
+const SEARCHES_MAX = 16;
+/** How long somebody may come back to one, in milliseconds. */
+const KEPT_MS = 10 * 60 * 1000;
+const SWEEP_MS = 30_000;
+
+interface Owned {
+  readonly job: SearchJob;
+  readonly asker: Asker;
+  readonly request: SearchRequest;
+  /** Stops watching the caller's credential. */
+  readonly unwatch: () => void;
+}
+
+export class Searches {
+  readonly worker: SearchInWorker;
+  private readonly searches = new Map<string, Owned>();
+  private readonly waiting: SearchJob[] = [];
+  private running = 0;
+  private sweep: Timer | null = null;
+
+  constructor(private readonly surface: Surface) {
+    this.worker = new SearchInWorker(surface.clock);
+  }
+
+  /** Begins a search. Throws `KafkaError` and `ConditionError`. */
+  async begin(asker: Asker, topic: string, request: SearchRequest): Promise<SearchJob> {
+    this.makeRoom();
+    const { surface, worker } = this;
+    const { limit: matchesMax = MATCHES_LIMIT, ...planned } = request;
+    const options = { surface, asker, worker, order: "newest" } as const;
+    const { scan, client } = await openScan(topic, planned, options);
+    const { clock } = surface;
+    const id = crypto.randomUUID();
+    const describe = (error: unknown) => toldProblem(error, surface.logger, "a search").message;
+    const job = new SearchJob({ id, topic, scan, client, clock, matchesMax, describe });
+    const unwatch = surface.watchAccess(asker, null, () => this.remove(job));
+    this.searches.set(id, { job, asker, request, unwatch });
+    this.sweep ??= every(clock, SWEEP_MS, () => this.forgetOld());
+    this.enqueue(job);
+    return job;
+  }
+
+  /** Somebody's own search, and what it was begun with. Throws RESOURCE_NOT_FOUND, or if READ was revoked. */
+  find(id: string, asker: Asker): Owned {
+    const found = this.searches.get(id);
+    if (found !== undefined && isSame(found.asker, asker)) {
+      this.surface.requireAccess(asker, found.job.topic);
+      return found;
+    }
+    const message = "There is no such search, or it was forgotten; begin it anew.";
+    throw new KafkaError("RESOURCE_NOT_FOUND", message);
+  }
+
+  /** Has a search that paused go on. */
+  resume(job: SearchJob): void {
+    if (job.isAtRest) this.enqueue(job);
+  }
+
+  remove({ id }: SearchJob): void {
+    const owned = this.searches.get(id);
+    owned?.unwatch();
+    owned?.job.stop();
+    this.searches.delete(id);
+    if (this.searches.size > 0) return;
+    this.sweep?.cancel();
+    this.sweep = null;
+  }
+
+  private enqueue(job: SearchJob): void {
+    job.wait();
+    this.waiting.push(job);
+    this.runNext();
+  }
+
+  private runNext(): void {
+    if (this.running >= RUNNING_MAX) return;
+    const next = this.waiting.shift();
+    if (next === undefined) return;
+    this.running++;
+    next.run().finally(() => {
+      this.running--;
+      this.runNext();
+    });
+  }
+
+  /** Throws THROTTLING_QUOTA_EXCEEDED where too many are at work. */
+  private makeRoom(): void {
+    if (this.searches.size < SEARCHES_MAX) return;
+    const [oldest] = [...this.searches.values()]
+      .filter(({ job }) => job.isAtRest)
+      .sort((a, b) => b.job.unwatchedMs - a.job.unwatchedMs);
+    if (oldest === undefined) {
+      throw new KafkaError("THROTTLING_QUOTA_EXCEEDED", `${SEARCHES_MAX} searches are under way`);
+    }
+    this.remove(oldest.job);
+  }
+
+  private forgetOld(): void {
+    for (const { job } of [...this.searches.values()]) {
+      if (job.isAtRest && job.unwatchedMs > KEPT_MS) this.remove(job);
+    }
+  }
+
+  close(): void {
+    for (const { job } of [...this.searches.values()]) this.remove(job);
+    this.worker.close();
+  }
+}
+
+const opened = new WeakMap<Surface, Searches>();
+
+export function searchesOf(surface: Surface): Searches {
+  let searches = opened.get(surface);
+  if (searches === undefined) opened.set(surface, searches = new Searches(surface));
+  return searches;
+}
+
+/** The console ends. */
+export function closeSearches(surface: Surface): void {
+  opened.get(surface)?.close();
+  opened.delete(surface);
+}
+
+function isSame(a: Asker, b: Asker): boolean {
+  return a.role === b.role && a.principal.type === b.principal.type &&
+    a.principal.name === b.principal.name;
+}

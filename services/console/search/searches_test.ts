@@ -1,0 +1,141 @@
+import { createTopic } from "../../../broker/testing/test_broker.ts";
+import { Producer } from "../../../client/producer.ts";
+import { assert, assertEquals } from "../../../lib/assert.ts";
+import { pause, systemClock } from "../../../lib/clock.ts";
+import type { RecordInput } from "../../../protocol/records/builder.ts";
+import { registryOf } from "../../registry/serdes.ts";
+import { Search, type SearchRequest } from "../api/searches.ts";
+import { ConsoleNode } from "../http/testing/console_node.ts";
+
+const encode = (text: string) => new TextEncoder().encode(text);
+
+async function start(partitions: number, configs: Record<string, string> = {}) {
+  const api = await ConsoleNode.start(configs);
+  await createTopic(await api.node.connect(), "orders", { partitions });
+  return api;
+}
+
+type Written = Partial<RecordInput> & { readonly text?: string; readonly partition?: number };
+
+async function produce(api: ConsoleNode, records: Iterable<Written>): Promise<void> {
+  using client = api.client();
+  const producer = new Producer(client, { topic: "orders" });
+  await producer.start();
+  for (const { text, partition, ...record } of records) {
+    const value = text === undefined ? null : encode(text);
+    await producer.send({ timestamp: 1_000, value, ...record }, partition);
+  }
+  await producer.flush();
+}
+
+/** Searches to the end, or until it pauses. */
+async function search(api: ConsoleNode, request: SearchRequest): Promise<Search> {
+  const begun = await api.ask("POST", "/topics/orders/searches", request);
+  assertEquals([begun.status, begun.body.error?.message], [201, undefined]);
+  return await ended(api, begun.body.id);
+}
+
+async function ended(api: ConsoleNode, id: string): Promise<Search> {
+  for (;;) {
+    const { body } = await api.ask("GET", `/searches/${id}`);
+    const state = Search.parse(body);
+    if (state.state !== "waiting" && state.state !== "running") return state;
+    await pause(systemClock, 20);
+  }
+}
+
+const textsOf = ({ items }: Search) => items.map(({ value }) => value?.data);
+
+Deno.test("search: finds all of a topic, over its partitions in the order of time", async () => {
+  await using api = await start(3);
+  const records = Array.from({ length: 30_000 }, (_, i) => ({
+    text: `{"n":${i},"fill":"${"x".repeat(50)}"}`,
+    partition: i % 3,
+    timestamp: 1_000 + i,
+  }));
+  await produce(api, records);
+  const fields = ["$.n >= 100", "$.n < 200"];
+  const newest = await search(api, { fields });
+  const all = records.slice(100, 200).map(({ text }) => text);
+  assertEquals(textsOf(newest), all.toReversed());
+  assertEquals([newest.state, newest.found, newest.searchedRecords >= 30_000], ["done", 100, true]);
+  assert(newest.searchedBytes > 30_000 * 50 && newest.totalBytes === newest.searchedBytes);
+  assertEquals(textsOf(await search(api, { fields, order: "oldest" })), all);
+  const single = await search(api, { fields, order: "offset", partitions: [2] });
+  assertEquals(textsOf(single), all.filter((_, i) => (i + 100) % 3 === 2));
+});
+
+Deno.test("search: pauses when it has found enough, and goes on where it was", async () => {
+  await using api = await start(2);
+  const records = Array.from({ length: 2_000 }, (_, i) => ({
+    text: String(i),
+    partition: i % 2,
+    timestamp: i,
+  }));
+  await produce(api, records);
+  const first = await search(api, { limit: 700 });
+  assertEquals([first.state, first.pausedBy, first.found, first.next], [
+    "paused",
+    "matches",
+    700,
+    500,
+  ]);
+  const texts = textsOf(first);
+  for (let { id, next } = first, found = 0; found < 2_000;) {
+    const { body } = await api.ask("GET", `/searches/${id}?after=${next}`);
+    texts.push(...textsOf(body));
+    ({ next, found } = body);
+    if (next < found || body.state === "done") continue;
+    await api.ask("POST", `/searches/${id}/continue`);
+    const state = await ended(api, id);
+    found = Math.min(found, state.found);
+  }
+  const { body } = await api.ask("GET", `/searches/${first.id}?after=${texts.length}`);
+  texts.push(...textsOf(body));
+  assertEquals(texts, records.map(({ text }) => text).toReversed());
+});
+
+Deno.test("search: by time, key and header, for tombstones, with no record of that time left out", async () => {
+  await using api = await start(1);
+  await produce(api, [
+    { text: "a", timestamp: 10 },
+    { text: "b", timestamp: 30, key: encode("k") },
+    { text: "c", timestamp: 20, headers: [[encode("trace"), encode("1")]] },
+    { timestamp: 40, key: encode("k") },
+    { text: "late", timestamp: 15 },
+  ]);
+  const found = async (request: SearchRequest) =>
+    textsOf(await search(api, { order: "offset", ...request }));
+  assertEquals(await found({ from: 15, to: 30 }), ["c", "late"]);
+  assertEquals(await found({ key: "k" }), ["b", undefined]);
+  assertEquals(await found({ key: "k", tombstones: false }), ["b"]);
+  assertEquals(await found({ headers: [{ name: "trace", value: "1" }] }), ["c"]);
+  assertEquals(await found({ text: "at" }), ["late"]);
+  const begun = await api.ask("POST", "/topics/orders/searches", { fields: ["n == 1"] });
+  assertEquals([begun.status, begun.body.error.name], [409, "INVALID_REQUEST"]);
+  assertEquals((await api.ask("POST", "/topics/orders/searches", {}, "view")).status, 403);
+  assertEquals((await api.ask("GET", "/searches/none")).status, 404);
+});
+
+Deno.test("search: what was written with a schema is found by what it says", async () => {
+  await using api = await start(1, { "takhin.mask.fields": "email" });
+  const registry = registryOf(api.node.broker.surface);
+  const text = JSON.stringify({
+    type: "record",
+    name: "Order",
+    fields: [{ name: "id", type: "long" }, { name: "email", type: "string" }],
+  });
+  const schema = await registry.resolve({ subject: "orders-value", type: "AVRO", text });
+  const value = (id: string) => registry.encode(schema, `{"id":${id},"email":"a@b.c"}`);
+  await produce(api, [
+    { value: value("9007199254740992") },
+    { value: value("9007199254740993") },
+    { text: "plain" },
+  ]);
+  const { items } = await search(api, { fields: ["$.id == 9007199254740993"] });
+  assertEquals(items.map(({ value }) => [value?.encoding, value?.data, value?.schema?.id]), [
+    ["schema", '{"id":9007199254740993,"email":"***"}', schema.id],
+  ]);
+  assertEquals((await search(api, { text: "a@b.c" })).found, 0);
+  assertEquals(textsOf(await search(api, { text: "plain" })), ["plain"]);
+});

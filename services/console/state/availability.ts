@@ -1,0 +1,69 @@
+/** Which brokers and partitions are unavailable now. Every open page polls this for its banner. */
+import type { Asker, Surface } from "../../../server/service_host.ts";
+import { ascending } from "../../../client/availability.ts";
+import { requireNoError } from "../../../client/cluster.ts";
+import type { Steps } from "../../../lib/pacer.ts";
+import { Metadata } from "../../../protocol/messages/03_metadata.ts";
+import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
+import type { Availability } from "../api/cluster.ts";
+import { stateOf } from "./cluster_state.ts";
+
+/** The registered brokers that are fenced. Metadata omits them. */
+async function fencedBrokers(surface: Surface): Promise<number[]> {
+  const { errorCode, errorMessage, brokers } = await stateOf(surface).nodes.client.ask(
+    DescribeCluster,
+    { includeFencedBrokers: true },
+  );
+  requireNoError(errorCode, errorMessage);
+  return brokers.filter(({ isFenced }) => isFenced).map(({ brokerId }) => brokerId);
+}
+
+/** Reports are only requested from unfenced brokers, so fenced ones are missing too. */
+export async function withFencedBrokers<T extends { readonly missingNodes: readonly number[] }>(
+  surface: Surface,
+  report: T,
+): Promise<T & { missingNodes: number[] }> {
+  const missingNodes = ascending([...report.missingNodes, ...await fencedBrokers(surface)]);
+  return { ...report, missingNodes };
+}
+
+/** Without a quorum, no controller removes a dead leader from the metadata, so `leader >= 0` is not enough. */
+function* countUnavailable(
+  surface: Surface,
+  responding: ReadonlySet<number>,
+  isVisible: (topic: string) => boolean,
+): Steps<number> {
+  let count = 0;
+  for (const { name, partitions } of surface.topics.values()) {
+    yield;
+    const down = partitions.filter(({ leader }, index) =>
+      !responding.has(leader) || surface.isIsolatedLeader(name, index)
+    ).length;
+    if (down > 0 && isVisible(name)) {
+      count += down;
+    }
+  }
+  return count;
+}
+
+export async function availabilityOf(surface: Surface, asker: Asker): Promise<Availability> {
+  const { nodes } = stateOf(surface);
+  const [unfenced, fenced, problems, responded] = await Promise.all([
+    nodes.client.nodes(),
+    fencedBrokers(surface),
+    surface.reports.own("problems"),
+    nodes.askAll(async (node) => {
+      await nodes.client.askNode(node, Metadata, { topics: [] });
+      return [node.id];
+    }),
+  ]);
+  const responding = new Set(responded);
+  const unresponsive = unfenced.map(({ id }) => id).filter((id) => !responding.has(id));
+  return {
+    hasController: !problems.some(({ code }) => code === "noController"),
+    unavailableBrokers: ascending([...fenced, ...unresponsive]),
+    unavailablePartitionCount: await surface.pacer.run(
+      countUnavailable(surface, responding, surface.sightOf(asker, "TOPIC")),
+    ),
+  };
+}

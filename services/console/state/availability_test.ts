@@ -1,0 +1,53 @@
+import { TestCluster } from "../../../broker/testing/test_cluster.ts";
+import { requireNoError } from "../../../client/cluster.ts";
+import { assertEquals } from "../../../lib/assert.ts";
+import { pause } from "../../../lib/clock.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { availabilityOf } from "./availability.ts";
+
+const ADMIN = {
+  principal: { type: "User", name: "admin" },
+  role: "admin",
+  host: "127.0.0.1",
+  port: 1,
+  clientId: "test",
+} as const;
+
+const POLL_MS = 50;
+const POLLS_MAX = 400;
+
+Deno.test("availability: a follower that outlives the quorum reports no controller and no usable leader", async () => {
+  await using cluster = await TestCluster.start(3, () => ({
+    "controller.quorum.fetch.timeout.ms": "1000",
+    "takhin.http.address": "127.0.0.1:0",
+  }));
+  const { other: survivor } = await cluster.controllers();
+  const { surface } = survivor.broker!;
+  using client = surface.ownClient("test");
+  const assignments = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
+    .map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }));
+  const { topics: [{ errorCode }] } = await client.ask(CreateTopics, {
+    topics: [{ name: "orders", numPartitions: -1, replicationFactor: -1, assignments }],
+    timeoutMs: 30_000,
+  });
+  requireNoError(errorCode);
+  const eventually = async (expected: unknown) => {
+    const matches = async () =>
+      surface.topics.has("orders") &&
+      JSON.stringify(await availabilityOf(surface, ADMIN)) === JSON.stringify(expected);
+    for (let poll = 0; poll < POLLS_MAX; poll++) {
+      if (await matches()) return;
+      await pause(surface.clock, POLL_MS);
+    }
+    assertEquals<unknown>(await availabilityOf(surface, ADMIN), expected);
+  };
+  await eventually({ hasController: true, unavailableBrokers: [], unavailablePartitionCount: 0 });
+
+  const others = cluster.nodes.filter((node) => node !== survivor);
+  for (const { broker } of others) broker!.abandon();
+  await eventually({
+    hasController: false,
+    unavailableBrokers: others.map(({ id }) => id),
+    unavailablePartitionCount: 3,
+  });
+});

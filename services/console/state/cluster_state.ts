@@ -1,0 +1,109 @@
+/** What the console finds out about the whole cluster, for everybody who looks at it. */
+import type { Surface } from "../../../server/service_host.ts";
+import { BrokerMonitor } from "../../../client/broker_monitor.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { ProducerIdentities } from "../../../client/producer_identity.ts";
+import {
+  type GroupListing,
+  listedGroups,
+  type Readers,
+  readersOf,
+} from "./groups/group_offsets.ts";
+import { type GroupLags, groupLags } from "./groups/group_rows.ts";
+import { type LogSizes, logSizes } from "./topics/log_sizes.ts";
+import { Nodes } from "./nodes.ts";
+import { RecordTimes } from "./groups/record_times.ts";
+import { Survey } from "./refreshing_cache.ts";
+import { type TopicOffsets, topicOffsets } from "./topics/topic_offsets.ts";
+import { Rates, Trends } from "./trends.ts";
+
+export class ClusterState {
+  /** It may ask for everything: whoever is told must be allowed to see it (`Surface.sightOf`). */
+  private readonly client: ClusterClient;
+  readonly nodes: Nodes;
+  readonly offsets: Survey<ReadonlyMap<string, TopicOffsets>>;
+  readonly sizes: Survey<LogSizes>;
+  readonly groups: Survey<GroupListing>;
+  readonly readers: Survey<Readers>;
+  readonly lags: Survey<GroupLags>;
+  readonly times: RecordTimes;
+  /** Of lag, by group and perhaps partition. */
+  readonly trends: Trends;
+  /** Of ends, by topic id. */
+  readonly rates: Rates;
+  readonly identities: ProducerIdentities;
+
+  constructor(private readonly surface: Surface) {
+    const { clock, pacer } = surface;
+    this.client = surface.ownClient("console");
+    const monitor = new BrokerMonitor({
+      open: () => surface.ownClient("console"),
+      clock,
+      localId: surface.nodeId,
+    });
+    const nodes = this.nodes = new Nodes(this.client, monitor, pacer, clock);
+    const sizeOf = ({ size }: { readonly size: number }) => size;
+    const hasAllGroups = ({ unavailableCoordinators }: GroupListing | Readers) =>
+      unavailableCoordinators.length === 0;
+    this.offsets = new Survey<ReadonlyMap<string, TopicOffsets>>(
+      clock,
+      () => topicOffsets(nodes, [...surface.topics.values()]),
+      sizeOf,
+      (topics) => topics.values().every(({ unavailable }) => unavailable.length === 0),
+    );
+    this.sizes = new Survey(
+      clock,
+      () => logSizes(nodes, surface.topics),
+      ({ replicas }) => replicas.size,
+      ({ missingNodes }) => missingNodes.length === 0,
+    );
+    this.groups = new Survey<GroupListing>(
+      clock,
+      () => listedGroups(nodes, surface.topics),
+      ({ byId }) => byId.size,
+      hasAllGroups,
+    );
+    this.readers = new Survey<Readers>(
+      clock,
+      async () => await readersOf(nodes, await this.groups.get()),
+      ({ byGroup }) => byGroup.size,
+      hasAllGroups,
+    );
+    this.lags = new Survey<GroupLags>(
+      clock,
+      () => groupLags(surface, this),
+      ({ byGroup }) => byGroup.size,
+      ({ isComplete }) => isComplete,
+    );
+    this.times = new RecordTimes(nodes);
+    this.trends = new Trends(clock);
+    this.rates = new Rates(clock);
+    this.identities = new ProducerIdentities(this.client);
+  }
+
+  /** Milliseconds since 1970. */
+  get now(): number {
+    return this.surface.clock.now();
+  }
+
+  close(): void {
+    for (const survey of [this.offsets, this.sizes, this.groups, this.readers, this.lags]) {
+      survey.close();
+    }
+    this.client.close();
+  }
+}
+
+const states = new WeakMap<Surface, ClusterState>();
+
+export function stateOf(surface: Surface): ClusterState {
+  let state = states.get(surface);
+  if (state === undefined) states.set(surface, state = new ClusterState(surface));
+  return state;
+}
+
+/** The console ends. */
+export function closeState(surface: Surface): void {
+  states.get(surface)?.close();
+  states.delete(surface);
+}

@@ -1,0 +1,273 @@
+/** Settings of topics, brokers, groups and others: read, searched, changed. */
+import { type ClusterClient, mayPass, type Node, requireNoError } from "../../../client/cluster.ts";
+import type { Surface } from "../../../server/service_host.ts";
+import type { BrokerConfig } from "../../../config/broker_config.ts";
+import { CLEANUP_POLICY, findInternalTopic } from "../../../config/internal_topics.ts";
+import { defaultTopicValue, topicConfigKey } from "../../../config/topic/topic_config.ts";
+import type { TopicConfigName } from "../../../config/topic/topic_configs.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
+import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
+import { ListConfigResources } from "../../../protocol/messages/74_list_config_resources.ts";
+import type {
+  Config,
+  ConfigChange,
+  ConfigKind,
+  ConfigSource,
+  FoundConfig,
+} from "../api/configs.ts";
+
+/** `ConfigResource.Type`. */
+const TYPES: Readonly<Record<ConfigKind, number>> = {
+  topic: 2,
+  broker: 4,
+  "broker-logger": 8,
+  "client-metrics": 16,
+  group: 32,
+};
+
+/** By `DescribeConfigsResponse.ConfigSource`. */
+const SOURCES: readonly ConfigSource[] = [
+  "default",
+  "topic",
+  "broker",
+  "all-brokers",
+  "file",
+  "default",
+  "broker-logger",
+  "client-metrics",
+  "group",
+];
+
+/** By `ConfigType`. */
+const VALUE_TYPES = [
+  "UNKNOWN",
+  "BOOLEAN",
+  "STRING",
+  "INT",
+  "SHORT",
+  "LONG",
+  "DOUBLE",
+  "LIST",
+  "CLASS",
+  "PASSWORD",
+];
+
+const SET = 0;
+const DELETE = 1;
+
+/** The name of what holds for all brokers; Kafka's own is empty. */
+const ALL_BROKERS = "default";
+
+/** Entities that are asked about in one request. */
+const ENTITIES_AT_ONCE = 50;
+
+export interface Entity {
+  readonly kind: ConfigKind;
+  readonly name: string;
+}
+
+function resourceOf({ kind, name }: Entity) {
+  const isForAll = kind === "broker" && name === ALL_BROKERS;
+  return { resourceType: TYPES[kind], resourceName: isForAll ? "" : name };
+}
+
+/** What a broker has in its file, only that broker knows. Null for what all know. */
+async function nodeOf(client: ClusterClient, { kind, name }: Entity): Promise<Node | null> {
+  if (kind !== "broker" && kind !== "broker-logger") return null;
+  if (kind === "broker" && name === ALL_BROKERS) return null;
+  const node = (await client.nodes()).find(({ id }) => String(id) === name);
+  if (node !== undefined) return node;
+  throw new KafkaError("BROKER_ID_NOT_REGISTERED", `There is no broker "${name}" that runs`);
+}
+
+type Described = Awaited<ReturnType<typeof describe>>[number]["configs"][number];
+
+async function describe(
+  client: ClusterClient,
+  entities: readonly Entity[],
+  includeDocumentation: boolean,
+) {
+  const body = {
+    resources: entities.map((entity) => ({ ...resourceOf(entity), configurationKeys: null })),
+    includeSynonyms: true,
+    includeDocumentation,
+  };
+  const node = await nodeOf(client, entities[0]);
+  const { results } = node === null
+    ? await client.ask(DescribeConfigs, body)
+    : await client.askNode(node, DescribeConfigs, body);
+  return results;
+}
+
+/** Where what is set for an entity is told to come from. */
+function sourceOf({ kind, name }: Entity): ConfigSource {
+  return kind === "broker" && name === ALL_BROKERS ? "all-brokers" : kind;
+}
+
+/** What applies once a setting is unset. Synonyms of topics may have other units. */
+function inheritedOf({ name, synonyms }: Described, entity: Entity, broker: BrokerConfig) {
+  const next = synonyms[1];
+  const source = SOURCES[next?.source] ?? "default";
+  const internal = entity.kind === "topic" ? findInternalTopic(entity.name, broker) : undefined;
+  if (internal !== undefined && name === CLEANUP_POLICY) {
+    // The controller stores the required policy instead of removing it.
+    return { name, value: internal.cleanupPolicy, source: sourceOf(entity) };
+  }
+  if (entity.kind === "topic" && topicConfigKey(name) !== undefined) {
+    return { name, value: defaultTopicValue(name as TopicConfigName, broker), source };
+  }
+  return next === undefined ? null : { name: next.name, value: next.value, source };
+}
+
+function configOf(described: Described, entity: Entity, broker: BrokerConfig): Config {
+  const { name, value, configSource, isSensitive, readOnly } = described;
+  const source = SOURCES[configSource] ?? "default";
+  const isSet = source === sourceOf(entity);
+  return {
+    name,
+    value,
+    source,
+    isSet,
+    isSensitive,
+    isReadOnly: readOnly,
+    type: VALUE_TYPES[described.configType] ?? VALUE_TYPES[0],
+    documentation: described.documentation || null,
+    inherited: isSet && !isSensitive ? inheritedOf(described, entity, broker) : null,
+  };
+}
+
+/** All settings of an entity, by name. Throws `KafkaError`. */
+export async function configsOf(
+  client: ClusterClient,
+  entity: Entity,
+  broker: BrokerConfig,
+): Promise<Config[]> {
+  const [{ errorCode, errorMessage, configs }] = await describe(client, [entity], true);
+  requireNoError(errorCode, errorMessage);
+  return configs.map((each) => configOf(each, entity, broker)).sort((a, b) =>
+    a.name < b.name ? -1 : 1
+  );
+}
+
+/** Topics without settings of their own are left out: there may be thousands. */
+async function entitiesOf(
+  client: ClusterClient,
+  all: readonly ConfigKind[],
+  { topicsWithConfigs }: Surface,
+): Promise<Entity[]> {
+  const topics = all.includes("topic")
+    ? topicsWithConfigs.map((name): Entity => ({ kind: "topic", name }))
+    : [];
+  const kinds = all.filter((kind) => kind !== "topic");
+  if (kinds.length === 0) return topics;
+  const answer = await client.ask(ListConfigResources, {
+    resourceTypes: kinds.map((kind) => TYPES[kind]),
+  });
+  requireNoError(answer.errorCode);
+  const kindOf = new Map(kinds.map((kind) => [TYPES[kind], kind]));
+  const listed = answer.configResources.map(({ resourceName: name, resourceType }) => ({
+    kind: kindOf.get(resourceType)!,
+    name,
+  }));
+  const forAll: Entity[] = kinds.includes("broker") ? [{ kind: "broker", name: ALL_BROKERS }] : [];
+  return [...forAll, ...listed, ...topics];
+}
+
+/** All that is set, and what brokers have beside it. What the client may not see is left out. */
+export async function allConfigs(
+  client: ClusterClient,
+  kinds: readonly ConfigKind[],
+  surface: Surface,
+): Promise<FoundConfig[]> {
+  const entities = await entitiesOf(client, kinds, surface);
+  const { pacer, config: broker } = surface;
+  const found: FoundConfig[] = [];
+  // Brokers are asked one by one, since each knows its own.
+  const single = entities.filter(({ kind }) => kind === "broker" || kind === "broker-logger");
+  const others = Map.groupBy(entities.filter((each) => !single.includes(each)), ({ kind }) => kind);
+  const pieces = single.map((each) => [each]);
+  for (const own of others.values()) {
+    for (let i = 0; i < own.length; i += ENTITIES_AT_ONCE) {
+      pieces.push(own.slice(i, i + ENTITIES_AT_ONCE));
+    }
+  }
+  for (const piece of pieces) {
+    const results = await describe(client, piece, false).catch((error) => {
+      const isAway = error instanceof KafkaError && error.errorName === "BROKER_ID_NOT_REGISTERED";
+      // A broker that does not run cannot tell what it has.
+      if (!isAway && !(single.includes(piece[0]) && mayPass(error))) throw error;
+      return [] as Awaited<ReturnType<typeof describe>>;
+    });
+    for (const [i, { configs }] of results.entries()) {
+      const { kind, name: entity } = piece[i];
+      for (const each of configs) {
+        const config = configOf(each, piece[i], broker);
+        if (config.isSet || kind === "broker") found.push({ ...config, kind, entity });
+      }
+    }
+    await pacer.rest();
+  }
+  return found;
+}
+
+export type Values = Readonly<Record<string, string | null>>;
+
+/** What new values change; `own` is where they come from then. */
+function changesOf(configs: readonly Config[], values: Values, own: ConfigSource): ConfigChange[] {
+  return Object.entries(values).flatMap(([name, value]): ConfigChange[] => {
+    const config = configs.find((each) => each.name === name);
+    const before = config?.value ?? null;
+    if (value === null) {
+      if (config === undefined || !config.isSet) return [];
+      const { inherited } = config;
+      if (inherited?.source === own && inherited.value === before) return [];
+      return [{
+        name,
+        before,
+        after: inherited?.value ?? null,
+        sourceAfter: inherited?.source ?? "default",
+      }];
+    }
+    const isSame = config?.isSet === true && !config.isSensitive && before === value;
+    if (isSame) return [];
+    return [{ name, before, after: config?.isSensitive ? null : value, sourceAfter: own }];
+  });
+}
+
+/** Sets values, and unsets those that are null; or only checks them. Throws `KafkaError`. */
+export async function alterConfigs(
+  client: ClusterClient,
+  entity: Entity,
+  values: Values,
+  validateOnly: boolean,
+): Promise<void> {
+  const body = {
+    resources: [{
+      ...resourceOf(entity),
+      configs: Object.entries(values).map(([name, value]) => ({
+        name,
+        configOperation: value === null ? DELETE : SET,
+        value,
+      })),
+    }],
+    validateOnly,
+  };
+  const node = await nodeOf(client, entity);
+  const { responses: [{ errorCode, errorMessage }] } = node === null
+    ? await client.ask(IncrementalAlterConfigs, body)
+    : await client.askNode(node, IncrementalAlterConfigs, body);
+  requireNoError(errorCode, errorMessage);
+}
+
+/** Plans new values for an entity, and sets them unless that is all. */
+export async function changeConfigs(
+  client: ClusterClient,
+  entity: Entity,
+  values: Values,
+  { dryRun, broker }: { readonly dryRun: boolean; readonly broker: BrokerConfig },
+): Promise<ConfigChange[]> {
+  const changes = changesOf(await configsOf(client, entity, broker), values, sourceOf(entity));
+  if (Object.keys(values).length > 0) await alterConfigs(client, entity, values, dryRun);
+  return changes;
+}

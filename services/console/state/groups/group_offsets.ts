@@ -1,0 +1,123 @@
+/** All groups, and what they have committed: many at once, from each coordinator. */
+import type { TopicImage } from "../../../../server/service_host.ts";
+import { ascending, unavailableCoordinators } from "../../../../client/availability.ts";
+import { TOPIC_NAMES_VERSION_MAX } from "../../../../client/group_offsets.ts";
+import { GROUP_TYPES } from "../../../../client/groups.ts";
+import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
+import { ErrorCode } from "../../../../protocol/errors.ts";
+import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
+import { ListGroups } from "../../../../protocol/messages/16_list_groups.ts";
+import type { Nodes } from "../nodes.ts";
+
+/** Groups that are asked about in one request: a few milliseconds' work. */
+const GROUPS_AT_ONCE = 200;
+
+/** So many offsets are kept at once; of groups beyond, lists tell no lag. */
+const OFFSETS_MAX = 1_000_000;
+
+export interface ListedGroup {
+  readonly groupId: string;
+  readonly type: string;
+  readonly protocolType: string;
+  readonly state: string;
+  readonly coordinator: number;
+}
+
+/** What a group has committed for a topic: an offset for each of the partitions. */
+export interface CommittedTopic {
+  readonly groupId: string;
+  readonly topic: string;
+  readonly partitions: readonly number[];
+  readonly offsets: readonly number[];
+}
+
+export interface GroupListing {
+  readonly byId: ReadonlyMap<string, ListedGroup>;
+  /** Brokers whose groups are missing. */
+  readonly unavailableCoordinators: readonly number[];
+}
+
+export async function listedGroups(
+  nodes: Nodes,
+  topics: ReadonlyMap<string, TopicImage>,
+): Promise<GroupListing> {
+  const responded = new Set<number>();
+  const groups = await nodes.askAll(async (node) => {
+    const answer = await nodes.whole(
+      () => nodes.client.askNode(node, ListGroups, {}),
+      ({ errorCode }) => [errorCode],
+    );
+    if (answer.errorCode === ErrorCode.NONE) responded.add(node.id);
+    return answer.groups.map(({ groupId, groupType, protocolType, groupState }): ListedGroup => ({
+      groupId,
+      type: GROUP_TYPES.find((each) => each.toLowerCase() === groupType.toLowerCase()) ?? groupType,
+      protocolType,
+      state: groupState,
+      coordinator: node.id,
+    }));
+  });
+  return {
+    byId: new Map(groups.map((group) => [group.groupId, group])),
+    unavailableCoordinators: unavailableCoordinators(
+      topics.get(GROUP_METADATA_TOPIC)?.partitions ?? [],
+      responded,
+    ),
+  };
+}
+
+/** By group. Those whose coordinator does not tell are left out. */
+export async function committedBy(
+  nodes: Nodes,
+  groups: Iterable<ListedGroup>,
+): Promise<Map<string, readonly CommittedTopic[]>> {
+  const committed = new Map<string, readonly CommittedTopic[]>();
+  let left = OFFSETS_MAX;
+  const byNode = Map.groupBy(groups, ({ coordinator }) => coordinator);
+  await nodes.ask(byNode, GROUPS_AT_ONCE, async (node, piece) => {
+    if (left <= 0) return [];
+    const question = { groups: piece.map(({ groupId }) => ({ groupId, topics: null })) };
+    const answer = await nodes.whole(
+      () => nodes.client.askNode(node, OffsetFetch, question, TOPIC_NAMES_VERSION_MAX),
+      ({ groups }) => groups.map(({ errorCode }) => errorCode),
+    );
+    for (const { groupId, errorCode, topics } of answer.groups) {
+      if (errorCode !== ErrorCode.NONE) continue;
+      committed.set(
+        groupId,
+        topics.map(({ name: topic, partitions }) => {
+          const told = partitions.filter(({ committedOffset }) => committedOffset >= 0);
+          left -= told.length;
+          return {
+            groupId,
+            topic,
+            partitions: told.map(({ partitionIndex }) => partitionIndex),
+            offsets: told.map(({ committedOffset }) => committedOffset),
+          };
+        }),
+      );
+    }
+    return [];
+  });
+  return committed;
+}
+
+/** Who reads which topic, as far as offsets are committed. */
+export interface Readers {
+  readonly byGroup: ReadonlyMap<string, readonly CommittedTopic[]>;
+  readonly byTopic: ReadonlyMap<string, readonly CommittedTopic[]>;
+  /** Brokers whose groups or committed offsets are missing. */
+  readonly unavailableCoordinators: readonly number[];
+}
+
+export async function readersOf(nodes: Nodes, listing: GroupListing): Promise<Readers> {
+  const byGroup = await committedBy(nodes, listing.byId.values());
+  const missing = listing.byId.values().filter(({ groupId }) => !byGroup.has(groupId));
+  return {
+    byGroup,
+    byTopic: Map.groupBy([...byGroup.values()].flat(), ({ topic }) => topic),
+    unavailableCoordinators: ascending([
+      ...listing.unavailableCoordinators,
+      ...missing.map(({ coordinator }) => coordinator),
+    ]),
+  };
+}

@@ -1,0 +1,24 @@
+/** Reads of one group on behalf of a caller, which fail promptly if its coordinator is unavailable. */
+import { groupUnavailableError, readGroup } from "../../../../client/availability.ts";
+import { partitionName } from "../../../../client/group_offsets.ts";
+import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
+import { hashOf } from "../../../../lib/java_hash.ts";
+import type { By } from "../caller_context.ts";
+import { stateOf } from "../cluster_state.ts";
+
+/** Throws COORDINATOR_NOT_AVAILABLE. `read` must have no side effects. */
+export async function fromCoordinator<T>(
+  { surface, cluster }: By,
+  groupId: string,
+  read: () => Promise<T>,
+): Promise<T> {
+  const partitions = surface.topics.get(GROUP_METADATA_TOPIC)?.partitions ?? [];
+  const index = hashOf(groupId) % partitions.length;
+  if (partitions.length > 0 && partitions[index].leader < 0) {
+    throw groupUnavailableError(
+      groupId,
+      `${partitionName(GROUP_METADATA_TOPIC, index)} has no leader`,
+    );
+  }
+  return await readGroup({ cluster, monitor: stateOf(surface).nodes.monitor }, groupId, read);
+}

@@ -1,0 +1,265 @@
+/** Groups as lists show them. */
+import type { Asker, Surface, TopicImage } from "../../../../server/service_host.ts";
+import { ascending } from "../../../../client/availability.ts";
+import type { Steps } from "../../../../lib/pacer.ts";
+import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
+import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
+import type { SortOrder } from "../../api/common.ts";
+import type { Group, GROUP_SORTS, Groups, TopicPartitions } from "../../api/groups.ts";
+import { type ClusterState, stateOf } from "../cluster_state.ts";
+import { committedBy, type CommittedTopic, type ListedGroup } from "./group_offsets.ts";
+import { secondsSince, topicLag } from "./lag.ts";
+import { type Entry, pageOf, type SortValue } from "../page.ts";
+import { lowerBound } from "../partial.ts";
+import type { Position } from "./record_times.ts";
+import { type TopicOffsets, topicOffsets, unknownOffsets } from "../topics/topic_offsets.ts";
+
+/** Groups whose members are asked for in one request. */
+const GROUPS_AT_ONCE = 50;
+
+/** How many members groups have. */
+async function memberCounts(
+  { nodes }: ClusterState,
+  groups: readonly ListedGroup[],
+): Promise<Map<string, number>> {
+  const counts = new Map<string, number>();
+  const active = groups.filter(({ groupId, state }) => {
+    if (state === "Empty" || state === "Dead") counts.set(groupId, 0);
+    return !counts.has(groupId);
+  });
+  const ask = async (type: string, byNode: ReadonlyMap<number, readonly ListedGroup[]>) => {
+    await nodes.ask(byNode, GROUPS_AT_ONCE, async (node, piece) => {
+      const ids = piece.map(({ groupId }) => groupId);
+      const { groups } = type === "Consumer"
+        ? await nodes.client.askNode(node, ConsumerGroupDescribe, { groupIds: ids })
+        : await nodes.client.askNode(node, DescribeGroups, { groups: ids });
+      for (const { groupId, errorCode, members } of groups) {
+        if (errorCode === 0) counts.set(groupId, members.length);
+      }
+      return [];
+    });
+  };
+  for (const [type, own] of Map.groupBy(active, ({ type }) => type)) {
+    if (type !== "Consumer" && type !== "Classic") continue;
+    await ask(type, Map.groupBy(own, ({ coordinator }) => coordinator));
+  }
+  return counts;
+}
+
+interface GroupLag {
+  readonly lag: number;
+  readonly waiting: readonly Position[];
+  readonly unavailable: TopicPartitions[];
+}
+
+function lagOf(
+  committed: readonly CommittedTopic[],
+  topics: ReadonlyMap<string, TopicImage>,
+  offsets: ReadonlyMap<string, TopicOffsets>,
+): GroupLag {
+  let lag = 0;
+  const waiting: Position[] = [];
+  const unavailable: TopicPartitions[] = [];
+  for (const each of committed) {
+    const topic = topics.get(each.topic);
+    if (topic === undefined) continue;
+    const behind = topicLag(each, topic, offsets.get(each.topic) ?? unknownOffsets(topic));
+    if (behind.unavailable.length > 0) {
+      unavailable.push({ topic: topic.name, partitions: ascending(behind.unavailable) });
+    }
+    lag += behind.lag;
+    waiting.push(...behind.waiting);
+  }
+  return { lag, waiting, unavailable };
+}
+
+/** What rows of groups are made of. */
+export interface GroupFacts {
+  /** By group, as `members` is. */
+  readonly committed: ReadonlyMap<string, readonly CommittedTopic[]>;
+  readonly members: ReadonlyMap<string, number>;
+  /** Of the topics for which there are committed offsets. */
+  readonly offsets: ReadonlyMap<string, TopicOffsets>;
+}
+
+export async function rowsFrom(
+  surface: Surface,
+  groups: readonly ListedGroup[],
+  { committed, members, offsets }: GroupFacts,
+): Promise<Group[]> {
+  const state = stateOf(surface);
+  const { topics } = surface;
+  const lags = groups.map(({ groupId }) => lagOf(committed.get(groupId) ?? [], topics, offsets));
+  await state.times.find(lags.flatMap(({ waiting }) => waiting));
+  return groups.map((group, i) => {
+    const { lag, waiting, unavailable } = lags[i];
+    const isComplete = committed.has(group.groupId) && unavailable.length === 0;
+    return {
+      ...group,
+      members: members.get(group.groupId) ?? null,
+      topics: committed.get(group.groupId)?.length ?? null,
+      lag: lowerBound(lag, isComplete),
+      lagSeconds: lowerBound(secondsSince(state, waiting), isComplete),
+      trend: isComplete ? state.trends.observe(group.groupId, lag) : null,
+      unavailablePartitions: unavailable,
+    };
+  });
+}
+
+/** Rows of groups, with their numbers as they are now. */
+async function groupRows(surface: Surface, groups: readonly ListedGroup[]): Promise<Group[]> {
+  const state = stateOf(surface);
+  const [committed, members] = await Promise.all([
+    committedBy(state.nodes, groups),
+    memberCounts(state, groups),
+  ]);
+  const names = new Set([...committed.values()].flat().map(({ topic }) => topic));
+  const read = [...names].flatMap((name) => surface.topics.get(name) ?? []);
+  const offsets = await topicOffsets(state.nodes, read);
+  return await rowsFrom(surface, groups, { committed, members, offsets });
+}
+
+/** Both are a `lowerBound`. */
+interface ReportedLag {
+  readonly lag: number | null;
+  readonly seconds: number | null;
+}
+
+export interface GroupLags {
+  readonly byGroup: ReadonlyMap<string, ReportedLag>;
+  readonly isComplete: boolean;
+}
+
+type Sort = typeof GROUP_SORTS[number];
+
+async function sortValues(
+  surface: Surface,
+  sort: Sort,
+  groups: readonly ListedGroup[],
+): Promise<(group: ListedGroup) => SortValue> {
+  const state = stateOf(surface);
+  switch (sort) {
+    case "groupId":
+      return ({ groupId }) => groupId;
+    case "state":
+      return ({ state }) => state;
+    case "members": {
+      const counts = await memberCounts(state, groups);
+      return ({ groupId }) => counts.get(groupId) ?? null;
+    }
+  }
+  if (sort === "topics") {
+    const { byGroup } = await state.readers.get();
+    return ({ groupId }) => byGroup.get(groupId)?.length ?? null;
+  }
+  const { byGroup: lags } = await state.lags.get();
+  if (sort === "lag") return ({ groupId }) => lags.get(groupId)?.lag ?? null;
+  return ({ groupId }) => lags.get(groupId)?.seconds ?? null;
+}
+
+/** How far all groups are behind. */
+export async function groupLags(surface: Surface, state: ClusterState): Promise<GroupLags> {
+  const [{ byGroup, unavailableCoordinators }, offsets] = await Promise.all([
+    state.readers.get(),
+    state.offsets.get(),
+  ]);
+  const { pacer } = surface;
+  const lags = await pacer.run(lagsOf(byGroup, surface.topics, offsets));
+  await state.times.find([...lags.values()].flatMap(({ waiting }) => waiting));
+  return {
+    byGroup: await pacer.run(secondsOf(state, lags)),
+    isComplete: unavailableCoordinators.length === 0 &&
+      lags.values().every(({ unavailable }) => unavailable.length === 0),
+  };
+}
+
+function* secondsOf(
+  state: ClusterState,
+  lags: ReadonlyMap<string, GroupLag>,
+): Steps<Map<string, ReportedLag>> {
+  const found = new Map<string, ReportedLag>();
+  for (const [groupId, { lag, waiting, unavailable }] of lags) {
+    yield;
+    const isComplete = unavailable.length === 0;
+    found.set(groupId, {
+      lag: lowerBound(lag, isComplete),
+      seconds: lowerBound(secondsSince(state, waiting), isComplete),
+    });
+  }
+  return found;
+}
+
+function* lagsOf(
+  byGroup: ReadonlyMap<string, readonly CommittedTopic[]>,
+  topics: ReadonlyMap<string, TopicImage>,
+  offsets: ReadonlyMap<string, TopicOffsets>,
+): Steps<Map<string, GroupLag>> {
+  const lags = new Map<string, GroupLag>();
+  for (const [groupId, committed] of byGroup) {
+    yield;
+    lags.set(groupId, lagOf(committed, topics, offsets));
+  }
+  return lags;
+}
+
+export interface GroupsWanted {
+  readonly q?: string;
+  readonly state?: readonly string[];
+  readonly topic?: string;
+  readonly sort?: Sort;
+  readonly order?: SortOrder;
+  readonly limit: number;
+  readonly after?: string;
+}
+
+function* visibleGroups(
+  groups: Iterable<ListedGroup>,
+  { q = "", state: states }: GroupsWanted,
+  sees: (groupId: string) => boolean,
+): Steps<ListedGroup[]> {
+  const text = q.toLowerCase();
+  const visible: ListedGroup[] = [];
+  for (const group of groups) {
+    yield;
+    const { groupId, state } = group;
+    if (states !== undefined && !states.includes(state)) continue;
+    if (groupId.toLowerCase().includes(text) && sees(groupId)) visible.push(group);
+  }
+  return visible;
+}
+
+export async function groupsPage(
+  surface: Surface,
+  asker: Asker,
+  wanted: GroupsWanted,
+): Promise<Groups> {
+  const { sort = "groupId", topic, limit, after } = wanted;
+  const { pacer } = surface;
+  const state = stateOf(surface);
+  const listing = await state.groups.get();
+  const known = listing.byId;
+  const unavailable = [...listing.unavailableCoordinators];
+  let groups: Iterable<ListedGroup> = known.values();
+  if (topic !== undefined) {
+    const { byTopic, unavailableCoordinators } = await state.readers.get();
+    unavailable.push(...unavailableCoordinators);
+    groups = (byTopic.get(topic) ?? []).flatMap(({ groupId }) => known.get(groupId) ?? []);
+  }
+  const visible = await pacer.run(
+    visibleGroups(groups, wanted, surface.sightOf(asker, "GROUP")),
+  );
+  const valueOf = await sortValues(surface, sort, visible);
+  const entries = function* (): Generator<Entry<ListedGroup>> {
+    for (const group of visible) {
+      yield { item: group, name: group.groupId, value: valueOf(group) };
+    }
+  };
+  const order = wanted.order ?? (sort === "groupId" || sort === "state" ? "asc" : "desc");
+  const { items, total, next } = await pacer.run(pageOf(entries(), { order, limit, after }));
+  return {
+    items: await groupRows(surface, items),
+    total,
+    next,
+    unavailableCoordinators: ascending(unavailable),
+  };
+}

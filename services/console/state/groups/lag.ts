@@ -1,0 +1,71 @@
+/** How far groups are behind, in records and in time. */
+import type { TopicImage } from "../../../../server/service_host.ts";
+import type { ClusterState } from "../cluster_state.ts";
+import type { CommittedTopic } from "./group_offsets.ts";
+import { lowerBound } from "../partial.ts";
+import type { Position } from "./record_times.ts";
+import type { TopicOffsets } from "../topics/topic_offsets.ts";
+
+/** Records that a group has not consumed yet; null where the partition's end is not known. */
+export function lagAt(committed: number, { ends }: TopicOffsets, partition: number): number | null {
+  const end = ends[partition] ?? null;
+  return end === null ? null : Math.max(0, end - committed);
+}
+
+/** The first record that is not consumed yet; null where there is none. */
+export function waitingAt(
+  topic: TopicImage,
+  offsets: TopicOffsets,
+  partition: number,
+  committed: number,
+): Position | null {
+  if ((lagAt(committed, offsets, partition) ?? 0) === 0) return null;
+  const offset = Math.max(committed, offsets.beginnings[partition] ?? 0);
+  return offset < offsets.ends[partition]! ? { topic, partition, offset } : null;
+}
+
+/** For how long the oldest of these records has waited, in seconds. Their times have been found before. */
+export function secondsSince(
+  { times, now }: Pick<ClusterState, "times" | "now">,
+  positions: readonly Position[],
+): number | null {
+  if (positions.length === 0) return 0;
+  let oldest: number | null = null;
+  for (const position of positions) {
+    const time = times.at(position);
+    if (time !== null && (oldest === null || time < oldest)) oldest = time;
+  }
+  return oldest === null ? null : Math.max(0, Math.round(now - oldest) / 1000);
+}
+
+export interface TopicLag {
+  /** The sum over the available partitions. */
+  readonly lag: number;
+  readonly waiting: readonly Position[];
+  /** Partitions with a committed offset whose end offset is unknown. */
+  readonly unavailable: readonly number[];
+}
+
+/** What a group has yet to consume of a topic. */
+export function topicLag(
+  { partitions, offsets: committed }: CommittedTopic,
+  topic: TopicImage,
+  offsets: TopicOffsets,
+): TopicLag {
+  let lag = 0;
+  const waiting: Position[] = [];
+  const unavailable: number[] = [];
+  for (const [i, partition] of partitions.entries()) {
+    const own = lagAt(committed[i], offsets, partition);
+    if (own === null) unavailable.push(partition);
+    else lag += own;
+    const position = waitingAt(topic, offsets, partition, committed[i]);
+    if (position !== null) waiting.push(position);
+  }
+  return { lag, waiting, unavailable };
+}
+
+/** A group's lag in a topic, as a `lowerBound`. */
+export function reportedLag({ lag, unavailable }: TopicLag): number | null {
+  return lowerBound(lag, unavailable.length === 0);
+}

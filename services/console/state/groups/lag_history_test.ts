@@ -1,0 +1,35 @@
+import { assertEquals } from "../../../../lib/assert.ts";
+import { lagAtTime } from "./lag_history.ts";
+
+const committed = [
+  ["a-0", { topic: "a", partition: 0, offset: 90 }],
+  ["a-1", { topic: "a", partition: 1, offset: 10 }],
+] as const;
+const ends = new Map([["a", [100, 12]]]);
+
+Deno.test("lag history: what was committed last before a time counts, and what never changed", () => {
+  const commits = {
+    since: 0,
+    byPartition: new Map([[
+      "a-0",
+      [{ time: 1_000, offset: 40 }, { time: 2_000, offset: 90 }],
+    ]]),
+  };
+  const lagAt = (time: number) => lagAtTime(time, committed, commits, ends);
+  assertEquals([999, 1_000, 1_999, 2_000].map(lagAt), [null, 62, 62, 12]);
+});
+
+Deno.test("lag history: a group that commits nothing stays where it is, as far as that is known", () => {
+  const commits = { since: 500, byPartition: new Map() };
+  assertEquals(lagAtTime(499, committed, commits, ends), null);
+  assertEquals(lagAtTime(500, committed, commits, ends), 12);
+});
+
+Deno.test("lag history: an offset that was forgotten, or whose topic is gone, adds nothing", () => {
+  const commits = {
+    since: 0,
+    byPartition: new Map([["a-0", [{ time: 1, offset: 40 }, { time: 2, offset: null }]]]),
+  };
+  assertEquals(lagAtTime(2, committed, commits, ends), 2);
+  assertEquals(lagAtTime(2, committed, commits, new Map()), 0);
+});

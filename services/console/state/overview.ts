@@ -1,0 +1,181 @@
+/** The cluster as a whole: its nodes with their disks, how much there is, and what is wrong. */
+import { type Asker, isInternalTopic, type Surface } from "../../../server/service_host.ts";
+import { ifAvailable } from "../../../client/availability.ts";
+import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
+import { atMost } from "../../../lib/clock.ts";
+import type { Steps } from "../../../lib/pacer.ts";
+import { VERSION } from "../../../lib/version.ts";
+import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
+import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
+import { ErrorCode, errorMessage } from "../../../protocol/errors.ts";
+import type { Cluster, Disk, Node } from "../api/cluster.ts";
+import { stateOf } from "./cluster_state.ts";
+import type { LogDirectory } from "./topics/log_sizes.ts";
+import { lowerBound } from "./partial.ts";
+
+const METADATA_TOPIC = "__cluster_metadata";
+
+interface Amounts {
+  topics: number;
+  partitions: number;
+  withoutLeader: number;
+  underReplicated: number;
+  /** By node. */
+  readonly led: Map<number, number>;
+  readonly replicas: Map<number, number>;
+}
+
+function* amountsOf({ topics }: Surface, sees: (name: string) => boolean): Steps<Amounts> {
+  const led = new Map<number, number>();
+  const replicas = new Map<number, number>();
+  const amounts = { topics: 0, partitions: 0, withoutLeader: 0, underReplicated: 0, led, replicas };
+  const count = (counts: Map<number, number>, id: number) =>
+    counts.set(id, (counts.get(id) ?? 0) + 1);
+  for (const { name, partitions } of topics.values()) {
+    yield;
+    for (const { leader, replicas: own, isr } of partitions) {
+      if (leader < 0) amounts.withoutLeader++;
+      else count(led, leader);
+      if (isr.length < own.length) amounts.underReplicated++;
+      for (const id of own) count(replicas, id);
+    }
+    if (isInternalTopic(name) || !sees(name)) continue;
+    amounts.topics++;
+    amounts.partitions += partitions.length;
+  }
+  return amounts;
+}
+
+interface Quorum {
+  readonly leaderId: number;
+  readonly voters: ReadonlySet<number>;
+  /** By node, records of the metadata log that it has not got yet. */
+  readonly lags: ReadonlyMap<number, number>;
+}
+
+/** Only the active controller tells of the quorum: the rest does not wait longer for it, in milliseconds. */
+const QUORUM_MS_MAX = 2_000;
+const NO_QUORUM: Quorum = { leaderId: -1, voters: new Set(), lags: new Map() };
+
+async function quorumOf(cluster: ClusterClient): Promise<Quorum> {
+  const { errorCode, topics } = await cluster.ask(DescribeQuorum, {
+    topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }],
+  });
+  requireNoError(errorCode);
+  const [{ partitions: [{ leaderId, currentVoters, observers }] }] = topics;
+  const all = [...currentVoters, ...observers];
+  const end = all.find(({ replicaId }) => replicaId === leaderId)?.logEndOffset ?? -1;
+  const known = all.filter(({ logEndOffset }) => end >= 0 && logEndOffset >= 0);
+  return {
+    leaderId,
+    voters: new Set(currentVoters.map(({ replicaId }) => replicaId)),
+    lags: new Map(known.map((each) => [each.replicaId, Math.max(0, end - each.logEndOffset)])),
+  };
+}
+
+function diskOf({ path, errorCode, bytes, totalBytes, usableBytes }: LogDirectory): Disk {
+  const error = errorCode === ErrorCode.NONE ? null : errorMessage(errorCode);
+  return { path, error, bytes: error === null ? bytes : null, totalBytes, usableBytes };
+}
+
+function bytesIn(directories: readonly LogDirectory[]): number {
+  return directories.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+/** When something was first seen to be wrong, by what it is. */
+const since = new WeakMap<Surface, Map<string, number>>();
+
+type Problem = Omit<Cluster["problems"][number], "since">;
+
+async function problemsOf(surface: Surface, asker: Asker): Promise<Problem[]> {
+  return (await surface.reports.problems(asker)).map(({ code, problem, remedy, nodeId }) => {
+    return { code, message: problem, remedy, values: {}, nodeId };
+  });
+}
+
+/** A node that is away cannot tell of it itself. */
+function absences(nodes: readonly Node[]): Problem[] {
+  return nodes.filter(({ state }) => state !== "serving").map(({ id }) => ({
+    code: "nodeAway",
+    message: "It does not serve clients.",
+    remedy: `Start it; if it is gone for good, run "takhin cluster unregister ${id}".`,
+    values: { id },
+    nodeId: id,
+  }));
+}
+
+function withTimes(surface: Surface, problems: readonly Problem[]): Cluster["problems"] {
+  const keyOf = ({ code, nodeId }: Problem) => `${code} ${nodeId}`;
+  const before = since.get(surface);
+  const nowMs = Math.round(surface.clock.now());
+  const now = new Map(problems.map(keyOf).map((key) => [key, before?.get(key) ?? nowMs]));
+  since.set(surface, now);
+  return problems.map((problem) => ({ ...problem, since: now.get(keyOf(problem))! }));
+}
+
+export async function clusterOverview(
+  surface: Surface,
+  asker: Asker,
+  cluster: ClusterClient,
+): Promise<Cluster> {
+  const state = stateOf(surface);
+  const [described, quorum, sizes, groups, problems, amounts] = await Promise.all([
+    cluster.ask(DescribeCluster, {
+      includeClusterAuthorizedOperations: false,
+      includeFencedBrokers: true,
+    }),
+    atMost(surface.clock, QUORUM_MS_MAX, ifAvailable(quorumOf(cluster)))
+      .then((quorum) => quorum ?? NO_QUORUM),
+    state.sizes.get(),
+    state.groups.get(),
+    problemsOf(surface, asker),
+    surface.pacer.run(amountsOf(surface, surface.sightOf(asker, "TOPIC"))),
+  ]);
+  requireNoError(described.errorCode, described.errorMessage);
+  const disks = Map.groupBy(sizes.directories, ({ nodeId }) => nodeId);
+  const brokers = new Map(described.brokers.map((broker) => [broker.brokerId, broker]));
+  const ids = [...new Set([...brokers.keys(), ...quorum.voters])].sort((a, b) => a - b);
+  const nodes = ids.map((id): Node => {
+    const broker = brokers.get(id);
+    const own = disks.get(id);
+    return {
+      id,
+      host: broker?.host ?? null,
+      port: broker?.port ?? null,
+      rack: broker?.rack ?? null,
+      isBroker: broker !== undefined,
+      isController: quorum.voters.has(id),
+      isActiveController: id === quorum.leaderId,
+      // Whoever serves tells of his disks.
+      state: broker?.isFenced
+        ? "fenced"
+        : broker !== undefined && own === undefined
+        ? "unreachable"
+        : "serving",
+      partitionsLed: amounts.led.get(id) ?? 0,
+      replicas: amounts.replicas.get(id) ?? 0,
+      bytes: own === undefined ? null : lowerBound(bytesIn(own), !sizes.missingNodes.includes(id)),
+      disks: own?.map(diskOf) ?? [],
+      metadataLag: quorum.lags.get(id) ?? null,
+    };
+  });
+  const sees = surface.sightOf(asker, "GROUP");
+  return {
+    clusterId: surface.clusterId,
+    nodeId: surface.nodeId,
+    version: VERSION,
+    nodes,
+    topics: amounts.topics,
+    partitions: amounts.partitions,
+    groups: lowerBound(
+      [...groups.byId.keys()].filter(sees).length,
+      groups.unavailableCoordinators.length === 0,
+    ),
+    unavailableCoordinators: [...groups.unavailableCoordinators],
+    bytes: lowerBound(bytesIn(sizes.directories), sizes.missingNodes.length === 0),
+    missingNodes: [...sizes.missingNodes],
+    partitionsWithoutLeader: amounts.withoutLeader,
+    partitionsUnderReplicated: amounts.underReplicated,
+    problems: withTimes(surface, [...absences(nodes), ...problems]),
+  };
+}

@@ -1,0 +1,23 @@
+/** The topic configs that the produce API checks records against. */
+import type { By } from "../caller_context.ts";
+import { configsOf } from "../configs.ts";
+
+export interface ProduceConfigs {
+  readonly bytesMax: number;
+  readonly isCompacted: boolean;
+  /** Whether the broker compresses batches that arrive uncompressed. */
+  readonly isCompressed: boolean;
+}
+
+/** A producer needs no permission to describe configs, and would learn these by producing. */
+export async function produceConfigs({ surface }: By, name: string): Promise<ProduceConfigs> {
+  using cluster = surface.ownClient("console");
+  const configs = await configsOf(cluster, { kind: "topic", name }, surface.config);
+  const valueOf = (key: string) => configs.find(({ name }) => name === key)?.value;
+  const compression = valueOf("compression.type");
+  return {
+    bytesMax: Number(valueOf("max.message.bytes") ?? Infinity),
+    isCompacted: valueOf("cleanup.policy")?.includes("compact") === true,
+    isCompressed: compression !== "producer" && compression !== "uncompressed",
+  };
+}

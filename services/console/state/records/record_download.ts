@@ -1,0 +1,51 @@
+/** The complete key or value of one record, as a file. */
+import { ReadDeniedError } from "../../../../server/service_host.ts";
+import type { RecordPart } from "../../api/records.ts";
+import { Problem } from "../../http/problem.ts";
+import { viewOf } from "../../records/view_of.ts";
+import type { By } from "../caller_context.ts";
+import { type RecordPosition, storedRecord } from "./stored_record.ts";
+
+export interface Download {
+  readonly bytes: Uint8Array;
+  readonly extension: string;
+}
+
+/**
+ * Returns no more than reading the record as JSON does, so `takhin.export.role` does not apply.
+ * Throws `Problem` and `KafkaError`.
+ */
+export async function downloadPart(
+  by: By,
+  topic: string,
+  position: RecordPosition,
+  part: RecordPart,
+  isDecoded: boolean,
+): Promise<Download> {
+  const { surface, asker } = by;
+  const record = await storedRecord(by, topic, position);
+  const bytes = record[part];
+  if (bytes === null) {
+    throw new Problem(404, "RESOURCE_NOT_FOUND", `The ${part} of this record is null.`);
+  }
+  // The view decides what the caller may see: it returns base64 only if all bytes may be shown.
+  const format = isDecoded ? "auto" : "base64";
+  const view = viewOf(surface, asker, topic, {
+    keyFormat: format,
+    valueFormat: format,
+    bytesMax: isDecoded ? Infinity : 1,
+  });
+  const { encoding, masked, data } = (await view.show(position.partition, record))[part]!;
+  if (isDecoded) {
+    if (encoding === "hex" && !masked) return { bytes, extension: "bin" };
+    const type = encoding === "text" ? "txt" : "json";
+    return { bytes: new TextEncoder().encode(data), extension: masked ? `masked.${type}` : type };
+  }
+  if (encoding === "base64" && !masked) return { bytes, extension: "bin" };
+  surface.auditOf(asker)
+    .denied("Fetch", { operation: "READ", resource: `Topic:${topic}`, rule: "takhin.mask.fields" });
+  throw new ReadDeniedError(
+    `The raw ${part} may contain masked fields (takhin.mask.fields). Download the decoded ` +
+      `${part}, or use a role that takhin.mask.exempt.role exempts.`,
+  );
+}

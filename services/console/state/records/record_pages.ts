@@ -1,0 +1,223 @@
+/** Pages of a topic's records: from a place on, or the newest first. */
+import type { Surface, TopicImage } from "../../../../server/service_host.ts";
+import { partitionsUnavailableError } from "../../../../client/availability.ts";
+import { type ClusterClient, mayPass } from "../../../../client/cluster.ts";
+import type { Steps } from "../../../../lib/pacer.ts";
+import type { Unreadable } from "../../api/records.ts";
+import { fetchStored } from "../../records/fetch_stored.ts";
+import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
+import { stateOf } from "../cluster_state.ts";
+
+/** What one Fetch brings, in bytes: at first little, since a page of small records needs no more. */
+const PIECE_BYTES_MIN = 64 * 1024;
+const PIECE_BYTES_MAX = 1024 * 1024;
+
+/** What is kept of a partition until it is shown, in bytes of batches. */
+const KEPT_BYTES_MAX = 8 * 1024 * 1024;
+
+/** Backward, so many offsets are read at first; more where compaction has left few records. */
+const WINDOW_MIN = 10;
+const WINDOW_MAX = 10_000;
+
+/** Empty pieces that are read for one page: where there are more, the next page goes on. */
+const EMPTY_MAX = 50;
+
+export interface FoundRecord {
+  readonly partition: number;
+  readonly record: StoredRecord;
+}
+
+export interface RecordsWanted {
+  readonly topic: TopicImage;
+  readonly isForward: boolean;
+  /** Where each partition is read on from: forward from this offset, backward from the one before it. */
+  readonly places: ReadonlyMap<number, number>;
+  readonly beginnings: ReadonlyMap<number, number>;
+  readonly ends: ReadonlyMap<number, number>;
+  readonly limit: number;
+  readonly isWanted: (record: StoredRecord) => boolean;
+}
+
+/** Reads one partition in one direction, record by record. */
+class PartitionReader {
+  private records: StoredRecord[] = [];
+  private at = 0;
+  private window: number;
+  private empty = 0;
+  private pieceBytes = PIECE_BYTES_MIN;
+  readonly unreadable: Unreadable[] = [];
+  /** Set if the leader failed while the page was read. `place` is then still at the first unread record. */
+  isUnavailable = false;
+
+  constructor(
+    private readonly client: ClusterClient,
+    private readonly surface: Surface,
+    private readonly wanted: RecordsWanted,
+    readonly partition: number,
+    /** Where the next page goes on. */
+    public place: number,
+  ) {
+    this.window = Math.max(WINDOW_MIN, Math.ceil(2 * wanted.limit / wanted.places.size));
+  }
+
+  private get last(): number {
+    const { isForward, beginnings, ends } = this.wanted;
+    return (isForward ? ends : beginnings).get(this.partition)!;
+  }
+
+  get isDone(): boolean {
+    return this.wanted.isForward ? this.place >= this.last : this.place <= this.last;
+  }
+
+  /** The next record; null at the end, or where too many empty pieces came. */
+  async peek(): Promise<StoredRecord | null> {
+    while (this.at >= this.records.length) {
+      if (this.isDone || this.empty >= EMPTY_MAX) return null;
+      try {
+        await (this.wanted.isForward ? this.readOn() : this.readBack());
+      } catch (error) {
+        if (!mayPass(error)) throw error;
+        this.isUnavailable = true;
+        return null;
+      }
+      this.at = 0;
+      if (this.records.length === 0) this.empty++;
+    }
+    return this.records[this.at];
+  }
+
+  take(): void {
+    const { offset } = this.records[this.at++];
+    this.place = this.wanted.isForward ? offset + 1 : offset;
+  }
+
+  /** Returns where to go on, and the bytes that were read. */
+  private async read(from: number, until: number): Promise<[next: number, bytes: number]> {
+    const { topic: { name, partitions } } = this.wanted;
+    const fetch = () =>
+      this.client.retrying(() =>
+        fetchStored(this.client, name, new Map([[this.partition, from]]), {
+          maxWaitMs: 0,
+          bytesMax: this.pieceBytes,
+        })
+      );
+    const { leader } = partitions[this.partition];
+    const fetched = await stateOf(this.surface).nodes.readFrom(leader, fetch);
+    if (fetched === null) throw partitionsUnavailableError(name, [this.partition]);
+    this.pieceBytes = Math.min(PIECE_BYTES_MAX, this.pieceBytes * 2);
+    const found = fetched.get(this.partition)!;
+    const next = await this.surface.pacer.run(
+      this.collect(storedBatches(found, from), from, until),
+    );
+    return [next, found.bytes.length];
+  }
+
+  private *collect(
+    batches: ReturnType<typeof storedBatches>,
+    from: number,
+    until: number,
+  ): Steps<number> {
+    let next = from;
+    for (const { nextOffset, records, unreadable } of batches) {
+      yield;
+      for (const record of records) {
+        if (record.offset < until && this.wanted.isWanted(record)) this.records.push(record);
+      }
+      if (unreadable !== null && unreadable.offset < until) {
+        const { offset, lastOffset, reason } = unreadable;
+        this.unreadable.push({
+          partition: this.partition,
+          offset: String(offset),
+          lastOffset: String(lastOffset),
+          reason,
+        });
+      }
+      next = nextOffset;
+    }
+    return next;
+  }
+
+  private async readOn(): Promise<void> {
+    this.records = [];
+    const [next] = await this.read(this.place, this.last);
+    // Nothing comes where the end has moved back in between, such as by DeleteRecords.
+    if (this.records.length === 0) this.place = next > this.place ? next : this.last;
+  }
+
+  /** Reads the offsets before `place`, and turns them around. */
+  private async readBack(): Promise<void> {
+    const until = this.place;
+    const begin = Math.max(this.last, until - this.window);
+    this.records = [];
+    let kept = 0;
+    for (let at = begin; at < until;) {
+      const [next, bytes] = await this.read(at, until);
+      if (next <= at) break;
+      at = next;
+      kept += bytes;
+      if (kept <= KEPT_BYTES_MAX) continue;
+      // Older ones are read again for the next page.
+      this.records = this.records.slice(this.records.length >> 1);
+      kept >>= 1;
+    }
+    this.records.reverse();
+    if (this.records.length > 0) return;
+    this.place = begin;
+    this.window = Math.min(WINDOW_MAX, this.window * 4);
+  }
+}
+
+export interface RecordsPage {
+  readonly records: readonly FoundRecord[];
+  /** Where each partition is read on from. */
+  readonly places: ReadonlyMap<number, number>;
+  readonly isDone: boolean;
+  readonly unreadable: readonly Unreadable[];
+  readonly unavailable: readonly number[];
+}
+
+/**
+ * The next records of all partitions together, by their times; in each partition they stay in order.
+ * `bytesMax` bounds what is shown, in bytes of keys and values.
+ */
+export async function readPage(
+  client: ClusterClient,
+  surface: Surface,
+  wanted: RecordsWanted,
+  shownBytes: (record: StoredRecord) => number,
+  bytesMax: number,
+): Promise<RecordsPage> {
+  const readers = Array.from(
+    wanted.places,
+    ([partition, place]) => new PartitionReader(client, surface, wanted, partition, place),
+  );
+  const heads = new Map<PartitionReader, StoredRecord>();
+  const advance = async (reader: PartitionReader) => {
+    const head = await reader.peek();
+    if (head === null) heads.delete(reader);
+    else heads.set(reader, head);
+  };
+  await Promise.all(readers.map(advance));
+  const records: FoundRecord[] = [];
+  const sign = wanted.isForward ? 1 : -1;
+  let bytes = 0;
+  while (heads.size > 0 && records.length < wanted.limit) {
+    let [first] = heads;
+    for (const each of heads) {
+      if (sign * (each[1].timestamp - first[1].timestamp) < 0) first = each;
+    }
+    const [reader, record] = first;
+    bytes += shownBytes(record);
+    if (bytes > bytesMax && records.length > 0) break;
+    records.push({ partition: reader.partition, record });
+    reader.take();
+    await advance(reader);
+  }
+  return {
+    records,
+    places: new Map(readers.map(({ partition, place }) => [partition, place])),
+    isDone: readers.every(({ isDone }) => isDone),
+    unreadable: readers.flatMap(({ unreadable }) => unreadable),
+    unavailable: readers.filter((reader) => reader.isUnavailable).map(({ partition }) => partition),
+  };
+}

@@ -1,0 +1,119 @@
+/** The dry run of a produce request: what would be written, and whether the broker would accept it. */
+import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
+import { KafkaError } from "../../../../protocol/errors.ts";
+import { buildBatch } from "../../../../protocol/records/builder.ts";
+import { compressionId } from "../../../../protocol/records/compression/compression.ts";
+import { requireNoError } from "../../../../client/cluster.ts";
+import { markOf } from "../../../registry/schemas/payload.ts";
+import type {
+  ContentPreview,
+  NewRecord,
+  Produced,
+  ProduceRequest,
+  RecordPart,
+  RecordPreview,
+} from "../../api/records.ts";
+import { Problem } from "../../http/problem.ts";
+import { ContentError } from "../../records/content_bytes.ts";
+import type { StoredRecord } from "../../records/stored_records.ts";
+import { viewOf } from "../../records/view_of.ts";
+import type { By } from "../caller_context.ts";
+import { produceConfigs } from "./produce_configs.ts";
+import { encodeWithSchema, withRegistry } from "./record_schemas.ts";
+import type { Source } from "./record_source.ts";
+import { encodeRecords } from "./record_writing.ts";
+
+/** The bit of the Write operation in a Metadata response's authorized operations. */
+const WRITE_BIT = 1 << 4;
+
+const names = new TextDecoder();
+
+async function requireWrite({ surface, asker, cluster }: By, topic: string): Promise<void> {
+  if (!surface.config.text("authorizer.class.name")) return;
+  const { topics: [{ errorCode, topicAuthorizedOperations }] } = await cluster.ask(Metadata, {
+    topics: [{ name: topic }],
+    allowAutoTopicCreation: false,
+    includeTopicAuthorizedOperations: true,
+  });
+  requireNoError(errorCode);
+  if ((topicAuthorizedOperations & WRITE_BIT) !== 0) return;
+  surface.auditOf(asker).denied("Produce", { operation: "WRITE", resource: `Topic:${topic}` });
+  throw new KafkaError("TOPIC_AUTHORIZATION_FAILED", `Not authorized to write to topic ${topic}`);
+}
+
+/** Whether the source's decoded form encodes to fewer bytes than the source has. */
+async function dropsData({ surface }: By, source: Source, part: RecordPart): Promise<boolean> {
+  const { record } = source;
+  const decoded = (await source.view()).decoded[part];
+  if (decoded?.type !== "PROTOBUF") return false;
+  const { json: data, id: schemaId, subject, message } = decoded;
+  const headers = record.headers.map(([name, value]) => [names.decode(name), value] as const);
+  const sizeOf = (payload: Uint8Array, own: typeof headers) =>
+    markOf(payload, part === "key", own)!.data.length;
+  try {
+    const content = { data, schemaId, subject: subject ?? undefined, message };
+    const { payload } = await encodeWithSchema(surface, content, part);
+    return sizeOf(payload, []) < sizeOf(record[part]!, headers);
+  } catch (error) {
+    if (error instanceof ContentError) return true;
+    throw error;
+  }
+}
+
+async function previewOf(
+  by: By,
+  topic: string,
+  given: NewRecord,
+  record: Pick<StoredRecord, "key" | "value" | "headers"> & { readonly source: Source | null },
+): Promise<Omit<RecordPreview, "partition">> {
+  const { source, headers } = record;
+  // Decoding reads only the key, the value and the headers of a record.
+  const stored = { ...record, control: null } as unknown as StoredRecord;
+  const decoded = await withRegistry(() => viewOf(by.surface, by.asker, topic).decode(stored));
+  const partOf = async (part: RecordPart): Promise<ContentPreview | null> => {
+    if (record[part] === null) return null;
+    const schema = decoded[part];
+    return {
+      size: record[part].length,
+      isOriginal: given[part] === undefined,
+      schema: schema &&
+        { id: schema.id, type: schema.type, subject: schema.subject, message: schema.message },
+      dropsData: source !== null && given[part]?.encoding === "schema" &&
+        await dropsData(by, source, part),
+    };
+  };
+  return {
+    key: await partOf("key"),
+    value: await partOf("value"),
+    headerNames: headers.map(([name]) => names.decode(name)),
+  };
+}
+
+/** Throws `KafkaError` and `Problem`, as producing would. */
+export async function previewRecords(
+  by: By,
+  topic: string,
+  { records, compression = "none" }: ProduceRequest,
+): Promise<Produced> {
+  const encoded = await encodeRecords(by, topic, records, compression);
+  await requireWrite(by, topic);
+  const { bytesMax, isCompacted } = await produceConfigs(by, topic);
+  const previews: RecordPreview[] = [];
+  for (const [i, record] of encoded.entries()) {
+    if (isCompacted && record.key === null) {
+      const field = `records.${i}.key`;
+      const message = `${field}: A record in a compacted topic must have a key.`;
+      throw new Problem(409, "INVALID_RECORD", message, field);
+    }
+    const { length } = buildBatch([record], { compression: compressionId(compression)! });
+    if (length > bytesMax) {
+      const message = `The record needs ${length} bytes, but max.message.bytes is ${bytesMax}`;
+      throw new KafkaError("MESSAGE_TOO_LARGE", message);
+    }
+    previews.push({
+      partition: record.partition,
+      ...await previewOf(by, topic, records[i], record),
+    });
+  }
+  return { records: [], previews };
+}

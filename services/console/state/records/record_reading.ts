@@ -1,0 +1,160 @@
+/** Records of a topic, as the API shows them: a page, or one of them whole. */
+import type { z } from "zod";
+import type { TopicImage } from "../../../../server/service_host.ts";
+import {
+  ascending,
+  availableOffsets,
+  type MonitoredCluster,
+} from "../../../../client/availability.ts";
+import { Turns } from "../../../../lib/turns.ts";
+import { KafkaError } from "../../../../protocol/errors.ts";
+import {
+  type Record,
+  type RecordQuery,
+  type Records,
+  RECORDS_BYTES_MAX,
+  RECORDS_LIMIT,
+  type RecordsQuery,
+} from "../../api/records.ts";
+import { SHOWN_BYTES_MAX } from "../../records/content.ts";
+import type { StoredRecord } from "../../records/stored_records.ts";
+import { maskingClientOf, viewOf } from "../../records/view_of.ts";
+import type { By } from "../caller_context.ts";
+import { type ClusterState, stateOf } from "../cluster_state.ts";
+import {
+  type Cursor,
+  cursorOf,
+  type CursorPosition,
+  cursorText,
+  LOG_END,
+} from "./record_cursor.ts";
+import { readPage, type RecordsWanted } from "./record_pages.ts";
+import { storedRecord } from "./stored_record.ts";
+import { requireTopic } from "../topics/topic_changes.ts";
+import { NO_RECORD, topicOffsets } from "../topics/topic_offsets.ts";
+
+function partitionsOf(
+  { name, partitions }: TopicImage,
+  given: readonly number[] | undefined,
+): number[] {
+  if (given === undefined) return [...partitions.keys()];
+  const unknown = given.find((partition) => partitions[partition] === undefined);
+  if (unknown === undefined) return [...new Set(given)];
+  throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `${name} has no partition ${unknown}`);
+}
+
+/** Where the first page starts. This needs no offsets, so it also holds for unavailable partitions. */
+function firstCursor(topic: TopicImage, query: z.output<typeof RecordsQuery>): Cursor {
+  const { from = "newest", offset, time } = query;
+  const isForward = offset !== undefined || time !== undefined || from === "oldest";
+  let start: CursorPosition = isForward ? 0 : LOG_END;
+  if (offset !== undefined) start = Math.min(Number(offset), LOG_END);
+  else if (time !== undefined) start = { time: Math.max(0, time) };
+  const partitions = partitionsOf(topic, query.partition);
+  return { isForward, positions: new Map(partitions.map((partition) => [partition, start])) };
+}
+
+/** The cursor's positions as offsets within the logs, for the partitions that are available. */
+async function resolve(
+  monitored: MonitoredCluster,
+  { nodes }: ClusterState,
+  topic: TopicImage,
+  { positions }: Cursor,
+): Promise<Pick<RecordsWanted, "places" | "beginnings" | "ends">> {
+  const known = (await topicOffsets(nodes, [topic])).get(topic.name)!;
+  const available = [...positions].filter(([partition]) => known.ends[partition] !== null);
+  const places = new Map<number, number>();
+  const beginnings = new Map<number, number>();
+  const ends = new Map<number, number>();
+  const add = (partition: number, offset: number) => {
+    const [begin, end] = [known.beginnings[partition]!, known.ends[partition]!];
+    places.set(partition, Math.min(end, Math.max(begin, offset)));
+    beginnings.set(partition, begin);
+    ends.set(partition, end);
+  };
+  const byTime = new Map<number, number[]>();
+  for (const [partition, at] of available) {
+    if (typeof at === "number") add(partition, at);
+    else if (byTime.has(at.time)) byTime.get(at.time)!.push(partition);
+    else byTime.set(at.time, [partition]);
+  }
+  for (const [time, partitions] of byTime) {
+    const { offsets } = await availableOffsets(monitored, topic.name, partitions, time);
+    for (const partition of partitions) {
+      const offset = offsets.get(partition);
+      if (offset !== undefined) add(partition, offset === NO_RECORD ? LOG_END : offset);
+    }
+  }
+  return { places, beginnings, ends };
+}
+
+export async function recordsPage(
+  by: By,
+  name: string,
+  query: z.output<typeof RecordsQuery>,
+): Promise<Records> {
+  const { surface, asker } = by;
+  using cluster = maskingClientOf(surface, asker);
+  const { limit = RECORDS_LIMIT, isolation } = query;
+  const topic = requireTopic(by, name);
+  const state = stateOf(surface);
+  const cursor = query.after === undefined
+    ? firstCursor(topic, query)
+    : cursorOf(query.after, topic);
+  const { isForward } = cursor;
+  const monitored = { cluster, monitor: state.nodes.monitor };
+  const { places, beginnings, ends } = await resolve(monitored, state, topic, cursor);
+  const isCommitted = ({ control, transaction }: StoredRecord) =>
+    control === null && (transaction === null || transaction === "committed");
+  const shown = (bytes: Uint8Array | null) => Math.min(bytes?.length ?? 0, SHOWN_BYTES_MAX);
+  const page = await readPage(
+    cluster,
+    surface,
+    {
+      ...{ topic, isForward, places, beginnings, ends, limit },
+      isWanted: isolation === "committed" ? isCommitted : () => true,
+    },
+    ({ key, value }) => shown(key) + shown(value),
+    RECORDS_BYTES_MAX,
+  );
+  const view = viewOf(surface, asker, name, {
+    keyFormat: query.keyAs,
+    valueFormat: query.valueAs,
+  });
+  // Decoding and masking read a whole value, however little of it is shown.
+  const turns = new Turns(surface);
+  const items: Record[] = [];
+  for (const { partition, record } of page.records) {
+    items.push(await view.show(partition, record));
+    await turns.next();
+  }
+  const unresolved = [...cursor.positions.keys()].filter((partition) => !places.has(partition));
+  const unavailablePartitions = ascending([...unresolved, ...page.unavailable]);
+  const isAtEnd = page.isDone && unavailablePartitions.length === 0;
+  // An unavailable partition keeps its position, so that a later page returns its records.
+  const positions = new Map([...cursor.positions, ...page.places]);
+  return {
+    items,
+    next: isAtEnd && !isForward ? null : cursorText({ isForward, positions }),
+    isAtEnd,
+    unavailablePartitions,
+    unreadable: [...page.unreadable],
+  };
+}
+
+/** One record, with all of its bytes. Throws OFFSET_OUT_OF_RANGE where there is none at the offset. */
+export async function wholeRecord(
+  by: By,
+  name: string,
+  partition: number,
+  offset: number,
+  query: z.output<typeof RecordQuery>,
+): Promise<Record> {
+  const record = await storedRecord(by, name, { partition, offset });
+  const view = viewOf(by.surface, by.asker, name, {
+    keyFormat: query.keyAs,
+    valueFormat: query.valueAs,
+    bytesMax: Infinity,
+  });
+  return await view.show(partition, record);
+}

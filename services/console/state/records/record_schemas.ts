@@ -1,0 +1,74 @@
+/** The schema registry as the produce API uses it. The registry's code is loaded on first use. */
+import type { Asker, Surface } from "../../../../server/service_host.ts";
+import { RegistryError } from "../../../registry/core/errors.ts";
+import { SchemaDataError } from "../../../registry/schemas/parsed_schema.ts";
+import type { RegisteredSchema, Serdes } from "../../../registry/serdes.ts";
+import type { NewContent, RecordPart } from "../../api/records.ts";
+import { Problem } from "../../http/problem.ts";
+import { ContentError } from "../../records/content_bytes.ts";
+
+export interface Encoded {
+  readonly payload: Uint8Array;
+  /** The record header that identifies the schema, if the payload has no prefix. */
+  readonly header?: readonly [name: string, value: Uint8Array];
+}
+
+async function serdesOf(surface: Surface): Promise<Serdes> {
+  const { registryOf } = await import("../../../registry/serdes.ts");
+  return registryOf(surface);
+}
+
+/** Converts a `RegistryError` to the API's error; the console would report it as an internal error. */
+export async function withRegistry<T>(run: () => T | Promise<T>): Promise<T> {
+  try {
+    return await run();
+  } catch (error) {
+    if (!(error instanceof RegistryError)) throw error;
+    const message = `Cannot read the schema registry: ${error.message}`;
+    throw error.status === 403
+      ? new Problem(403, "TOPIC_AUTHORIZATION_FAILED", message)
+      : new Problem(503, "BROKER_NOT_AVAILABLE", message);
+  }
+}
+
+/** Throws `Problem`. */
+export async function messageNames(
+  surface: Surface,
+  asker: Asker,
+  id: number,
+  subject?: string,
+): Promise<readonly string[]> {
+  const { requireRight } = await import("../../../registry/http/rights.ts");
+  await withRegistry(() => requireRight(surface, asker, "Read"));
+  const schema = await findSchema(surface, id, subject);
+  if (schema === null) throw new Problem(404, "RESOURCE_NOT_FOUND", `Schema ${id} not found.`);
+  return schema.parsed.messageNames?.() ?? [];
+}
+
+function findSchema(
+  surface: Surface,
+  id: number,
+  subject?: string,
+): Promise<RegisteredSchema | null> {
+  return withRegistry(async () => (await serdesOf(surface)).schemaById(id, subject));
+}
+
+/** Throws `ContentError`, and `Problem` if the registry cannot be read. */
+export async function encodeWithSchema(
+  surface: Surface,
+  { data, schemaId, subject, message, schemaIdIn }: NewContent,
+  part: RecordPart,
+): Promise<Encoded> {
+  if (schemaId === undefined) throw new ContentError('The encoding "schema" requires a schemaId');
+  const schema = await findSchema(surface, schemaId, subject);
+  if (schema === null) throw new ContentError(`Schema ${schemaId} not found in the registry`);
+  const serdes = await serdesOf(surface);
+  const options = { logicalTypes: true, message };
+  try {
+    return schemaIdIn === "header"
+      ? serdes.encodeWithHeader(schema, data, part === "key", options)
+      : { payload: serdes.encode(schema, data, options) };
+  } catch (error) {
+    throw error instanceof SchemaDataError ? new ContentError(error.message) : error;
+  }
+}

@@ -1,0 +1,71 @@
+/** The stored record from which a new record copies the fields that were not edited. */
+import { originTopics } from "../../../../client/dead_letters.ts";
+import { sameBytes } from "../../../../lib/bytes.ts";
+import { headerOfGuid } from "../../../registry/schemas/payload.ts";
+import type { Record, RecordPart } from "../../api/records.ts";
+import { Problem } from "../../http/problem.ts";
+import type { DecodedRecord } from "../../records/record_view.ts";
+import type { StoredRecord } from "../../records/stored_records.ts";
+import { masksOf, viewOf } from "../../records/view_of.ts";
+import type { By } from "../caller_context.ts";
+import { withRegistry } from "./record_schemas.ts";
+import { type RecordPosition, storedRecord } from "./stored_record.ts";
+
+export type RawHeader = StoredRecord["headers"][number];
+
+export interface Source {
+  readonly record: StoredRecord;
+  /** Whether any masking rule applies to the record for the caller. */
+  readonly hasMasks: boolean;
+  /** Decodes on first use, so that copying bytes does not depend on the schema registry. */
+  view(): Promise<{ readonly decoded: DecodedRecord; readonly shown: Record }>;
+}
+
+/** Requires permission to read the topic. Throws `Problem` and `KafkaError`. */
+export async function readSource(
+  by: By,
+  topic: string,
+  position: RecordPosition,
+  field: string,
+): Promise<Source> {
+  const record = await storedRecord(by, topic, position);
+  if (record.control !== null) {
+    const message = `${field}: A transaction marker cannot be produced again.`;
+    throw new Problem(409, "INVALID_RECORD", message, field);
+  }
+  const view = viewOf(by.surface, by.asker, topic);
+  let viewed: ReturnType<Source["view"]> | undefined;
+  return {
+    record,
+    hasMasks: !masksOf(by.surface, by.asker, topic).forRecord(record).isEmpty,
+    view: () =>
+      viewed ??= withRegistry(async () => {
+        const decoded = await view.decode(record);
+        return { decoded, shown: view.shown(position.partition, decoded) };
+      }),
+  };
+}
+
+const names = new TextDecoder();
+
+export function isSchemaHeader([name]: RawHeader, part: RecordPart): boolean {
+  return names.decode(name) === headerOfGuid(part === "key");
+}
+
+/** Whether both header lists identify the same schema for a key or value, or none. */
+export function hasSameSchemaHeader(
+  a: readonly RawHeader[],
+  b: readonly RawHeader[],
+  part: RecordPart,
+): boolean {
+  const [x, y] = [a, b].map((headers) =>
+    headers.findLast((header) => isSchemaHeader(header, part))?.[1] ?? null
+  );
+  return x === null || y === null ? x === y : sameBytes(x, y);
+}
+
+/** Whether a copy with these headers stays subject to the masking rules of a dead letter's origin. */
+export function keepsOrigins({ record }: Source, headers: readonly RawHeader[]): boolean {
+  const kept = new Set(originTopics(headers));
+  return originTopics(record.headers).every((topic) => kept.has(topic));
+}

@@ -1,0 +1,99 @@
+/** Records that are written by HTTP. */
+import { BatchWriter } from "../../../../client/batch_writer.ts";
+import { partitionForKey } from "../../../../client/partitioner.ts";
+import { Turns } from "../../../../lib/turns.ts";
+import { KafkaError } from "../../../../protocol/errors.ts";
+import type { RecordInput } from "../../../../protocol/records/builder.ts";
+import { compressionId } from "../../../../protocol/records/compression/compression.ts";
+import type { NewRecord, Produced, ProduceRequest } from "../../api/records.ts";
+import { Problem } from "../../http/problem.ts";
+import type { By } from "../caller_context.ts";
+import { stateOf } from "../cluster_state.ts";
+import { rejectMaskedCompression } from "./masked_compression.ts";
+import { type EncodedRecord, encodeRecord } from "./record_encoding.ts";
+import { requireTopic } from "../topics/topic_changes.ts";
+
+/** Bounds the memory of one request: a small request body can name many large source records. */
+const REQUEST_BYTES_MAX = 64 * 1024 * 1024;
+
+interface PendingRecord extends EncodedRecord {
+  readonly timestamp: number;
+  /** Null if any partition will do. */
+  readonly partition: number | null;
+}
+
+/** Includes the buffer of the batch that a source record was read from. */
+function retainedBytes({ key, value, headers, source }: EncodedRecord): number {
+  const { key: sourceKey, value: sourceValue, batch } = source?.record ?? {};
+  const sourceBytes = (sourceValue ?? sourceKey ?? batch?.bytes)?.buffer.byteLength ?? 0;
+  return [key, value, ...headers.flat()]
+    .reduce((sum, bytes) => sum + (bytes?.length ?? 0), sourceBytes);
+}
+
+/** Throws `KafkaError` and `Problem`. */
+export async function encodeRecords(
+  by: By,
+  topic: string,
+  records: readonly NewRecord[],
+  compression: string,
+): Promise<PendingRecord[]> {
+  const { length: partitionCount } = requireTopic(by, topic).partitions;
+  const turns = new Turns(by.surface);
+  const pending: PendingRecord[] = [];
+  let bytes = 0;
+  for (const [i, given] of records.entries()) {
+    const record = await encodeRecord(by, topic, given, `records.${i}`);
+    bytes += retainedBytes(record);
+    if (bytes > REQUEST_BYTES_MAX) {
+      const message = `The records exceed ${REQUEST_BYTES_MAX} bytes. Send fewer per request.`;
+      throw new Problem(413, "INVALID_REQUEST", message);
+    }
+    const partition = given.partition ??
+      (record.key === null ? null : partitionForKey(record.key, partitionCount));
+    if (partition !== null && partition >= partitionCount) {
+      const message = `${topic} has ${partitionCount} partitions, and so no partition ${partition}`;
+      throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", message);
+    }
+    const timestamp = given.timestamp ?? Math.round(by.surface.clock.now());
+    pending.push({ ...record, partition, timestamp });
+    await turns.next();
+  }
+  await rejectMaskedCompression(by, topic, pending, compression);
+  return pending;
+}
+
+/** Writes records. Returns where each is, in their order. Throws `KafkaError` and `Problem`. */
+export async function produceRecords(
+  by: By,
+  topic: string,
+  { records, compression = "none" }: ProduceRequest,
+): Promise<Produced> {
+  const { surface, cluster } = by;
+  const inputs = await encodeRecords(by, topic, records, compression);
+  // Records without a key stay together, as producers have it.
+  const keyless = Math.floor(Math.random() * requireTopic(by, topic).partitions.length);
+  const byPartition = Map.groupBy(inputs, ({ partition }) => partition ?? keyless);
+  const places = new Map<RecordInput, { readonly partition: number; readonly offset: string }>();
+  const { identities } = stateOf(surface);
+  const identity = await identities.take();
+  const writer = new BatchWriter({
+    cluster,
+    topic,
+    identity,
+    compression: compressionId(compression)!,
+  });
+  await Promise.all(Array.from(byPartition, ([partition, own]) =>
+    writer.write(partition, own, {
+      written(written, baseOffset) {
+        for (const [i, record] of written.entries()) {
+          places.set(record, { partition, offset: String(baseOffset + i) });
+        }
+      },
+      refused(_, error) {
+        throw error;
+      },
+    })));
+  // After a failure nobody knows what the leaders remember of it.
+  identities.giveBack(identity);
+  return { records: inputs.map((input) => places.get(input)!) };
+}

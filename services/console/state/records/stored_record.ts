@@ -1,0 +1,52 @@
+/** Fetches one record with its stored bytes, for callers that apply field masking themselves. */
+import { partitionsUnavailableError } from "../../../../client/availability.ts";
+import { ErrorCode, KafkaError } from "../../../../protocol/errors.ts";
+import { Problem } from "../../http/problem.ts";
+import { fetchStored } from "../../records/fetch_stored.ts";
+import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
+import { maskingClientOf } from "../../records/view_of.ts";
+import type { By } from "../caller_context.ts";
+import { stateOf } from "../cluster_state.ts";
+import { requireTopic } from "../topics/topic_changes.ts";
+
+export interface RecordPosition {
+  readonly partition: number;
+  readonly offset: string | number;
+}
+
+/** Throws `Problem` if there is no readable record at the offset, and `KafkaError` if reading is denied. */
+export async function storedRecord(
+  by: By,
+  topic: string,
+  { partition, ...position }: RecordPosition,
+): Promise<StoredRecord> {
+  const offset = Number(position.offset);
+  const leader = requireTopic(by, topic).partitions[partition]?.leader;
+  if (leader === undefined) {
+    throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `${topic} has no partition ${partition}`);
+  }
+  using cluster = maskingClientOf(by.surface, by.asker);
+  try {
+    const fetched = await stateOf(by.surface).nodes.readFrom(
+      leader,
+      () =>
+        fetchStored(cluster, topic, new Map([[partition, offset]]), { maxWaitMs: 0, bytesMax: 1 }),
+    );
+    if (fetched === null) throw partitionsUnavailableError(topic, [partition]);
+    const [batch] = storedBatches(fetched.get(partition)!, offset);
+    if (batch?.unreadable) {
+      const message = `Cannot read ${topic}-${partition} at offset ${offset}`;
+      throw new Problem(409, "CORRUPT_MESSAGE", `${message}: ${batch.unreadable.reason}.`);
+    }
+    if (batch?.records[0]?.offset === offset) return batch.records[0];
+  } catch (error) {
+    const isOutside = error instanceof KafkaError && error.code === ErrorCode.OFFSET_OUT_OF_RANGE;
+    if (!isOutside) throw error;
+  }
+  throw new Problem(
+    404,
+    "OFFSET_OUT_OF_RANGE",
+    `${topic}-${partition} has no record at offset ${offset}. It may have been deleted or ` +
+      "compacted away; GET /api/v1/topics/{topic} returns the start and end offsets.",
+  );
+}

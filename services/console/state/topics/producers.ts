@@ -1,0 +1,57 @@
+/** Who writes to a topic: what its leaders remember of idempotent and transactional producers. */
+import type { TopicImage } from "../../../../server/service_host.ts";
+import { requireNoError } from "../../../../client/cluster.ts";
+import { isRetriable } from "../../../../protocol/errors.ts";
+import { DescribeProducers } from "../../../../protocol/messages/61_describe_producers.ts";
+import { ListTransactions } from "../../../../protocol/messages/66_list_transactions.ts";
+import type { TopicProducer } from "../../api/topics.ts";
+import type { By } from "../caller_context.ts";
+import { stateOf } from "../cluster_state.ts";
+
+/** The transactional ids of producers, as far as the caller may see them and their coordinators are available. */
+async function transactionalIds({ surface, cluster }: By): Promise<Map<number, string>> {
+  const states = await stateOf(surface).nodes.askAll(async (node) =>
+    (await cluster.askNode(node, ListTransactions, { producerIdFilters: [] })).transactionStates
+  );
+  return new Map(states.map(({ producerId, transactionalId }) => [producerId, transactionalId]));
+}
+
+export interface Producers {
+  readonly producers: readonly TopicProducer[];
+  /** Partitions whose producers are missing. */
+  readonly unavailable: readonly number[];
+}
+
+export async function producersOf(by: By, { name, partitions }: TopicImage): Promise<Producers> {
+  const byLeader = Map.groupBy(partitions.keys(), (partition) => partitions[partition].leader);
+  const { nodes } = stateOf(by.surface);
+  const responses = await nodes.ask(byLeader, partitions.length, async (node, partitionIndexes) => {
+    const { topics } = await nodes.whole(
+      () => by.cluster.askNode(node, DescribeProducers, { topics: [{ name, partitionIndexes }] }),
+      ({ topics }) => topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)),
+    );
+    return topics.flatMap(({ partitions }) => partitions);
+  });
+  const unavailable = new Set(partitions.keys());
+  const found = responses.flatMap(
+    ({ errorCode, errorMessage, partitionIndex, activeProducers }) => {
+      if (isRetriable(errorCode)) return [];
+      requireNoError(errorCode, errorMessage);
+      unavailable.delete(partitionIndex);
+      return activeProducers.map((producer) => ({ ...producer, partition: partitionIndex }));
+    },
+  );
+  const ids = found.length === 0 ? new Map<number, string>() : await transactionalIds(by);
+  const producers = found.map((producer) => ({
+    partition: producer.partition,
+    producerId: String(producer.producerId),
+    producerEpoch: producer.producerEpoch,
+    lastSequence: producer.lastSequence,
+    lastTimestamp: producer.lastTimestamp < 0 ? null : producer.lastTimestamp,
+    transactionStart: producer.currentTxnStartOffset < 0
+      ? null
+      : String(producer.currentTxnStartOffset),
+    transactionalId: ids.get(producer.producerId) ?? null,
+  }));
+  return { producers, unavailable: [...unavailable] };
+}

@@ -1,0 +1,52 @@
+/** One topic, as its page shows it. */
+import { LATEST } from "../../../../client/reader.ts";
+import type { TopicDetails } from "../../api/topics.ts";
+import type { By } from "../caller_context.ts";
+import { stateOf } from "../cluster_state.ts";
+import { configsOf } from "../configs.ts";
+import { sizeOf } from "./log_sizes.ts";
+import { requireTopic } from "./topic_changes.ts";
+import { offsetsAt, topicOffsets } from "./topic_offsets.ts";
+import { topicRows } from "./topic_rows.ts";
+
+const READ_COMMITTED = 1;
+
+const text = (offset: number | null | undefined) => offset == null ? null : String(offset);
+
+export async function topicDetails(
+  by: By,
+  name: string,
+): Promise<TopicDetails> {
+  const { surface, asker, cluster } = by;
+  const topic = requireTopic(by, name);
+  const { nodes, sizes } = stateOf(surface);
+  const found = topicOffsets(nodes, [topic]);
+  const [[row], offsets, stable, size, configs, told] = await Promise.all([
+    topicRows(surface, asker, [topic], { found }),
+    found,
+    offsetsAt(nodes, [topic], LATEST, READ_COMMITTED),
+    sizes.get(),
+    configsOf(cluster, { kind: "topic", name }, surface.config),
+    cluster.metadata([name]),
+  ]);
+  const offline = new Map(
+    told.topics[0].partitions.map((p) => [p.partitionIndex, p.offlineReplicas]),
+  );
+  const { beginnings, ends } = offsets.get(name)!;
+  return {
+    ...row,
+    partitionDetails: topic.partitions.map(({ leader, leaderEpoch, replicas, isr }, partition) => ({
+      partition,
+      leader: leader < 0 ? null : leader,
+      leaderEpoch,
+      replicas: [...replicas],
+      inSync: [...isr],
+      offline: offline.get(partition) ?? [],
+      beginning: text(beginnings[partition]),
+      end: text(ends[partition]),
+      lastStable: text(stable.get(name)![partition]),
+      bytes: sizeOf(size, leader, name, partition),
+    })),
+    configs,
+  };
+}

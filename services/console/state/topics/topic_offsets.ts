@@ -1,0 +1,132 @@
+/** Where partitions begin and end, for many topics at once. */
+import type { TopicImage } from "../../../../server/service_host.ts";
+import { partitionsUnavailableError } from "../../../../client/availability.ts";
+import { EARLIEST, LATEST } from "../../../../client/reader.ts";
+import { ErrorCode } from "../../../../protocol/errors.ts";
+import { ListOffsets } from "../../../../protocol/messages/02_list_offsets.ts";
+import type { Nodes } from "../nodes.ts";
+import { lowerBound } from "../partial.ts";
+
+/** Partitions that are asked about in one request: a few milliseconds' work. */
+const PARTITIONS_AT_ONCE = 1_000;
+
+/** By partition; null where its leader did not tell. */
+export type Offsets = readonly (number | null)[];
+
+/** The offset for a timestamp that is later than all records of an available partition. */
+export const NO_RECORD = -1;
+
+export interface TopicOffsets {
+  readonly beginnings: Offsets;
+  readonly ends: Offsets;
+  /** Exactly these partitions have null in both `beginnings` and `ends`. */
+  readonly unavailable: readonly number[];
+}
+
+/** For a topic that is newer than the offsets that were looked up. */
+export function unknownOffsets({ partitions }: TopicImage): TopicOffsets {
+  const nulls = partitions.map(() => null);
+  return { beginnings: nulls, ends: nulls, unavailable: [...partitions.keys()] };
+}
+
+function paired(beginnings: Offsets, ends: Offsets): TopicOffsets {
+  const isKnown = (partition: number) => beginnings[partition] !== null && ends[partition] !== null;
+  const unavailable = [...ends.keys()].filter((partition) => !isKnown(partition));
+  if (unavailable.length === 0) return { beginnings, ends, unavailable };
+  const known = (offsets: Offsets) => offsets.map((offset, i) => isKnown(i) ? offset : null);
+  return { beginnings: known(beginnings), ends: known(ends), unavailable };
+}
+
+interface Place {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+/** Partitions by the node that leads them. */
+function byLeader(topics: Iterable<TopicImage>): Map<number, Place[]> {
+  const led = new Map<number, Place[]>();
+  for (const { name: topic, partitions } of topics) {
+    for (const [partition, { leader }] of partitions.entries()) {
+      const own = led.get(leader);
+      if (own === undefined) led.set(leader, [{ topic, partition }]);
+      else own.push({ topic, partition });
+    }
+  }
+  return led;
+}
+
+/** For the ends, `LATEST` or `EARLIEST`; for the first records of a time or later, that time. */
+export async function offsetsAt(
+  nodes: Nodes,
+  topics: readonly TopicImage[],
+  timestamp: number,
+  isolationLevel = 0,
+): Promise<Map<string, Offsets>> {
+  const found = new Map(
+    topics.map(({ name, partitions }) => [name, new Array<number | null>(partitions.length)]),
+  );
+  for (const offsets of found.values()) offsets.fill(null);
+  const answers = await nodes.ask(byLeader(topics), PARTITIONS_AT_ONCE, async (node, piece) => {
+    const question = {
+      replicaId: -1,
+      isolationLevel,
+      topics: Array.from(Map.groupBy(piece, ({ topic }) => topic), ([name, own]) => ({
+        name,
+        partitions: own.map(({ partition: partitionIndex }) => ({ partitionIndex, timestamp })),
+      })),
+    };
+    const { topics } = await nodes.whole(
+      () => nodes.client.askNode(node, ListOffsets, question),
+      ({ topics }) => topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)),
+    );
+    return topics;
+  });
+  for (const { name, partitions } of answers) {
+    const offsets = found.get(name)!;
+    for (const { partitionIndex, errorCode, offset } of partitions) {
+      if (errorCode !== ErrorCode.NONE) continue;
+      if (offset >= 0) offsets[partitionIndex] = offset;
+      else if (timestamp >= 0) offsets[partitionIndex] = NO_RECORD;
+    }
+  }
+  return found;
+}
+
+export async function topicOffsets(
+  nodes: Nodes,
+  topics: readonly TopicImage[],
+): Promise<Map<string, TopicOffsets>> {
+  const [beginnings, ends] = await Promise.all(
+    [EARLIEST, LATEST].map((timestamp) => offsetsAt(nodes, topics, timestamp)),
+  );
+  return new Map(
+    topics.map(({ name }) => [
+      name,
+      paired(beginnings.get(name)!, ends.get(name)!),
+    ]),
+  );
+}
+
+/** Throws LEADER_NOT_AVAILABLE if one of `partitions` is unavailable. */
+export function requireAvailable(
+  topic: string,
+  { ends }: TopicOffsets,
+  partitions: readonly number[],
+): void {
+  const unavailable = partitions.filter((partition) => ends[partition] === null);
+  if (unavailable.length > 0) throw partitionsUnavailableError(topic, unavailable);
+}
+
+/** The number of offsets in the topic, as a `lowerBound`. */
+export function recordsIn({ beginnings, ends, unavailable }: TopicOffsets): number | null {
+  const known = ends.reduce<number>(
+    (sum, end, i) => end === null ? sum : sum + Math.max(0, end - beginnings[i]!),
+    0,
+  );
+  return lowerBound(known, unavailable.length === 0);
+}
+
+/** The sum of the end offsets, or null: a partial sum would look like a burst when a partition returns. */
+export function producedTo({ ends, unavailable }: TopicOffsets): number | null {
+  return unavailable.length > 0 ? null : ends.reduce<number>((sum, end) => sum + end!, 0);
+}

@@ -1,0 +1,247 @@
+/** Topics as lists show them. */
+import {
+  type Asker,
+  isInternalTopic,
+  type Surface,
+  type TopicImage,
+} from "../../../../server/service_host.ts";
+import { mapInSteps, type Steps } from "../../../../lib/pacer.ts";
+import type { SortOrder } from "../../api/common.ts";
+import type { Topic, TOPIC_SORTS, Topics } from "../../api/topics.ts";
+import { type ClusterState, stateOf } from "../cluster_state.ts";
+import type { CommittedTopic, Readers } from "../groups/group_offsets.ts";
+import { reportedLag, secondsSince, topicLag, waitingAt } from "../groups/lag.ts";
+import { type LogSizes, sizeOf } from "./log_sizes.ts";
+import { type Entry, pageOf, type SortValue } from "../page.ts";
+import { lowerBound } from "../partial.ts";
+import type { Position } from "../groups/record_times.ts";
+import type { Survey } from "../refreshing_cache.ts";
+import {
+  producedTo,
+  recordsIn,
+  type TopicOffsets,
+  topicOffsets,
+  unknownOffsets,
+} from "./topic_offsets.ts";
+
+const NO_READERS: Readers = { byGroup: new Map(), byTopic: new Map(), unavailableCoordinators: [] };
+
+/** Those of a topic's readers that somebody may see. */
+type ReadersOf = (topic: string) => readonly CommittedTopic[];
+
+function visibleReaders({ byTopic }: Readers, sees: (groupId: string) => boolean): ReadersOf {
+  return (topic) => (byTopic.get(topic) ?? []).filter(({ groupId }) => sees(groupId));
+}
+
+interface Straggler {
+  readonly committed: CommittedTopic;
+  readonly position: Position;
+}
+
+/** In each partition, who has the most before him. */
+function stragglers(
+  topic: TopicImage,
+  offsets: TopicOffsets,
+  readers: readonly CommittedTopic[],
+): Straggler[] {
+  const last = new Map<number, { readonly committed: CommittedTopic; readonly offset: number }>();
+  for (const committed of readers) {
+    for (const [i, partition] of committed.partitions.entries()) {
+      const offset = committed.offsets[i];
+      const known = last.get(partition);
+      if (known === undefined || offset < known.offset) last.set(partition, { committed, offset });
+    }
+  }
+  return Array.from(last).flatMap(([partition, { committed, offset }]) => {
+    const position = waitingAt(topic, offsets, partition, offset);
+    return position === null ? [] : [{ committed, position }];
+  });
+}
+
+function slowestOf(
+  state: ClusterState,
+  topic: TopicImage,
+  offsets: TopicOffsets,
+  candidates: readonly Straggler[],
+): Topic["slowestGroup"] {
+  let slowest: Topic["slowestGroup"] = null;
+  for (const { committed, position } of candidates) {
+    const lagSeconds = secondsSince(state, [position]);
+    if (slowest !== null && (lagSeconds ?? -1) <= (slowest.lagSeconds ?? -1)) continue;
+    const lag = reportedLag(topicLag(committed, topic, offsets));
+    slowest = { groupId: committed.groupId, lag, lagSeconds };
+  }
+  return slowest;
+}
+
+/** On the disks of the leaders. */
+function bytesOf({ name, partitions }: TopicImage, sizes: LogSizes): number | null {
+  let sum = 0;
+  for (const [partition, { leader }] of partitions.entries()) {
+    const size = sizeOf(sizes, leader, name, partition);
+    if (size === null) return null;
+    sum += size;
+  }
+  return sum;
+}
+
+/** Whoever wants an answer quickly waits so long for what has to be found out, in milliseconds. */
+const QUICK_MS = 100;
+
+interface RowsOptions {
+  /** The topics' offsets, if somebody asks for them anyway. */
+  readonly found?: Promise<ReadonlyMap<string, TopicOffsets>>;
+  readonly quick?: boolean;
+}
+
+/** Rows of topics, with their numbers as they are now. */
+export async function topicRows(
+  surface: Surface,
+  asker: Asker,
+  topics: readonly TopicImage[],
+  { found, quick = false }: RowsOptions = {},
+): Promise<Topic[]> {
+  const state = stateOf(surface);
+  const wait = <T>(survey: Survey<T>) => quick ? survey.within(QUICK_MS) : survey.get();
+  const [offsets, sizes, readers] = await Promise.all([
+    found ?? topicOffsets(state.nodes, topics),
+    wait(state.sizes),
+    wait(state.readers),
+  ]);
+  const readersOf = visibleReaders(readers ?? NO_READERS, surface.sightOf(asker, "GROUP"));
+  const { unavailableCoordinators } = readers ?? NO_READERS;
+  // Thousands of groups may read each of them.
+  const rows = await surface.pacer.run(mapInSteps(topics, (topic) => {
+    const own = offsets.get(topic.name) ?? unknownOffsets(topic);
+    const reading = readersOf(topic.name);
+    return { topic, own, reading, candidates: stragglers(topic, own, reading) };
+  }));
+  await state.times.find(rows.flatMap(({ candidates }) => candidates.map((each) => each.position)));
+  return await surface.pacer.run(mapInSteps(rows, ({ topic, own, reading, candidates }) => {
+    const { name, id, partitions } = topic;
+    return {
+      name,
+      id,
+      isInternal: isInternalTopic(name),
+      partitions: partitions.length,
+      replicationFactor: partitions[0]?.replicas.length ?? 0,
+      withoutLeader: partitions.filter(({ leader }) => leader < 0).length,
+      underReplicated: partitions.filter(({ replicas, isr }) =>
+        isr.length < replicas.length
+      ).length,
+      unavailablePartitions: [...own.unavailable],
+      unavailableCoordinators: [...unavailableCoordinators],
+      records: recordsIn(own),
+      bytes: sizes === null ? null : bytesOf(topic, sizes),
+      recordsPerSecond: state.rates.observe(id, producedTo(own)),
+      groups: readers === null
+        ? null
+        : lowerBound(reading.length, unavailableCoordinators.length === 0),
+      slowestGroup: slowestOf(state, topic, own, candidates),
+    };
+  }));
+}
+
+type Sort = typeof TOPIC_SORTS[number];
+
+/** What topics are sorted by, for all of them at once. */
+async function sortValues(
+  surface: Surface,
+  asker: Asker,
+  sort: Sort,
+  topics: readonly TopicImage[],
+): Promise<(topic: TopicImage) => SortValue> {
+  const state = stateOf(surface);
+  switch (sort) {
+    case "name":
+      return ({ name }) => name;
+    case "partitions":
+      return ({ partitions }) => partitions.length;
+    case "bytes": {
+      const sizes = await state.sizes.get();
+      return (topic) => bytesOf(topic, sizes);
+    }
+    case "groups": {
+      const readers = await state.readers.get();
+      const readersOf = visibleReaders(readers, surface.sightOf(asker, "GROUP"));
+      const isComplete = readers.unavailableCoordinators.length === 0;
+      return ({ name }) => lowerBound(readersOf(name).length, isComplete);
+    }
+  }
+  const offsets = await state.offsets.get();
+  const own = (topic: TopicImage) => offsets.get(topic.name) ?? unknownOffsets(topic);
+  if (sort === "records") return (topic) => recordsIn(own(topic));
+  if (sort === "recordsPerSecond") {
+    // The same offsets, seen again later, would say that nothing is written.
+    const { foundMs } = state.offsets;
+    return (topic) => state.rates.observe(`all/${topic.id}`, producedTo(own(topic)), foundMs);
+  }
+  const readersOf = visibleReaders(await state.readers.get(), surface.sightOf(asker, "GROUP"));
+  const positions = await surface.pacer.run(positionsOf(topics, own, readersOf));
+  await state.times.find([...positions.values()].flat());
+  return (topic) =>
+    lowerBound(
+      secondsSince(state, positions.get(topic.name) ?? []),
+      own(topic).unavailable.length === 0,
+    );
+}
+
+function* positionsOf(
+  topics: readonly TopicImage[],
+  offsetsOf: (topic: TopicImage) => TopicOffsets,
+  readersOf: ReadersOf,
+): Steps<Map<string, Position[]>> {
+  const positions = new Map<string, Position[]>();
+  for (const topic of topics) {
+    yield;
+    const found = stragglers(topic, offsetsOf(topic), readersOf(topic.name));
+    positions.set(topic.name, found.map(({ position }) => position));
+  }
+  return positions;
+}
+
+export interface TopicsWanted {
+  readonly q?: string;
+  readonly internal?: boolean;
+  /** Leaves out what would take long to find out. */
+  readonly quick?: boolean;
+  readonly sort?: Sort;
+  readonly order?: SortOrder;
+  readonly limit: number;
+  readonly after?: string;
+}
+
+function* visibleTopics(
+  { topics }: Surface,
+  { q = "", internal = false }: TopicsWanted,
+  sees: (name: string) => boolean,
+): Steps<TopicImage[]> {
+  const text = q.toLowerCase();
+  const visible: TopicImage[] = [];
+  for (const topic of topics.values()) {
+    yield;
+    const { name } = topic;
+    if (!internal && isInternalTopic(name)) continue;
+    if (name.toLowerCase().includes(text) && sees(name)) visible.push(topic);
+  }
+  return visible;
+}
+
+export async function topicsPage(
+  surface: Surface,
+  asker: Asker,
+  wanted: TopicsWanted,
+): Promise<Topics> {
+  const { sort = "name", quick, limit, after } = wanted;
+  const { pacer } = surface;
+  const topics = await pacer.run(
+    visibleTopics(surface, wanted, surface.sightOf(asker, "TOPIC")),
+  );
+  const valueOf = await sortValues(surface, asker, sort, topics);
+  const entries = function* (): Generator<Entry<TopicImage>> {
+    for (const topic of topics) yield { item: topic, name: topic.name, value: valueOf(topic) };
+  };
+  const order = wanted.order ?? (sort === "name" ? "asc" : "desc");
+  const { items, total, next } = await pacer.run(pageOf(entries(), { order, limit, after }));
+  return { items: await topicRows(surface, asker, items, { quick }), total, next };
+}

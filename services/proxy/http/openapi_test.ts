@@ -1,0 +1,26 @@
+import { assert, assertEquals, assertMatch } from "../../../lib/assert.ts";
+import { ProxyNode } from "../testing/proxy_node.ts";
+
+Deno.test("the OpenAPI document has every operation, under a name of its own", async () => {
+  await using proxy = await ProxyNode.start();
+  const { status, body } = await proxy.ask("GET", "/openapi.json");
+  assertEquals([status, body.openapi, body.servers], [200, "3.1.0", [{ url: proxy.url }]]);
+  const ids = new Set<string>();
+  for (
+    const [path, operations] of Object.entries<Record<string, { operationId: string }>>(body.paths)
+  ) {
+    const asked = path.replaceAll(/\{(\w+)\}/g, "0");
+    const allowed = (await proxy.ask("OPTIONS", asked)).headers.get("allow")!.split(", ");
+    const documented = Object.keys(operations).map((method) => method.toUpperCase());
+    assertEquals(allowed, ["OPTIONS", ...documented], path);
+    for (const { operationId } of Object.values(operations)) {
+      assertMatch(operationId, /^[a-z]\w+$/);
+      assert(!ids.has(operationId), operationId);
+      ids.add(operationId);
+    }
+  }
+  const text = JSON.stringify(body);
+  for (const [, name] of text.matchAll(/"#\/components\/schemas\/(\w+)"/g)) {
+    assert(name in body.components.schemas, name);
+  }
+});

@@ -1,0 +1,26 @@
+/** The caller's client, with the monitor that fails its reads promptly if a broker is dead or hung. */
+import type { Surface } from "../../server/service_host.ts";
+import { type MonitoredCluster, requireOffsets } from "../../client/availability.ts";
+import { BrokerMonitor } from "../../client/broker_monitor.ts";
+import { EARLIEST, LATEST } from "../../client/reader.ts";
+import type { Call } from "./http/call.ts";
+
+const monitors = new WeakMap<Surface, BrokerMonitor>();
+
+export function monitoredOf({ surface, client }: Call): MonitoredCluster {
+  let monitor = monitors.get(surface);
+  if (monitor === undefined) {
+    const open = () => surface.ownClient("rest-proxy");
+    monitor = new BrokerMonitor({ open, clock: surface.clock, localId: surface.nodeId });
+    monitors.set(surface, monitor);
+  }
+  return { cluster: client, monitor };
+}
+
+/** The start and end offset of a partition. Throws LEADER_NOT_AVAILABLE. */
+export async function partitionOffsets(call: Call, topic: string, partition: number) {
+  const [earliest, latest] = await Promise.all(
+    [EARLIEST, LATEST].map((end) => requireOffsets(monitoredOf(call), topic, [partition], end)),
+  );
+  return { earliest: earliest.get(partition)!, latest: latest.get(partition)! };
+}

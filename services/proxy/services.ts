@@ -1,0 +1,25 @@
+/** What the operations of the proxy share on a node. */
+import type { ClusterClient } from "../../client/cluster.ts";
+import { ProducerIdentities } from "../../client/producer_identity.ts";
+import type { Surface } from "../../server/service_host.ts";
+import { ConsumerInstances } from "./v2/consumer_instances.ts";
+
+export class Services implements AsyncDisposable {
+  private readonly client: ClusterClient;
+  readonly identities: ProducerIdentities;
+  readonly instances: ConsumerInstances;
+  /** What ends each request that goes on for as long as the client likes. */
+  readonly streams = new Set<() => void>();
+
+  constructor(readonly surface: Surface) {
+    this.client = surface.ownClient("rest-proxy");
+    this.identities = new ProducerIdentities(this.client);
+    this.instances = new ConsumerInstances(surface);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const end of this.streams) end();
+    await this.instances[Symbol.asyncDispose]();
+    this.client.close();
+  }
+}

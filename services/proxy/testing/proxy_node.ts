@@ -1,0 +1,89 @@
+/** A node with the REST proxy, asked by HTTP. */
+import { type Configs, TestBroker } from "../../../broker/testing/test_broker.ts";
+import type { Mount, Role } from "../../../server/service_host.ts";
+import { PROXY } from "../mount.ts";
+
+export interface Answer {
+  readonly status: number;
+  // deno-lint-ignore no-explicit-any -- tests look at what they expect.
+  readonly body: any;
+  readonly headers: Headers;
+}
+
+export interface Ask {
+  /** Written as JSON unless it is a text. */
+  readonly body?: unknown;
+  /** Of the body; `application/json` unless given. Null for none. */
+  readonly type?: string | null;
+  readonly accept?: string;
+}
+
+export class ProxyNode implements AsyncDisposable {
+  private constructor(readonly node: TestBroker, private readonly asker: { role: Role }) {}
+
+  static async start(configs: Configs = {}): Promise<ProxyNode> {
+    const asked: { role: Role } = { role: "admin" };
+    const mount: Mount = {
+      ...PROXY,
+      async open(surface) {
+        const proxy = await PROXY.open(surface);
+        return {
+          handle: (request, visit) =>
+            proxy.handle(request, { ...visit, asker: { ...visit.asker, ...asked } }),
+          close: () => proxy.close(),
+        };
+      },
+    };
+    const options = { httpAddress: "127.0.0.1:0", mounts: [mount] };
+    return new ProxyNode(await TestBroker.start(configs, options), asked);
+  }
+
+  /** The role of whoever asks from now on. */
+  set role(role: Role) {
+    this.asker.role = role;
+  }
+
+  get url(): string {
+    return `${this.node.broker.httpUrl}/proxy`;
+  }
+
+  /** Where version 3 has the cluster. */
+  get cluster(): string {
+    return `/v3/clusters/${this.node.broker.surface.clusterId}`;
+  }
+
+  async ask(method: string, path: string, ask: Ask = {}): Promise<Answer> {
+    const { body, type = "application/json", accept } = ask;
+    const headers = new Headers(accept === undefined ? {} : { accept });
+    if (body !== undefined && type !== null) headers.set("content-type", type);
+    const response = await fetch(path.startsWith("http") ? path : this.url + path, {
+      method,
+      headers,
+      body: body === undefined
+        ? undefined
+        : new TextEncoder().encode(typeof body === "string" ? body : JSON.stringify(body)),
+    });
+    const text = await response.text();
+    const isJson = /json/.test(response.headers.get("content-type") ?? "") && text !== "";
+    const lines = text.trimEnd().split("\r\n");
+    return {
+      status: response.status,
+      body: !isJson
+        ? text
+        : lines.length > 1
+        ? lines.map((line) => JSON.parse(line))
+        : JSON.parse(text),
+      headers: response.headers,
+    };
+  }
+
+  async createTopic(name: string, partitions = 1): Promise<void> {
+    const body = { topic_name: name, partitions_count: partitions, replication_factor: 1 };
+    const { status } = await this.ask("POST", `${this.cluster}/topics`, { body });
+    if (status !== 201) throw new Error(`topic ${name} was not made: ${status}`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.node[Symbol.asyncDispose]();
+  }
+}

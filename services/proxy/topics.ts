@@ -1,0 +1,39 @@
+/** Topics as both versions of the API tell of them. */
+import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
+import { Metadata } from "../../protocol/messages/03_metadata.ts";
+
+export type { TopicMetadata };
+export type PartitionMetadata = TopicMetadata["partitions"][number];
+
+/** One topic. Throws `KafkaError`: UNKNOWN_TOPIC_OR_PARTITION. */
+export async function describeTopic(
+  client: ClusterClient,
+  name: string,
+  includeTopicAuthorizedOperations = false,
+): Promise<TopicMetadata> {
+  const { topics: [topic] } = await client.ask(Metadata, {
+    topics: [{ name }],
+    allowAutoTopicCreation: false,
+    includeTopicAuthorizedOperations,
+  });
+  requireNoError(topic.errorCode);
+  return topic;
+}
+
+/** All topics but the cluster's own, in order. */
+export async function listTopics(
+  client: ClusterClient,
+  includeTopicAuthorizedOperations = false,
+): Promise<TopicMetadata[]> {
+  const { topics } = await client.ask(Metadata, {
+    topics: null,
+    allowAutoTopicCreation: false,
+    includeTopicAuthorizedOperations,
+  });
+  return topics.filter(({ isInternal }) => !isInternal)
+    .sort((a, b) => a.name! < b.name! ? -1 : 1);
+}
+
+export function partitionsOf({ partitions }: TopicMetadata): PartitionMetadata[] {
+  return partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex);
+}

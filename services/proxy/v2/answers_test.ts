@@ -1,0 +1,174 @@
+/** Confluent's REST proxy answers these with the same status, code and contents. */
+import { assertEquals } from "../../../lib/assert.ts";
+import { askAll, type Question } from "../testing/questions.ts";
+import { ProxyNode } from "../testing/proxy_node.ts";
+
+const V2 = "application/vnd.kafka.v2+json";
+const BINARY = "application/vnd.kafka.binary.v2+json";
+const JSON_V2 = "application/vnd.kafka.json.v2+json";
+const AVRO = "application/vnd.kafka.avro.v2+json";
+
+const done = { error_code: null, error: null };
+
+const TOPICS: readonly Question[] = [
+  ["GET /", 200, {}],
+  ["POST / {}", 200, {}],
+  ["GET /brokers", 200, { brokers: [1] }],
+  ["GET /topics", 200, ["t"]],
+  ["GET /topics/t", 200, {
+    name: "t",
+    configs: { "cleanup.policy": "delete" },
+    partitions: [
+      { partition: 0, leader: 1, replicas: [{ broker: 1, leader: true, in_sync: true }] },
+      { partition: 1, leader: 1 },
+    ],
+  }],
+  ["GET /topics/none", 404, 40403],
+  ["GET /topics/t/partitions", 200, [{ partition: 0 }, { partition: 1 }]],
+  ["GET /topics/none/partitions", 404, 40403],
+  ["GET /topics/t/partitions/1", 200, { partition: 1, leader: 1 }],
+  ["GET /topics/t/partitions/1000", 404, { error_code: 40402, message: "Partition not found." }],
+  ["GET /topics/t/partitions/one", 404, 404],
+  ["GET /topics/t/partitions/0/offsets", 200, { beginning_offset: 0, end_offset: 0 }],
+  ["GET /topics/t/partitions/9/offsets", 404, 40402],
+  ["GET /nothing", 404, { error_code: 404, message: "HTTP 404 Not Found" }],
+  ["DELETE /topics/t", 405, { error_code: 405, message: "HTTP 405 Method Not Allowed" }],
+];
+
+const PRODUCE_JSON: readonly Question[] = [
+  [
+    'POST /topics/t {"records":[{"key":"k","value":{"a":1},"partition":0},{"value":null,"partition":0}]}',
+    200,
+    {
+      offsets: [{ partition: 0, offset: 0, ...done }, { partition: 0, offset: 1, ...done }],
+      key_schema_id: null,
+      value_schema_id: null,
+    },
+  ],
+  ['POST /topics/t/partitions/1 {"records":[{"value":[53.4,"x",null]}]}', 200, {
+    offsets: [{ partition: 1, offset: 0, ...done }],
+  }],
+  ['POST /topics/t {"records":[{"value":1,"partition":9}]}', 200, {
+    offsets: [{ partition: null, offset: null }],
+  }],
+  ['POST /topics/none {"records":[{"value":1}]}', 200, {
+    offsets: [{ partition: null, offset: null, error_code: 50003 }],
+  }],
+  ["POST /topics/t", 422, 422],
+  ["POST /topics/t {}", 422, 422],
+  ['POST /topics/t {"records":[]}', 422, 422],
+  ['POST /topics/t {"records":[{"value":1,"colour":2}]}', 422, {
+    error_code: 422,
+    message: "Unrecognized field: colour",
+  }],
+  ['POST /topics/t {"records":[', 400],
+];
+
+const PRODUCE_BINARY: readonly Question[] = [
+  ['POST /topics/t {"records":[{"key":"a2V5","value":"dmFsdWU=","partition":0}]}', 200, {
+    offsets: [{ partition: 0, offset: 2, ...done }],
+  }],
+  ['POST /topics/t {"records":[{"value":"fooba"}]}', 400, 400],
+  ['POST /topics/t {"records":[{"value":{"a":1}}]}', 400, 400],
+];
+
+const PRODUCE_AVRO: readonly Question[] = [
+  ['POST /topics/t {"records":[{"value":1}]}', 422, {
+    error_code: 42202,
+    message: "Request includes values but does not include value schema",
+  }],
+  [`POST /topics/t {"value_schema":"\\"int\\"","records":[{"key":1,"value":1}]}`, 422, {
+    error_code: 42201,
+    message: "Request includes keys but does not include key schema",
+  }],
+  [`POST /topics/t {"value_schema":"\\"int\\"","records":[{"value":1,"partition":1}]}`, 200, {
+    offsets: [{ partition: 1, offset: 1, ...done }],
+    key_schema_id: null,
+    value_schema_id: 1,
+  }],
+  [`POST /topics/t {"value_schema_id":1,"records":[{"value":"one"}]}`, 400, 400],
+  [`POST /topics/t {"value_schema":"int","records":[{"value":1}]}`, 422, 42205],
+  [`POST /topics/t {"value_schema_id":77,"records":[{"value":1}]}`, 422, 42207],
+];
+
+const INSTANCE = "/consumers/g/instances/i";
+const PARTITION = '"topic":"t","partition":0';
+
+const CONSUMERS: readonly Question[] = [
+  [
+    'POST /consumers/g {"name":"i","format":"binary","auto.offset.reset":"earliest","auto.commit.enable":"false","fetch.min.bytes":1,"consumer.request.timeout.ms":60000}',
+    200,
+    {
+      instance_id: "i",
+    },
+  ],
+  ['POST /consumers/g {"name":"i"}', 409, {
+    error_code: 40902,
+    message: "Consumer with specified consumer ID already exists in the specified consumer group.",
+  }],
+  ['POST /consumers/g {"format":"text"}', 422, 422],
+  ['POST /consumers/g {"auto.offset.reset":"bad-config"}', 422, 42204],
+  ['POST /consumers/g {"auto.commit.enable":"maybe"}', 422, 42204],
+  ['POST /consumers/g {"fetch.min.bytes":-2}', 422, 40001],
+  ['POST /consumers/g {"colour":1}', 422, 422],
+  ["POST /consumers/other", 200],
+  [`GET ${INSTANCE}/subscription`, 200, { topics: [] }],
+  [`GET ${INSTANCE}/assignments`, 200, { partitions: [] }],
+  [`GET ${INSTANCE}/records`, 409, 40903],
+  [`POST ${INSTANCE}/subscription`, 422, 422],
+  [`POST ${INSTANCE}/assignments {"partitions":[{${PARTITION}}]}`, 204],
+  [`GET ${INSTANCE}/assignments`, 200, { partitions: [{ topic: "t", partition: 0 }] }],
+  [`POST ${INSTANCE}/subscription {"topics":["t"]}`, 409, 40903],
+  [`POST ${INSTANCE}/positions/beginning {"partitions":[{${PARTITION}}]}`, 204],
+  [`POST ${INSTANCE}/positions {"offsets":[{${PARTITION},"offset":1}]}`, 204],
+  [
+    `POST ${INSTANCE}/positions {"timestamps":[{${PARTITION},"timestamp":"2026-02-05T19:14:42Z"}]}`,
+    204,
+  ],
+  [`POST ${INSTANCE}/positions {"offsets":[{"topic":"t","partition":1,"offset":1}]}`, 409, 40903],
+  [`POST ${INSTANCE}/positions/end {"partitions":[{"topic":"t","partition":1}]}`, 409, 40903],
+  [`POST ${INSTANCE}/offsets {"offsets":[{${PARTITION},"offset":0}]}`, 200, []],
+  [`GET ${INSTANCE}/offsets`, 404, { error_code: 40402, message: "Partition not found." }],
+  [`DELETE ${INSTANCE}/subscription`, 204],
+  [`POST ${INSTANCE}/subscription {"topic_pattern":"t.*"}`, 204],
+  [`DELETE ${INSTANCE}`, 204],
+  [`DELETE ${INSTANCE}`, 404, { error_code: 40403, message: "Consumer instance not found." }],
+  [`GET ${INSTANCE}/records`, 404, 40403],
+  [`POST ${INSTANCE}/offsets`, 404, 40403],
+];
+
+Deno.test("version 2 answers as Confluent's proxy does", async () => {
+  await using proxy = await ProxyNode.start({ "auto.create.topics.enable": "false" });
+  await proxy.createTopic("t", 2);
+  await askAll(proxy, TOPICS, { type: V2 });
+  await askAll(proxy, PRODUCE_JSON, { type: JSON_V2 });
+  await askAll(proxy, PRODUCE_BINARY, { type: BINARY });
+  await askAll(proxy, PRODUCE_AVRO, { type: AVRO });
+  await askAll(proxy, CONSUMERS, { type: V2 });
+});
+
+Deno.test("each version says in which form it answers, and refuses others", async () => {
+  await using proxy = await ProxyNode.start();
+  await proxy.createTopic("t");
+  const body = { records: [{ value: "YQ==" }] };
+  for (
+    const [method, path, ask, status, type] of [
+      ["GET", "/topics", {}, 200, V2],
+      ["GET", "/topics", { accept: "application/json" }, 406, "application/json"],
+      ["GET", "/topics", { accept: "*/*" }, 200, V2],
+      ["GET", "/topics/none", {}, 404, V2],
+      ["POST", "/topics/t", { type: BINARY, body }, 200, V2],
+      ["POST", "/topics/t", { type: null, body }, 200, V2],
+      ["POST", "/topics/t", { type: "application/json", body }, 415, V2],
+      ["POST", "/topics/t", { type: V2, body }, 415, V2],
+      ["GET", "/consumers/g/instances/none/records", {}, 404, BINARY],
+      ["GET", "/v3/clusters", {}, 200, "application/json"],
+      ["GET", "/v3/clusters", { accept: V2 }, 406, "application/json"],
+      ["POST", `${proxy.cluster}/topics`, { type: V2, body: {} }, 415, "application/json"],
+    ] as const
+  ) {
+    const answer = await proxy.ask(method, path, ask);
+    const seen = [answer.status, answer.headers.get("content-type")];
+    assertEquals(seen, [status, type], `${method} ${path} ${JSON.stringify(ask)}`);
+  }
+});

@@ -1,0 +1,34 @@
+import type { Asker } from "../../../server/service_host.ts";
+import { TestBroker } from "../../../broker/testing/test_broker.ts";
+import { assertEquals, assertThrows } from "../../../lib/assert.ts";
+import { ManualClock } from "../../../lib/clock.ts";
+import { HttpError } from "../http/errors.ts";
+import { ConsumerInstances } from "./consumer_instances.ts";
+import { settingsFrom } from "./consumer_settings.ts";
+
+const ASKER: Asker = {
+  principal: { type: "User", name: "ANONYMOUS" },
+  role: "admin",
+  host: "127.0.0.1",
+  port: 1,
+  clientId: "http",
+};
+
+Deno.test("an instance goes after five minutes without a request, and makes room for another", async () => {
+  await using node = await TestBroker.start();
+  const clock = new ManualClock();
+  const surface = Object.create(node.broker.surface, { clock: { value: clock } });
+  await using instances = new ConsumerInstances(surface);
+  const { settings } = settingsFrom({});
+  const create = (name: string) => instances.create(ASKER, "g", name, settings);
+  const find = (name: string) => instances.find(ASKER, "g", name);
+
+  for (let i = 0; i < 1_000; i++) create(`${i}`);
+  assertEquals(assertThrows(() => create("more"), HttpError).code, 42901);
+  clock.advance(4 * 60_000);
+  find("0");
+  clock.advance(2 * 60_000);
+  find("0");
+  assertEquals(assertThrows(() => find("1"), HttpError).code, 40403);
+  create("more");
+});

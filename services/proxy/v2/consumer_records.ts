@@ -1,0 +1,58 @@
+/** How a consumer's records are told, in the format that it was made with. */
+import type { Polled } from "../../../client/group_member.ts";
+import { parseExactJson } from "../../../lib/exact_json.ts";
+import { HttpError } from "../http/errors.ts";
+import { decodeData } from "../records/schemas.ts";
+import type { Services } from "../services.ts";
+import type { Convert } from "./consumer_instance.ts";
+import { type Format, formatOf, V2_TYPE } from "./media_types.ts";
+
+const decoder = new TextDecoder("utf-8", { fatal: true });
+
+function jsonOf(bytes: Uint8Array | null): unknown {
+  if (bytes === null) return null;
+  try {
+    return parseExactJson(decoder.decode(bytes));
+  } catch (error) {
+    throw new HttpError(408, 40801, `The record is no JSON: ${(error as Error).message}`);
+  }
+}
+
+function told({ topic, partition, record: { offset } }: Polled, key: unknown, value: unknown) {
+  return { topic, key, value, partition, offset };
+}
+
+/** Formats with schemas are told alike. */
+function kindOf(format: Format): "binary" | "json" | "schema" {
+  return format === "binary" || format === "json" ? format : "schema";
+}
+
+/** Throws an `HttpError` where another format is asked for than the consumer has. */
+export function converterFor(
+  services: Services,
+  format: Format,
+  answerType: string,
+): Convert<unknown> {
+  const kind = kindOf(format);
+  const asked = answerType === V2_TYPE ? "binary" : kindOf(formatOf(answerType));
+  if (asked !== kind) {
+    throw new HttpError(
+      406,
+      40601,
+      "The requested embedded data format does not match the deserializer for this consumer instance",
+    );
+  }
+  if (kind === "binary") {
+    return (polled) =>
+      told(polled, polled.record.key?.toBase64() ?? null, polled.record.value?.toBase64() ?? null);
+  }
+  if (kind === "json") {
+    return (polled) => told(polled, jsonOf(polled.record.key), jsonOf(polled.record.value));
+  }
+  const { surface } = services;
+  return async (polled) => {
+    const { topic, record } = polled;
+    const key = await decodeData(surface, topic, record, "key");
+    return told(polled, key, await decodeData(surface, topic, record, "value"));
+  };
+}

@@ -1,0 +1,78 @@
+/** What a client says of a consumer instance that it wants. */
+import { hyphenatedUuid, randomUuidBytes } from "../../../lib/uuid.ts";
+import { systemRandom } from "../../../lib/random.ts";
+import type { StartPosition } from "../../../client/reader.ts";
+import { unprocessable } from "../http/errors.ts";
+import { Fields } from "../http/fields.ts";
+import { namesIn } from "../http/schemas.ts";
+import type { InstanceSettings } from "./consumer_instance.ts";
+import { FORMATS } from "./media_types.ts";
+import { NEW_CONSUMER } from "./schemas.ts";
+
+/** How long an answer may wait for records unless the client says it, in milliseconds. */
+const WAIT_MS = 1_000;
+
+const BYTES_MIN_MAX = 10_000_000;
+
+function badConfig(name: string, value: string, why: string): Error {
+  const message =
+    `Invalid consumer configuration: Invalid value ${value} for configuration ${name}: ${why}`;
+  return unprocessable(message, 42204);
+}
+
+const DURATION = /^by_duration:P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/;
+
+/** Where a consumer begins, by Kafka's names. */
+function initialFrom(text: string): () => StartPosition | null {
+  if (text === "earliest") return () => "beginning";
+  if (text === "latest") return () => "end";
+  if (text === "none") return () => null;
+  const duration = DURATION.exec(text);
+  if (duration === null) {
+    throw badConfig(
+      "auto.offset.reset",
+      text,
+      "it must be earliest, latest, none or by_duration:PnDTnHnMnS",
+    );
+  }
+  const [days, hours, minutes, seconds] = duration.slice(1).map((part) => Number(part ?? 0));
+  const milliseconds = (((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1000;
+  return () => ({ timestamp: Date.now() - milliseconds });
+}
+
+function bytesMinFrom(fields: Fields): number | undefined {
+  const bytes = fields.integer("fetch.min.bytes") ?? fields.integer("responseMinBytes");
+  if (bytes === undefined || bytes === -1) return undefined;
+  if (bytes >= 0 && bytes <= BYTES_MIN_MAX) return bytes;
+  throw unprocessable(
+    "Invalid consumer configuration. It does not abide by the constraints: Invalid value " +
+      `${bytes} for configuration fetch.min.bytes: it must be from -1 to ${BYTES_MIN_MAX}`,
+    40001,
+  );
+}
+
+/** Throws an `HttpError` for what cannot be. */
+export function settingsFrom(body: unknown): { name: string; settings: InstanceSettings } {
+  const fields = Fields.of(body ?? {}, namesIn(NEW_CONSUMER));
+  const wanted = (fields.text("format") ?? "binary").toLowerCase();
+  const format = FORMATS.find((each) => each === wanted);
+  if (format === undefined) throw unprocessable("Invalid format type.");
+  const bytesMin = bytesMinFrom(fields);
+  const commits = (fields.text("auto.commit.enable") ?? "true").toLowerCase();
+  if (commits !== "true" && commits !== "false") {
+    throw badConfig("enable.auto.commit", commits, "it must be true or false");
+  }
+  const waitMs = fields.integer("consumer.request.timeout.ms") ?? fields.integer("requestWaitMs");
+  const name = fields.text("id") ?? fields.text("name") ??
+    `rest-consumer-${hyphenatedUuid(randomUuidBytes(systemRandom))}`;
+  return {
+    name,
+    settings: {
+      format,
+      initial: initialFrom(fields.text("auto.offset.reset") ?? "latest"),
+      commitsItself: commits === "true",
+      bytesMin,
+      waitMsMax: waitMs ?? WAIT_MS,
+    },
+  };
+}

@@ -1,0 +1,123 @@
+/** `POST /topics/{topic}`: several records at once, and an offset for each. */
+import type { RecordInput } from "../../../protocol/records/builder.ts";
+import type { Written } from "../../../client/record_writer.ts";
+import { Answer, type Operation, type Route } from "../http/app.ts";
+import { readBody } from "../http/body.ts";
+import type { Call } from "../http/call.ts";
+import { HttpError, httpErrorOf, missingBody, unprocessable } from "../http/errors.ts";
+import { Fields } from "../http/fields.ts";
+import { parseLongBody } from "../http/long_body.ts";
+import { namesIn } from "../http/schemas.ts";
+import { TopicWriter } from "../records/topic_writer.ts";
+import type { Services } from "../services.ts";
+import { type BodySchemas, serializerOf } from "./formats.ts";
+import { formatOf, RECORD_TYPES, V2_TYPE } from "./media_types.ts";
+import { RECORDS, WRITTEN } from "./schemas.ts";
+import { getPartition, getTopic } from "./topics.ts";
+
+/** So many records are turned into bytes before others have their turn. */
+const SERIALIZED_AT_ONCE = 500;
+
+const RECORD_FIELDS = ["key", "value", "partition"];
+
+interface Body {
+  readonly records: readonly Fields[];
+  readonly schemas: BodySchemas;
+}
+
+async function readRecords(call: Call): Promise<Body> {
+  const parsed = await call.surface.pacer.run(parseLongBody(await readBody(call.request)));
+  if (parsed === undefined) throw missingBody();
+  const fields = Fields.of(parsed.body, namesIn(RECORDS));
+  // What is no object is left in the list, and refused here.
+  const records = (fields.list("records") ?? []).map((item, i) =>
+    Fields.of(item === 0 ? parsed.items[i] : item, RECORD_FIELDS, `records[${i}]`)
+  );
+  const schemas = {
+    key: { id: fields.integer("key_schema_id"), text: fields.text("key_schema") },
+    value: { id: fields.integer("value_schema_id"), text: fields.text("value_schema") },
+  };
+  if (records.length === 0) throw unprocessable("records must not be empty (was [])");
+  return { records, schemas };
+}
+
+/** How a record's failure is told among the offsets. */
+function failureData(error: Error) {
+  const told = httpErrorOf(error);
+  if (told === null) throw error;
+  const { status, code, message } = told;
+  const isLogin = status === 401 || status === 403;
+  // Whatever may pass, such as a topic that is not known yet, has one code; the rest another.
+  const errorCode = isLogin ? code : status === 404 || code === 50003 ? 50003 : 50002;
+  return { partition: null, offset: null, error_code: errorCode, error: message };
+}
+
+function offsetData(outcome: Written | Error) {
+  if (outcome instanceof Error) return failureData(outcome);
+  const { partition, offset } = outcome;
+  return { partition, offset, error_code: null, error: null };
+}
+
+async function produce(services: Services, call: Call, partition?: number): Promise<Answer> {
+  const { records, schemas } = await readRecords(call);
+  const topic = call.part("topic");
+  const serializer = await serializerOf(call, formatOf(call.bodyType), topic, schemas);
+  const timestamp = Date.now();
+  const inputs: { record: RecordInput; partition: number | undefined }[] = [];
+  for (const record of records) {
+    // One after the other: nobody would hear of a key that fails after its value did.
+    const serializedKey = serializer.key(record.any("key"));
+    const key = serializedKey instanceof Promise ? await serializedKey : serializedKey;
+    const serializedValue = serializer.value(record.any("value"));
+    const value = serializedValue instanceof Promise ? await serializedValue : serializedValue;
+    inputs.push({
+      partition: record.integer("partition") ?? partition,
+      record: { key, value, timestamp },
+    });
+    if (inputs.length % SERIALIZED_AT_ONCE === 0) await call.surface.pacer.rest();
+  }
+  await using writer = new TopicWriter(services, call.client, topic);
+  let outcomes: (Written | Error)[];
+  try {
+    await writer.open();
+    outcomes = await Promise.all(
+      inputs.map(({ record, partition }) =>
+        new Promise<Written | Error>((resolve) => writer.write(record, partition, resolve))
+      ),
+    );
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    outcomes = inputs.map(() => error);
+  }
+  const offsets = outcomes.map(offsetData);
+  const refused = outcomes.map((outcome) => outcome instanceof Error ? httpErrorOf(outcome) : null)
+    .find((error): error is HttpError => error?.status === 401 || error?.status === 403);
+  return new Answer(refused?.status ?? 200, {
+    offsets,
+    key_schema_id: serializer.keySchemaId,
+    value_schema_id: serializer.valueSchemaId,
+  });
+}
+
+export function produceRoutes(services: Services): readonly Route[] {
+  const form = {
+    understands: RECORD_TYPES,
+    answers: [V2_TYPE],
+    takes: RECORDS,
+    gives: WRITTEN,
+  } as const;
+  const toTopic: Operation = {
+    ...form,
+    summary: "Writes records to a topic",
+    run: (call) => produce(services, call),
+  };
+  const toPartition: Operation = {
+    ...form,
+    summary: "Writes records to a partition",
+    run: (call) => produce(services, call, call.number("partition")),
+  };
+  return [
+    ["/topics/:topic", { GET: getTopic, POST: toTopic }],
+    ["/topics/:topic/partitions/:partition", { GET: getPartition, POST: toPartition }],
+  ];
+}

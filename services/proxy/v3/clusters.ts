@@ -1,0 +1,100 @@
+/** The cluster and its brokers. */
+import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { requireNoError } from "../../../client/cluster.ts";
+import type { Route } from "../http/app.ts";
+import type { Call } from "../http/call.ts";
+import { notFound } from "../http/errors.ts";
+import { CLUSTER, collection, JSON_ONLY, related, requireCluster, resource } from "./resources.ts";
+import { BROKER, BROKERS, CLUSTER_DATA, CLUSTERS } from "./schemas.ts";
+
+async function describeCluster(client: ClusterClient) {
+  const answer = await client.ask(DescribeCluster, {});
+  requireNoError(answer.errorCode, answer.errorMessage);
+  return answer;
+}
+
+type Broker = Awaited<ReturnType<typeof describeCluster>>["brokers"][number];
+
+/** The brokers that are there, by id. */
+export async function brokersOf(client: ClusterClient): Promise<Broker[]> {
+  return (await describeCluster(client)).brokers.toSorted((a, b) => a.brokerId - b.brokerId);
+}
+
+async function clusterData(call: Call) {
+  const { controllerId } = await describeCluster(call.client);
+  return resource(call, "KafkaCluster", [], [], {
+    controller: controllerId < 0 ? null : related(call, "brokers", controllerId),
+    acls: related(call, "acls"),
+    brokers: related(call, "brokers"),
+    broker_configs: related(call, "broker-configs"),
+    consumer_groups: related(call, "consumer-groups"),
+    topics: related(call, "topics"),
+    partition_reassignments: related(call, "topics", "-", "partitions", "-", "reassignment"),
+  });
+}
+
+function brokerData(call: Call, { brokerId, host, port, rack }: Broker) {
+  const path = ["brokers", brokerId];
+  return resource(call, "KafkaBroker", path, [["broker", brokerId]], {
+    broker_id: brokerId,
+    host,
+    port,
+    rack,
+    configs: related(call, ...path, "configs"),
+    partition_replicas: related(call, ...path, "partition-replicas"),
+  });
+}
+
+export const CLUSTER_ROUTES: readonly Route[] = [
+  ["/v3/clusters", {
+    GET: {
+      ...JSON_ONLY,
+      summary: "The cluster, in a list of its own",
+      gives: CLUSTERS,
+      run: async (call) => ({
+        kind: "KafkaClusterList",
+        metadata: { self: call.links.to("v3", "clusters"), next: null },
+        data: [await clusterData(call)],
+      }),
+    },
+  }],
+  [CLUSTER, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "The cluster",
+      gives: CLUSTER_DATA,
+      run(call) {
+        requireCluster(call, notFound().message);
+        return clusterData(call);
+      },
+    },
+  }],
+  [`${CLUSTER}/brokers`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "All brokers",
+      gives: BROKERS,
+      async run(call) {
+        requireCluster(call);
+        const brokers = await brokersOf(call.client);
+        const data = brokers.map((broker) => brokerData(call, broker));
+        return collection(call, "KafkaBrokerList", ["brokers"], data);
+      },
+    },
+  }],
+  [`${CLUSTER}/brokers/:broker`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "A broker",
+      gives: BROKER,
+      async run(call) {
+        const id = call.number("broker");
+        requireCluster(call);
+        const broker = (await brokersOf(call.client)).find(({ brokerId }) => brokerId === id);
+        if (broker === undefined) throw notFound();
+        return brokerData(call, broker);
+      },
+    },
+  }],
+];

@@ -1,0 +1,336 @@
+/** Consumer groups, their members, what these have, and how far behind they are. */
+import { describeAllGroups } from "../../../client/all_groups.ts";
+import {
+  availableOffsets,
+  partitionsUnavailableError,
+  readGroup,
+} from "../../../client/availability.ts";
+import { committedOffsets, comparePartitions } from "../../../client/group_offsets.ts";
+import { describeGroup, type GroupDescription, type GroupMember } from "../../../client/groups.ts";
+import { LATEST } from "../../../client/reader.ts";
+import { GROUP_METADATA_TOPIC } from "../../../config/internal_topics.ts";
+import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
+import type { Route } from "../http/app.ts";
+import type { Call } from "../http/call.ts";
+import { notFound } from "../http/errors.ts";
+import { monitoredOf } from "../monitored.ts";
+import { CLUSTER, collection, JSON_ONLY, related, requireCluster, resource } from "./resources.ts";
+import {
+  ASSIGNMENT,
+  ASSIGNMENTS,
+  GROUP_DATA,
+  GROUPS,
+  LAG,
+  LAG_SUMMARY,
+  LAGS,
+  MEMBER,
+  MEMBERS,
+} from "./schemas.ts";
+
+const GROUP = `${CLUSTER}/consumer-groups/:group`;
+const CONSUMER = `${GROUP}/consumers/:consumer`;
+
+/** `PreparingRebalance` as the API writes it: `PREPARING_REBALANCE`. */
+function inCapitals(name: string): string {
+  return name.replace(/(?<=[a-z])(?=[A-Z])/g, "_").toUpperCase();
+}
+
+/** A group that cannot be seen is as good as none. */
+const UNSEEN: readonly ErrorName[] = ["GROUP_ID_NOT_FOUND", "GROUP_AUTHORIZATION_FAILED"];
+
+async function findGroup(call: Call, message: string): Promise<GroupDescription> {
+  const id = call.part("group");
+  requireCluster(call, `Cluster ${call.part("cluster")} could not be found.`);
+  try {
+    return await readGroup(monitoredOf(call), id, () => describeGroup(call.client, id));
+  } catch (error) {
+    if (error instanceof KafkaError && UNSEEN.includes(error.errorName)) throw notFound(message);
+    throw error;
+  }
+}
+
+function groupData(call: Call, group: GroupDescription) {
+  const path = ["consumer-groups", group.groupId];
+  return resource(call, "KafkaConsumerGroup", path, [["consumer-group", group.groupId]], {
+    consumer_group_id: group.groupId,
+    is_simple: group.protocolType === "",
+    partition_assignor: group.assignor,
+    state: inCapitals(group.state),
+    type: group.type.toUpperCase(),
+    is_mixed_consumer_group: group.type === "Consumer" &&
+      group.members.some(({ memberType }) => memberType !== "consumer"),
+    coordinator: related(call, "brokers", group.coordinator.id),
+    consumers: related(call, ...path, "consumers"),
+    lag_summary: related(call, ...path, "lag-summary"),
+  });
+}
+
+function consumerData(call: Call, group: string, member: GroupMember) {
+  const path = ["consumer-groups", group, "consumers", member.memberId];
+  return resource(call, "KafkaConsumer", path, [
+    ["consumer-group", group],
+    ["consumer", member.memberId],
+  ], {
+    consumer_group_id: group,
+    consumer_id: member.memberId,
+    instance_id: member.groupInstanceId,
+    client_id: member.clientId,
+    assignments: related(call, ...path, "assignments"),
+  });
+}
+
+function membersOf(call: Call): Promise<GroupDescription> {
+  return findGroup(call, `Consumer Group ${call.part("group")} does not exist.`);
+}
+
+async function findMember(call: Call, message?: string): Promise<GroupMember> {
+  const { members } = await membersOf(call);
+  const member = members.find(({ memberId }) => memberId === call.part("consumer"));
+  if (member === undefined) throw notFound(message);
+  return member;
+}
+
+interface Assigned {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+function assignmentData(call: Call, { topic, partition }: Assigned) {
+  const [group, consumer] = [call.part("group"), call.part("consumer")];
+  const path = ["consumer-groups", group, "consumers", consumer, "assignments", topic];
+  return resource(call, "KafkaConsumerAssignment", [...path, "partitions", partition], [
+    ["consumer-group", group],
+    ["consumer", consumer],
+    ["assignment", topic],
+    ["partition", partition],
+  ], {
+    consumer_group_id: group,
+    consumer_id: consumer,
+    topic_name: topic,
+    partition_id: partition,
+    partition: related(call, "topics", topic, "partitions", partition),
+    lag: related(call, "consumer-groups", group, "lags", topic, "partitions", partition),
+  });
+}
+
+/** What the member of the path has, in order. */
+async function assignmentsOf(call: Call): Promise<Assigned[]> {
+  const { assignment } = await findMember(
+    call,
+    `Consumer ${call.part("consumer")} does not exist.`,
+  );
+  return [...assignment ?? []].flatMap(([topic, partitions]) =>
+    partitions.map((partition) => ({ topic, partition }))
+  );
+}
+
+interface Lag extends Assigned {
+  readonly current: number;
+  readonly end: number;
+  readonly lag: number;
+  readonly member: GroupMember | undefined;
+}
+
+/**
+ * How far the group is behind in each partition that it has committed an offset for; the worst first. The API
+ * cannot express an unknown lag, so this throws LEADER_NOT_AVAILABLE if a wanted partition is unavailable.
+ */
+async function lagsOf(
+  call: Call,
+  group: GroupDescription,
+  isWanted: (partition: Assigned) => boolean,
+): Promise<Lag[]> {
+  const committed = [...(await committedOffsets(call.client, group.groupId)).values()];
+  if (committed.length === 0) throw notFound("Consumer group offsets could not be found.");
+  const byTopic = Map.groupBy(committed.filter(isWanted), ({ topic }) => topic);
+  const ends = new Map(
+    await Promise.all([...byTopic].map(async ([topic, own]) => {
+      const partitions = own.map(({ partition }) => partition);
+      const { offsets, unavailable } = await availableOffsets(
+        monitoredOf(call),
+        topic,
+        partitions,
+        LATEST,
+        "committed",
+      );
+      if (unavailable.length > 0) throw partitionsUnavailableError(topic, unavailable);
+      return [topic, offsets] as const;
+    })),
+  );
+  return committed.flatMap(({ topic, partition, offset: current }) => {
+    const end = ends.get(topic)?.get(partition);
+    if (end === undefined) return [];
+    const member = group.members.find(({ assignment }) =>
+      assignment?.get(topic)?.includes(partition)
+    );
+    return [{ topic, partition, current, end, lag: Math.max(0, end - current), member }];
+  }).sort((a, b) => b.lag - a.lag || comparePartitions(a, b));
+}
+
+async function findLags(
+  call: Call,
+  isWanted: (partition: Assigned) => boolean = () => true,
+): Promise<Lag[]> {
+  const message = `Consumer Group ${call.part("group")} could not be found.`;
+  return await lagsOf(call, await findGroup(call, message), isWanted);
+}
+
+function lagData(call: Call, { topic, partition, current, end, lag, member }: Lag) {
+  const group = call.part("group");
+  const path = ["consumer-groups", group, "lags", topic, "partitions", partition];
+  return resource(call, "KafkaConsumerLag", path, [
+    ["consumer-group", group],
+    ["lag", topic],
+    ["partition", partition],
+  ], {
+    consumer_group_id: group,
+    topic_name: topic,
+    partition_id: partition,
+    consumer_id: member?.memberId ?? "",
+    instance_id: member?.groupInstanceId ?? null,
+    client_id: member?.clientId ?? "",
+    current_offset: current,
+    log_end_offset: end,
+    lag,
+  });
+}
+
+async function lagSummary(call: Call) {
+  const lags = await findLags(call);
+  if (lags.length === 0) throw notFound();
+  const [worst] = lags;
+  const group = call.part("group");
+  const path = ["consumer-groups", group];
+  const consumerId = worst.member?.memberId ?? "";
+  return resource(call, "KafkaConsumerGroupLagSummary", [...path, "lag-summary"], [
+    ["consumer-group", group],
+    ["lag-summary"],
+  ], {
+    consumer_group_id: group,
+    max_lag: worst.lag,
+    total_lag: lags.reduce((sum, { lag }) => sum + lag, 0),
+    max_lag_consumer_id: consumerId,
+    max_lag_consumer: related(call, ...path, "consumers", consumerId),
+    max_lag_client_id: worst.member?.clientId ?? "",
+    max_lag_instance_id: worst.member?.groupInstanceId ?? null,
+    max_lag_topic_name: worst.topic,
+    max_lag_partition_id: worst.partition,
+    max_lag_partition: related(call, "topics", worst.topic, "partitions", worst.partition),
+  });
+}
+
+export const GROUP_ROUTES: readonly Route[] = [
+  [`${CLUSTER}/consumer-groups`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "All consumer groups",
+      gives: GROUPS,
+      async run(call) {
+        requireCluster(call, `Cluster ${call.part("cluster")} could not be found.`);
+        const partitions = call.surface.topics.get(GROUP_METADATA_TOPIC)?.partitions ?? [];
+        const groups = await describeAllGroups(monitoredOf(call), partitions);
+        const data = groups.map((group) => groupData(call, group));
+        return collection(call, "KafkaConsumerGroupList", ["consumer-groups"], data);
+      },
+    },
+  }],
+  [GROUP, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "A consumer group",
+      gives: GROUP_DATA,
+      run: async (call) => groupData(call, await findGroup(call, notFound().message)),
+    },
+  }],
+  [`${GROUP}/consumers`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "The members of a group",
+      gives: MEMBERS,
+      async run(call) {
+        const { groupId, members } = await membersOf(call);
+        const data = members.toSorted((a, b) => a.memberId < b.memberId ? -1 : 1)
+          .map((member) => consumerData(call, groupId, member));
+        return collection(
+          call,
+          "KafkaConsumerList",
+          ["consumer-groups", groupId, "consumers"],
+          data,
+        );
+      },
+    },
+  }],
+  [CONSUMER, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "A member of a group",
+      gives: MEMBER,
+      run: async (call) => consumerData(call, call.part("group"), await findMember(call)),
+    },
+  }],
+  [`${CONSUMER}/assignments`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "The partitions of a member",
+      gives: ASSIGNMENTS,
+      async run(call) {
+        const data = (await assignmentsOf(call)).map((each) => assignmentData(call, each));
+        const [group, consumer] = [call.part("group"), call.part("consumer")];
+        const path = ["consumer-groups", group, "consumers", consumer, "assignments"];
+        return collection(call, "KafkaConsumerAssignmentList", path, data);
+      },
+    },
+  }],
+  [`${CONSUMER}/assignments/:topic/partitions/:partition`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "A partition of a member",
+      gives: ASSIGNMENT,
+      async run(call) {
+        const id = call.number("partition");
+        const assigned = (await assignmentsOf(call)).find(({ topic, partition }) =>
+          topic === call.part("topic") && partition === id
+        );
+        if (assigned === undefined) throw notFound();
+        return assignmentData(call, assigned);
+      },
+    },
+  }],
+  [`${GROUP}/lag-summary`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "How far a group is behind in all",
+      gives: LAG_SUMMARY,
+      run: lagSummary,
+    },
+  }],
+  [`${GROUP}/lags`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "How far a group is behind in each partition",
+      gives: LAGS,
+      async run(call) {
+        const data = (await findLags(call)).map((lag) => lagData(call, lag));
+        if (data.length === 0) throw notFound("Consumer lags not found.");
+        const path = ["consumer-groups", call.part("group"), "lags"];
+        return collection(call, "KafkaConsumerLagList", path, data);
+      },
+    },
+  }],
+  [`${GROUP}/lags/:topic/partitions/:partition`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "How far a group is behind in a partition",
+      gives: LAG,
+      async run(call) {
+        const id = call.number("partition");
+        const [lag] = await findLags(
+          call,
+          ({ topic, partition }) => topic === call.part("topic") && partition === id,
+        );
+        if (lag === undefined) throw notFound();
+        return lagData(call, lag);
+      },
+    },
+  }],
+];

@@ -1,0 +1,289 @@
+/** Partitions of a topic, their replicas, offsets and reassignments. */
+import { requireNoError } from "../../../client/cluster.ts";
+import { comparePartitions } from "../../../client/group_offsets.ts";
+import { ErrorCode, errorMessage, KafkaError } from "../../../protocol/errors.ts";
+import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
+import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";
+import type { Route } from "../http/app.ts";
+import type { Call } from "../http/call.ts";
+import { badRequest, HttpError, notFound, partitionNotFound } from "../http/errors.ts";
+import { oneOf } from "../http/schemas.ts";
+import { partitionOffsets } from "../monitored.ts";
+import {
+  describeTopic,
+  type PartitionMetadata,
+  partitionsOf,
+  type TopicMetadata,
+} from "../topics.ts";
+import { CLUSTER, collection, JSON_ONLY, related, requireCluster, resource } from "./resources.ts";
+import {
+  OFFSETS,
+  PARTITION_DATA,
+  PARTITIONS_DATA,
+  REASSIGNMENT,
+  REASSIGNMENTS,
+  REPLICA,
+  REPLICAS,
+} from "./schemas.ts";
+
+const PARTITIONS = `${CLUSTER}/topics/:topic/partitions`;
+const PARTITION = `${PARTITIONS}/:partition`;
+
+function placeOf(topic: string, partition: number) {
+  return {
+    path: ["topics", topic, "partitions", partition],
+    names: [["topic", topic], ["partition", partition]],
+    fields: { topic_name: topic, partition_id: partition },
+  } as const;
+}
+
+function partitionData(call: Call, topic: string, partition: PartitionMetadata) {
+  const { path, names, fields } = placeOf(topic, partition.partitionIndex);
+  const { leaderId } = partition;
+  return resource(call, "KafkaPartition", path, names, {
+    ...fields,
+    leader: leaderId < 0 ? null : related(call, ...path, "replicas", leaderId),
+    replicas: related(call, ...path, "replicas"),
+    reassignment: related(call, ...path, "reassignment"),
+  });
+}
+
+function replicaData(call: Call, topic: string, partition: PartitionMetadata, broker: number) {
+  const { path, names, fields } = placeOf(topic, partition.partitionIndex);
+  return resource(call, "KafkaReplica", [...path, "replicas", broker], [
+    ...names,
+    ["replica", broker],
+  ], {
+    ...fields,
+    broker_id: broker,
+    is_leader: broker === partition.leaderId,
+    is_in_sync: partition.isrNodes.includes(broker),
+    broker: related(call, "brokers", broker),
+  });
+}
+
+/** The partition of the path, or undefined. Throws for a topic that there is not. */
+async function findPartition(call: Call): Promise<PartitionMetadata | undefined> {
+  const id = call.number("partition");
+  requireCluster(call, notFound().message);
+  const topic = call.part("topic");
+  try {
+    const { partitions } = await describeTopic(call.client, topic);
+    return partitions.find(({ partitionIndex }) => partitionIndex === id);
+  } catch (error) {
+    if (!(error instanceof KafkaError) || error.code !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+      throw error;
+    }
+    throw new HttpError(
+      404,
+      40403,
+      `This server does not host topic-partition ${id} for topic ${topic}`,
+    );
+  }
+}
+
+async function requirePartition(call: Call, error: () => Error): Promise<PartitionMetadata> {
+  const partition = await findPartition(call);
+  if (partition === undefined) throw error();
+  return partition;
+}
+
+function replicasOf(call: Call): Promise<PartitionMetadata> {
+  return requirePartition(call, () => {
+    const [partition, topic] = [call.part("partition"), call.part("topic")];
+    const { clusterId } = call.surface;
+    return notFound(
+      `Partition ${partition} of topic ${topic} could not be found on cluster ${clusterId}.`,
+    );
+  });
+}
+
+/** The only one that there is. */
+const OFFSET_TYPE = "earliest_and_latest";
+
+async function offsetData(call: Call) {
+  const type = call.query("offset_type") ?? OFFSET_TYPE;
+  if (type !== OFFSET_TYPE) throw badRequest(`offset_type:${type} is invalid`);
+  const { partitionIndex } = await requirePartition(call, partitionNotFound);
+  const topic = call.part("topic");
+  const { path, names, fields } = placeOf(topic, partitionIndex);
+  const { earliest, latest } = await partitionOffsets(call, topic, partitionIndex);
+  return resource(call, "KafkaPartitionWithOffsets", [...path, "offset"], [
+    ...names,
+    ["offset_type", type],
+  ], { ...fields, earliest_offset: earliest, latest_offset: latest });
+}
+
+/** The replicas that a broker has. */
+async function brokerReplicas(call: Call) {
+  const id = call.number("broker");
+  requireCluster(call);
+  const node = (await call.client.nodes()).find((each) => each.id === id);
+  if (node === undefined) throw notFound(`Broker ${id} cannot be found.`);
+  const { errorCode, results } = await call.client.askNode(node, DescribeLogDirs, { topics: null });
+  requireNoError(errorCode);
+  for (const { errorCode } of results) requireNoError(errorCode, errorMessage(errorCode));
+  const held = new Set(
+    results.flatMap(({ topics }) =>
+      topics.flatMap(({ name, partitions }) =>
+        partitions.map(({ partitionIndex }) => `${name}-${partitionIndex}`)
+      )
+    ),
+  );
+  const { topics } = await call.client.metadata(null);
+  const sorted = topics.sort((a, b) => a.name! < b.name! ? -1 : 1);
+  function* data() {
+    for (const topic of sorted as TopicMetadata[]) {
+      for (const partition of partitionsOf(topic)) {
+        const name = topic.name!;
+        if (!held.has(`${name}-${partition.partitionIndex}`)) continue;
+        if (partition.replicaNodes.includes(id)) yield replicaData(call, name, partition, id);
+      }
+    }
+  }
+  return collection(call, "KafkaReplicaList", ["brokers", id, "partition-replicas"], data());
+}
+
+interface Reassignment {
+  readonly topic: string;
+  readonly partition: number;
+  readonly adding: readonly number[];
+  readonly removing: readonly number[];
+}
+
+/** What moves at present, in order. */
+async function reassignments(call: Call): Promise<Reassignment[]> {
+  const answer = await call.client.ask(ListPartitionReassignments, { topics: null });
+  requireNoError(answer.errorCode, answer.errorMessage);
+  return answer.topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ partitionIndex, addingReplicas, removingReplicas }) => ({
+      topic,
+      partition: partitionIndex,
+      adding: addingReplicas,
+      removing: removingReplicas,
+    }))
+  ).sort(comparePartitions);
+}
+
+/** `word` is what the address ends with: a list says it otherwise than a single one. */
+function reassignmentData(call: Call, moved: Reassignment, word: string) {
+  const { path, names, fields } = placeOf(moved.topic, moved.partition);
+  return resource(call, "KafkaReassignment", [...path, word], [...names, [word]], {
+    ...fields,
+    adding_replicas: moved.adding,
+    removing_replicas: moved.removing,
+    replicas: related(call, ...path, "replicas"),
+  });
+}
+
+async function listReassignments(call: Call, topic: string | null) {
+  requireCluster(call);
+  const moved = (await reassignments(call)).filter((each) =>
+    topic === null || each.topic === topic
+  );
+  const data = moved.map((each) => reassignmentData(call, each, "reassignments"));
+  const path = ["topics", topic ?? "-", "partitions", "-", "reassignments"];
+  return collection(call, "KafkaReassignmentList", path, data);
+}
+
+export const PARTITION_ROUTES: readonly Route[] = [
+  [`${CLUSTER}/topics/-/partitions/-/reassignment`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "What moves in all topics",
+      gives: REASSIGNMENTS,
+      run: (call) => listReassignments(call, null),
+    },
+  }],
+  [`${PARTITIONS}/-/reassignment`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "What moves in a topic",
+      gives: REASSIGNMENTS,
+      run: (call) => listReassignments(call, call.part("topic")),
+    },
+  }],
+  [PARTITIONS, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "The partitions of a topic",
+      gives: PARTITIONS_DATA,
+      async run(call) {
+        requireCluster(call);
+        const name = call.part("topic");
+        const partitions = partitionsOf(await describeTopic(call.client, name));
+        const data = partitions.map((partition) => partitionData(call, name, partition));
+        return collection(call, "KafkaPartitionList", ["topics", name, "partitions"], data);
+      },
+    },
+  }],
+  [PARTITION, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "A partition",
+      gives: PARTITION_DATA,
+      run: async (call) =>
+        partitionData(call, call.part("topic"), await requirePartition(call, notFound)),
+    },
+  }],
+  [`${PARTITION}/offset`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "Where a partition begins and ends",
+      query: { offset_type: oneOf([OFFSET_TYPE]) },
+      gives: OFFSETS,
+      run: offsetData,
+    },
+  }],
+  [`${PARTITION}/replicas`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "The replicas of a partition",
+      gives: REPLICAS,
+      async run(call) {
+        const partition = await replicasOf(call);
+        const topic = call.part("topic");
+        const data = partition.replicaNodes.map((id) => replicaData(call, topic, partition, id));
+        const { path } = placeOf(topic, partition.partitionIndex);
+        return collection(call, "KafkaReplicaList", [...path, "replicas"], data);
+      },
+    },
+  }],
+  [`${PARTITION}/replicas/:broker`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "The replica of a partition on a broker",
+      gives: REPLICA,
+      async run(call) {
+        const id = call.number("broker");
+        const partition = await replicasOf(call);
+        if (!partition.replicaNodes.includes(id)) throw notFound();
+        return replicaData(call, call.part("topic"), partition, id);
+      },
+    },
+  }],
+  [`${PARTITION}/reassignment`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "How a partition moves",
+      gives: REASSIGNMENT,
+      async run(call) {
+        const id = call.number("partition");
+        requireCluster(call);
+        const moved = (await reassignments(call)).find(({ topic, partition }) =>
+          topic === call.part("topic") && partition === id
+        );
+        if (moved === undefined) throw notFound();
+        return reassignmentData(call, moved, "reassignment");
+      },
+    },
+  }],
+  [`${CLUSTER}/brokers/:broker/partition-replicas`, {
+    GET: {
+      ...JSON_ONLY,
+      summary: "The replicas on a broker",
+      gives: REPLICAS,
+      run: brokerReplicas,
+    },
+  }],
+];

@@ -1,0 +1,76 @@
+import { assertEquals } from "../../../lib/assert.ts";
+import { guidOf } from "./guid.ts";
+import { type Change, decodeChange, encodeChange, type SchemaVersion } from "./records.ts";
+import { RegistryState } from "./state.ts";
+
+const schema = (subject: string, version: number, id: number, text = `"${id}"`): SchemaVersion => ({
+  subject,
+  version,
+  id,
+  type: "AVRO",
+  text,
+  references: [],
+  metadata: null,
+  ruleSet: null,
+  isDeleted: false,
+});
+
+const added = (value: SchemaVersion): Change => (
+  { kind: "SCHEMA", subject: value.subject, version: value.version, value }
+);
+
+Deno.test("records of _schemas: keys have their properties in Confluent's order", () => {
+  const { key, value } = encodeChange(added(schema("orders", 1, 7, '"int"')));
+  assertEquals(key, '{"keytype":"SCHEMA","subject":"orders","version":1,"magic":1}');
+  assertEquals(
+    value,
+    '{"subject":"orders","version":1,"id":7,"schema":"\\"int\\"","deleted":false}',
+  );
+  assertEquals(encodeChange({ kind: "CONFIG", subject: null, value: null }), {
+    key: '{"keytype":"CONFIG","magic":0}',
+    value: null,
+  });
+});
+
+Deno.test("records of _schemas: those of other registries are understood", () => {
+  // Karapace writes a subject that is null, and keys in another order.
+  assertEquals(
+    decodeChange({
+      key: '{"subject":null,"magic":0,"keytype":"CONFIG"}',
+      value: '{"compatibilityLevel":"FULL"}',
+    }),
+    { kind: "CONFIG", subject: null, value: { compatibilityLevel: "FULL" } },
+  );
+  assertEquals(decodeChange({ key: '{"keytype":"NOOP","magic":0}', value: null }), null);
+  const changes = [
+    added({ ...schema("a", 1, 1), metadata: { properties: { owner: "x" } }, type: "JSON" }),
+    { kind: "MODE", subject: "a", value: "IMPORT" },
+    { kind: "DELETE_SUBJECT", subject: "a", version: 3 },
+    { kind: "CONTEXT", context: ".dev", isThere: true },
+  ] as const satisfies readonly Change[];
+  for (const change of changes) {
+    assertEquals<Change | null>(decodeChange(encodeChange(change)), change);
+  }
+});
+
+Deno.test("registry state: ids stay readable after a soft delete, and go with the last version", () => {
+  const state = new RegistryState();
+  state.apply(added(schema("a", 1, 1)), 0);
+  state.apply(added(schema("a", 2, 2)), 0);
+  state.apply({ kind: "DELETE_SUBJECT", subject: "a", version: 2 }, 0);
+  assertEquals([state.latest("a"), state.has("a", true), state.has("a", false)], [
+    null,
+    true,
+    false,
+  ]);
+  assertEquals(state.byId(1)?.isDeleted, true);
+  state.apply({ kind: "SCHEMA", subject: "a", version: 1, value: null }, 0);
+  assertEquals(state.byId(1), null);
+  assertEquals(state.highestId("."), 2);
+});
+
+Deno.test("guid: a hash of text, references, metadata and rules", () => {
+  const plain = { text: '"int"', references: [], metadata: null, ruleSet: null };
+  assertEquals(guidOf(plain), "ef524ea1-b91e-7317-3d93-8ade36c1db32");
+  assertEquals(guidOf({ ...plain, metadata: {} }) === guidOf(plain), false);
+});

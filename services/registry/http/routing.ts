@@ -1,0 +1,99 @@
+/** What the routes of the registry have in common: a request, its place and who sends it. */
+import type { Context, Hono } from "hono";
+import type { Asker, Surface } from "../../../server/service_host.ts";
+import { invalidVersion, RegistryError } from "../core/errors.ts";
+import { withoutAlias } from "../core/queries.ts";
+import type { Decision } from "../core/registering.ts";
+import type { RegistryState } from "../core/state.ts";
+import { normalSubject } from "../core/subjects.ts";
+import type { Registry, RegistryView } from "../registry.ts";
+import { type Place, placed } from "./place.ts";
+import { requireRight, type Right } from "./rights.ts";
+
+export interface Bindings extends Place {
+  readonly asker: Asker;
+  readonly type: string;
+}
+
+export type RegistryContext = Context<{ Bindings: Bindings }>;
+export type Routes = Hono<{ Bindings: Bindings }>;
+
+const VERSION_MAX = 0x7fffffff;
+
+/** Which of the schemas a client wants to see, and other switches in the query. */
+export const isSet = (c: RegistryContext, name: string) =>
+  c.req.query(name)?.toLowerCase() === "true";
+
+export function numberIn(c: RegistryContext, name: string, standard: number): number {
+  const text = c.req.query(name);
+  if (text === undefined || text === "") return standard;
+  if (!/^-?\d{1,10}$/.test(text)) {
+    throw new RegistryError(400, `${name} is to be a whole number, not "${text}"`);
+  }
+  return Number(text);
+}
+
+/** A page of a list; all of it without `limit`, or with one below 1. */
+export function paged<T>(c: RegistryContext, list: readonly T[]): readonly T[] {
+  const offset = Math.max(0, numberIn(c, "offset", 0));
+  const limit = numberIn(c, "limit", -1);
+  return list.slice(offset, limit > 0 ? offset + limit : undefined);
+}
+
+/** The subject of the path, in its context. */
+export function subjectIn(c: RegistryContext): string {
+  return normalSubject(placed(c.req.param("subject")!, c.env.prefix));
+}
+
+/** The same where a subject may stand for another one. */
+export function aliasedIn(c: RegistryContext, state: RegistryState): string {
+  return withoutAlias(state, subjectIn(c));
+}
+
+/** -1 for the latest one. Throws `RegistryError`. */
+export function versionIn(c: RegistryContext): number {
+  const text = c.req.param("version")!.trim();
+  if (text.toLowerCase() === "latest") return -1;
+  const version = /^[+-]?\d{1,10}$/.test(text) ? Number(text) : NaN;
+  if (version === -1 || (version > 0 && version <= VERSION_MAX)) return version;
+  throw invalidVersion(text);
+}
+
+export interface Service {
+  readonly surface: Surface;
+  readonly registry: Registry;
+}
+
+export interface Answering extends Service {
+  /** Answers what the registry says, with the right to read. */
+  reads(
+    answer: (view: RegistryView, c: RegistryContext) => unknown,
+  ): (c: RegistryContext) => Promise<Response>;
+  /** Changes the registry, and audits that in the caller's name. */
+  change<T>(c: RegistryContext, decide: (view: RegistryView) => Decision<T>): Promise<T>;
+}
+
+/** JSON in the type that was asked for. */
+export function answer(c: RegistryContext, value: unknown): Response {
+  return c.body(JSON.stringify(value), 200, { "content-type": c.env.type });
+}
+
+export function answering(service: Service): Answering {
+  const { surface, registry } = service;
+  return {
+    ...service,
+    change: (c, decide) => registry.change(decide, surface.auditOf(c.env.asker)),
+    reads: (make) => async (c) => {
+      await requireRight(surface, c.env.asker, "Read");
+      return answer(c, await registry.read((view) => make(view, c)));
+    },
+  };
+}
+
+export async function permit(
+  { surface }: Service,
+  c: RegistryContext,
+  right: Right,
+): Promise<void> {
+  await requireRight(surface, c.env.asker, right);
+}

@@ -1,0 +1,18 @@
+/** The schema registry: below `/registry` of the node's HTTP address, and on one of its own as Confluent's has it. */
+import type { Mount, SchemaValidator, Surface } from "../../server/service_host.ts";
+
+export const REGISTRY: Mount = {
+  path: "/registry",
+  own: { key: "takhin.registry.address", portStep: 1 },
+  async open(surface) {
+    const { openRegistryApp } = await import("./http/app.ts");
+    return openRegistryApp(surface);
+  },
+};
+
+/** For topics that take only records with registered schemas. */
+export async function openSchemaValidator(surface: Surface): Promise<SchemaValidator> {
+  const { RecordSchemas } = await import("./record_schemas.ts");
+  const { sharedRegistry } = await import("./registry.ts");
+  return new RecordSchemas(sharedRegistry(surface));
+}

@@ -1,0 +1,101 @@
+import { describeTopics, TestBroker } from "../../broker/testing/test_broker.ts";
+import { TestCluster } from "../../broker/testing/test_cluster.ts";
+import { assertEquals, assertRejects } from "../../lib/assert.ts";
+import { errorName } from "../../protocol/errors.ts";
+import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
+import { RegistryError } from "./core/errors.ts";
+import type { Candidate } from "./core/parsing.ts";
+import { Registration } from "./core/registering.ts";
+import { type Registry, sharedRegistry } from "./registry.ts";
+
+const schema = (name: string): Candidate => ({
+  type: "AVRO",
+  text: JSON.stringify({ type: "enum", name, symbols: ["A"] }),
+  references: [],
+  metadata: null,
+  ruleSet: null,
+});
+
+const register = (registry: Registry, subject: string, name: string) =>
+  registry.change(({ state, parser }) =>
+    new Registration(state, parser).register(subject, schema(name), {
+      normalize: false,
+      force: true,
+    })
+  );
+
+Deno.test("registry: three nodes that register at once give no id and no version twice", async () => {
+  await using cluster = await TestCluster.start(3);
+  const registries = cluster.nodes.map(({ broker }) => sharedRegistry(broker!.surface));
+  const answers = await Promise.all(
+    registries.flatMap((registry, node) =>
+      Array.from({ length: 10 }, (_, i) => register(registry, "orders", `N${node}_${i}`))
+    ),
+  );
+  const sorted = (numbers: readonly number[]) => numbers.toSorted((a, b) => a - b);
+  const all = Array.from({ length: 30 }, (_, i) => i + 1);
+  assertEquals(sorted(answers.map(({ id }) => id)), all);
+  assertEquals(sorted(answers.map(({ version }) => version)), all);
+  // The same schema at the same time is one schema.
+  const same = await Promise.all(
+    registries.map((registry) => register(registry, "orders", "Same")),
+  );
+  assertEquals(same.map(({ id }) => id), [31, 31, 31]);
+  for (const registry of registries) {
+    const listed = await registry.readAll(({ state }) => state.listed("orders").length);
+    assertEquals(listed, 31);
+  }
+  for (const registry of registries) registry.close();
+});
+
+Deno.test("registry: a killed node knows all that was answered", async () => {
+  await using node = await TestBroker.start();
+  const before = sharedRegistry(node.broker.surface);
+  const { id } = await register(before, "orders", "Order");
+  before.close();
+  await node.restart({ crash: true });
+  const after = sharedRegistry(node.broker.surface);
+  assertEquals((await after.readAll(({ state }) => state.byId(id)))?.subject, "orders");
+  assertEquals((await register(after, "payments", "Order")).id, id);
+  assertEquals((await register(after, "payments", "Payment")).id, id + 1);
+  after.close();
+});
+
+Deno.test("registry: reading makes no topic", async () => {
+  await using node = await TestBroker.start();
+  const registry = sharedRegistry(node.broker.surface);
+  assertEquals(await registry.read(({ state }) => state.subjects()), []);
+  const [topic] = await describeTopics(await node.connect(), "_schemas");
+  assertEquals(errorName(topic.errorCode), "UNKNOWN_TOPIC_OR_PARTITION");
+  registry.close();
+});
+
+Deno.test("registry: begins anew once its topic was deleted", async () => {
+  await using node = await TestBroker.start();
+  const registry = sharedRegistry(node.broker.surface);
+  for (const name of ["A", "B", "C"]) await register(registry, "orders", name);
+  using cluster = node.broker.surface.ownClient("test");
+  const answer = await cluster.ask(DeleteTopics, {
+    topics: [{ name: "_schemas" }],
+    timeoutMs: 10_000,
+  });
+  assertEquals(errorName(answer.responses[0].errorCode), "NONE");
+  assertEquals(await registry.readAll(({ state }) => state.subjects()), []);
+  assertEquals((await register(registry, "payments", "D")).id, 1);
+  assertEquals(await registry.readAll(({ state }) => state.subjects()), ["payments"]);
+});
+
+Deno.test("registry: a schema above the topic's batch limit is stored compressed, up to a limit", async () => {
+  await using node = await TestBroker.start();
+  const registerLarge = (bytes: number) => {
+    const text = JSON.stringify({ type: "fixed", name: "A", size: 1, doc: "a".repeat(bytes) });
+    return sharedRegistry(node.broker.surface).change(({ state, parser }) =>
+      new Registration(state, parser).register("a", { ...schema("A"), text }, { normalize: false })
+    );
+  };
+  const { id } = await registerLarge(2_000_000);
+  await assertRejects(() => registerLarge(4_200_000), RegistryError, "schema is too large");
+  await node.restart();
+  const stored = await sharedRegistry(node.broker.surface).readAll(({ state }) => state.byId(id));
+  assertEquals(JSON.parse(stored!.text).doc.length, 2_000_000);
+});

@@ -1,0 +1,152 @@
+import { assertEquals, assertStringIncludes, assertThrows } from "../../../../lib/assert.ts";
+import { InvalidSchemaError, SchemaDataError } from "../parsed_schema.ts";
+import { parseAvroSchema } from "./avro_schema.ts";
+
+const parse = (schema: unknown, references: Record<string, unknown> = {}) =>
+  parseAvroSchema({
+    text: JSON.stringify(schema),
+    references: Object.entries(references).map(([name, text]) => ({
+      name,
+      text: JSON.stringify(text),
+    })),
+  });
+
+const record = (...fields: unknown[]) => ({ type: "record", name: "Order", fields });
+
+/** What Avro's Java library 1.12.1 says of a schema, and of reading with it what `writer` has written. */
+interface JavaCase {
+  readonly schema: string;
+  readonly stored?: boolean;
+  readonly references?: Readonly<Record<string, string>>;
+  readonly refused?: boolean;
+  readonly canonical?: string;
+  readonly writer?: string;
+  readonly reasons?: readonly string[];
+}
+
+Deno.test("Avro: schemas are taken, written and compared as Java's library does", async () => {
+  const file = new URL("testdata/java_avro_1_12.jsonl", import.meta.url);
+  const cases = (await Deno.readTextFile(file)).trim().split("\n");
+  for (const line of cases) {
+    const { schema, stored, references = {}, refused, canonical, writer, reasons }: JavaCase = JSON
+      .parse(
+        line,
+      );
+    const source = {
+      text: schema,
+      references: Object.entries(references).map(([name, text]) => ({ name, text })),
+      isStored: stored,
+    };
+    if (refused) {
+      assertThrows(() => parseAvroSchema(source), InvalidSchemaError);
+      continue;
+    }
+    const parsed = parseAvroSchema(source);
+    assertEquals(parsed.canonical, canonical);
+    if (writer === undefined) continue;
+    const other = parseAvroSchema({ ...source, text: writer, isStored: true });
+    const found = parsed.incompatibilities(other).map(({ kind, path }) => `${kind} ${path}`);
+    assertEquals(found, [...reasons!], line);
+  }
+});
+
+Deno.test("Avro: a type that is referred to is not written out again, but in the resolved form", () => {
+  const user = {
+    type: "record",
+    name: "User",
+    namespace: "shop",
+    fields: [{ name: "id", type: "int" }],
+  };
+  const schema = parse(record({ name: "by", type: "shop.User" }), { user });
+  assertStringIncludes(schema.canonical, '"type":"shop.User"');
+  assertStringIncludes(schema.formatted("resolved")!, '"namespace":"shop","fields":[{"name":"id"');
+  assertEquals(schema.formatted("other"), null);
+  assertEquals(schema.resolved!(), parse(record({ name: "by", type: user })).resolved!());
+});
+
+Deno.test("Avro: JSON keeps 64 bits, names the types of unions and has a character for each byte", () => {
+  const schema = parse(record(
+    { name: "id", type: "long" },
+    { name: "note", type: ["null", "string", { type: "enum", name: "a.E", symbols: ["X"] }] },
+    { name: "raw", type: "bytes" },
+    { name: "f", type: "float" },
+    { name: "d", type: "double" },
+  ));
+  const json =
+    '{"id":9223372036854775807,"note":{"a.E":"X"},"raw":"\u00ff\\u0000","f":0.1,"d":-0.0}';
+  const payload = schema.fromJson(json);
+  assertEquals(schema.toJson(payload), json);
+  assertThrows(() => schema.toJson(payload.subarray(0, -1)), SchemaDataError);
+  assertThrows(
+    () => schema.fromJson('{"id":1,"note":"x"}'),
+    SchemaDataError,
+    '"note" is to be null or',
+  );
+  assertThrows(() => schema.fromJson('{"id":9223372036854775808}'), SchemaDataError, "64 bits");
+  assertThrows(() => schema.fromJson('{"id":1}'), SchemaDataError, '"note" is missing');
+});
+
+Deno.test("Avro: a few bytes cannot claim billions of elements", () => {
+  const schema = parse({ type: "array", items: "null" });
+  assertThrows(
+    () => schema.toJson(Uint8Array.of(0xfe, 0xff, 0xff, 0xff, 0x0f)),
+    SchemaDataError,
+    "elements without data",
+  );
+});
+
+Deno.test("Avro: tags are found, added and removed by their path", () => {
+  const schema = parse(record({ name: "card", type: "string", "confluent:tags": ["PII"] }));
+  const card = { path: "Order.card", kind: "sr_field", tags: ["PII"] } as const;
+  assertEquals(schema.tagged!(), [card]);
+  const order = { path: "Order", kind: "sr_record", tags: ["SHOP"] } as const;
+  const changed = parseAvroSchema({ text: schema.retagged!([order], [card]), references: [] });
+  assertEquals(changed.tagged!(), [order]);
+  assertThrows(
+    () => schema.retagged!([{ ...order, path: "None" }], []),
+    InvalidSchemaError,
+    "None",
+  );
+});
+
+Deno.test("avro: a default beyond a double is as good as Infinity", () => {
+  const withDefault = (text: string) =>
+    parseAvroSchema({
+      text:
+        `{"type":"record","name":"R","fields":[{"name":"a","type":"double","default":"${text}"}]}`,
+      references: [],
+    }).canonical;
+  assertEquals(withDefault("1e999"), withDefault("Infinity"));
+});
+
+Deno.test("Avro: only a top-level bytes value has no length prefix", () => {
+  const decimal = { type: "bytes", logicalType: "decimal", precision: 20 };
+  for (const type of ["bytes", { type: "bytes" }, decimal]) {
+    for (const [json, hex] of [['"hello"', "68656c6c6f"], ['"\\u0004ab"', "046162"], ['""', ""]]) {
+      assertEquals(parse(type).fromJson(json).toHex(), hex);
+      assertEquals(parse(type).toJson(Uint8Array.fromHex(hex)), json);
+    }
+  }
+  assertEquals(parse(["bytes"]).fromJson('{"bytes":"a"}').toHex(), "000261");
+  assertEquals(parse({ type: "array", items: "bytes" }).fromJson('["a"]').toHex(), "02026100");
+  assertEquals(parse("string").fromJson('"a"').toHex(), "0261");
+});
+
+Deno.test("Avro: a stored schema may have any names, and a corrected version can read its data", () => {
+  const state = { type: "enum", name: "2nd state", symbols: ["in-stock", "", "$"] };
+  const old = record({ name: "first-name", type: "string" }, { name: "a.b", type: [state] });
+  assertThrows(() => parse(old), InvalidSchemaError);
+  const stored = parseAvroSchema({ text: JSON.stringify(old), references: [], isStored: true });
+  const json = '{"first-name":"Ana","a.b":{"2nd state":"in-stock"}}';
+  assertEquals(stored.toJson(stored.fromJson(json)), json);
+  const corrected = parse(record({ name: "first_name", type: "string", aliases: ["first-name"] }));
+  assertEquals(corrected.incompatibilities(stored), []);
+});
+
+Deno.test("Avro: a string or map key with a lone surrogate is rejected", () => {
+  const schema = parse({ type: "map", values: "string" });
+  for (const json of ['{"a":"\\udc00"}', '{"\\ud800":"a"}']) {
+    assertThrows(() => schema.fromJson(json), SchemaDataError, "lone surrogate");
+  }
+  assertEquals(schema.toJson(schema.fromJson('{"a":"\\ud83d\\ude00"}')), '{"a":"😀"}');
+});

@@ -1,0 +1,53 @@
+/** The regular expressions of a schema, found in a text in bounded time whatever they are. */
+import { compileBounded, PatternStepsError } from "../../../../lib/bounded_regexp.ts";
+import { compilePattern, PatternError } from "../../../../lib/re2.ts";
+import { InvalidSchemaError } from "../parsed_schema.ts";
+
+export interface TextPattern {
+  /** Whether some part of the text matches. Throws `PatternStepsError` where finding out takes too long. */
+  test(text: string): boolean;
+}
+
+export { PatternStepsError };
+
+/** Throws `InvalidSchemaError`. */
+function compileText(source: string): TextPattern {
+  try {
+    return compilePattern(source);
+  } catch (error) {
+    if (!(error instanceof PatternError)) throw error;
+  }
+  try {
+    // RE2 has neither `(?!...)` nor `\1`.
+    return compileBounded(source);
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    const reason = error.message.replace(/^Invalid regular expression: /, "");
+    throw new InvalidSchemaError(`the pattern ${reason.slice(0, 300)}`);
+  }
+}
+
+const NEVER: TextPattern = { test: () => false };
+
+/** Those of one schema, each compiled once. */
+export class Patterns {
+  readonly #compiled = new Map<string, TextPattern>();
+
+  /** Java has some that are not known here. In stored schemas they are taken for such as nothing matches. */
+  constructor(readonly isStored: boolean) {}
+
+  get(source: string): TextPattern {
+    let pattern = this.#compiled.get(source);
+    if (pattern === undefined) this.#compiled.set(source, pattern = this.#compile(source));
+    return pattern;
+  }
+
+  #compile(source: string): TextPattern {
+    try {
+      return compileText(source);
+    } catch (error) {
+      if (this.isStored && error instanceof InvalidSchemaError) return NEVER;
+      throw error;
+    }
+  }
+}

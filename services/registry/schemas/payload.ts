@@ -1,0 +1,136 @@
+/** How serializers say which schema a record's key or value was written with, and the way from there to JSON. */
+import { concatenate } from "../../../lib/bytes.ts";
+import { hyphenatedUuid } from "../../../lib/uuid.ts";
+import type { JsonShape } from "./json_shape.ts";
+import { type DecodeOptions, type ParsedSchema, SchemaDataError } from "./parsed_schema.ts";
+
+const MAGIC_ID = 0;
+const MAGIC_GUID = 1;
+const ID_BYTES = 4;
+const GUID_BYTES = 16;
+export const PREFIX_BYTES = 1 + ID_BYTES;
+
+/** Protobuf's data begins with the place of its message; one zero stands for the first. */
+const FIRST_MESSAGE = Uint8Array.of(0);
+
+export type Header = readonly [name: string, value: Uint8Array | null];
+
+export function headerOfGuid(isKey: boolean): string {
+  return isKey ? "__key_schema_id" : "__value_schema_id";
+}
+
+export type SchemaMark = { readonly id: number } | { readonly guid: string };
+
+export interface MarkedPayload {
+  readonly mark: SchemaMark;
+  readonly data: Uint8Array;
+}
+
+/** Null for what bears no mark. What bears one may still be something else. */
+export function markOf(
+  payload: Uint8Array,
+  isKey: boolean,
+  headers: readonly Header[],
+): MarkedPayload | null {
+  const name = headerOfGuid(isKey);
+  const header = headers.findLast((header) => header[0] === name)?.[1];
+  const marked = header ? markAtStart(header) : null;
+  if (marked === null) return payload[0] === MAGIC_ID ? markAtStart(payload) : null;
+  // The place of a Protobuf message stands in the header, too.
+  const { mark, data: place } = marked;
+  return { mark, data: place.length === 0 ? payload : concatenate([place, payload]) };
+}
+
+function markAtStart(bytes: Uint8Array): MarkedPayload | null {
+  if (bytes[0] === MAGIC_ID && bytes.length >= PREFIX_BYTES) {
+    const id = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
+    return { mark: { id }, data: bytes.subarray(PREFIX_BYTES) };
+  }
+  const end = 1 + GUID_BYTES;
+  if (bytes[0] !== MAGIC_GUID || bytes.length < end) return null;
+  return { mark: { guid: hyphenatedUuid(bytes.subarray(1, end)) }, data: bytes.subarray(end) };
+}
+
+/** A key or value without a prefix, and the record header that identifies its schema. */
+export interface PayloadWithHeader {
+  readonly payload: Uint8Array;
+  readonly header: readonly [name: string, value: Uint8Array];
+}
+
+/** The inverse of `markOf` for a GUID in a header. `data` is the result of `fromJson`. */
+export function withGuidHeader(
+  { type }: ParsedSchema,
+  guid: string,
+  data: Uint8Array,
+  isKey: boolean,
+): PayloadWithHeader {
+  const split = type === "PROTOBUF" ? messageIndexesLength(data) : 0;
+  const id = Uint8Array.fromHex(guid.replaceAll("-", ""));
+  const value = concatenate([Uint8Array.of(MAGIC_GUID), id, data.subarray(0, split)]);
+  return { payload: data.subarray(split), header: [headerOfGuid(isKey), value] };
+}
+
+/** The size in bytes of Protobuf message indexes: a zigzag varint count, followed by that many varints. */
+function messageIndexesLength(data: Uint8Array): number {
+  let at = 0;
+  const varint = () => {
+    let value = 0;
+    for (let factor = 1;; factor *= 0x80) {
+      const byte = data[at++];
+      value += (byte & 0x7f) * factor;
+      if (!(byte & 0x80)) return value;
+    }
+  };
+  for (let count = varint() / 2; count > 0; count--) varint();
+  return at;
+}
+
+export interface RenderedData {
+  readonly json: string;
+  readonly shape: JsonShape | null;
+  /** The full name of the Protobuf message. */
+  readonly message?: string;
+}
+
+/** Data as JSON; null where it does not fit the schema. */
+export function readData(
+  parsed: ParsedSchema,
+  data: Uint8Array,
+  options?: DecodeOptions,
+): string | null {
+  return renderData(parsed, data, options)?.json ?? null;
+}
+
+/** Like `readData`, with the shape of the JSON. */
+export function renderData(
+  parsed: ParsedSchema,
+  data: Uint8Array,
+  options?: DecodeOptions,
+): RenderedData | null {
+  const rendered = renderDataOrError(parsed, data, options);
+  return rendered instanceof SchemaDataError ? null : rendered;
+}
+
+/** Like `renderData`, but returns the reason if the data does not match the schema. */
+export function renderDataOrError(
+  parsed: ParsedSchema,
+  data: Uint8Array,
+  options?: DecodeOptions,
+): RenderedData | SchemaDataError {
+  const render = (form: Uint8Array): RenderedData | SchemaDataError => {
+    try {
+      const json = parsed.toJson(form, options);
+      const shape = parsed.jsonShape?.(form) ?? null;
+      const message = parsed.type === "PROTOBUF" ? parsed.recordName(form) : null;
+      return message === null ? { json, shape } : { json, shape, message };
+    } catch (error) {
+      if (error instanceof SchemaDataError) return error;
+      throw error;
+    }
+  };
+  const rendered = render(data);
+  if (!(rendered instanceof SchemaDataError) || parsed.type !== "PROTOBUF") return rendered;
+  // One client omits the message indexes of the first message.
+  const retried = render(concatenate([FIRST_MESSAGE, data]));
+  return retried instanceof SchemaDataError ? rendered : retried;
+}

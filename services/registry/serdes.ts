@@ -1,0 +1,217 @@
+/**
+ * Records whose data begins with the id of its schema, as Confluent's serializers write them: for whoever shows or
+ * sends records. A newer form has the schema's GUID in a header, and nothing before the data.
+ */
+import type { Surface } from "../../server/service_host.ts";
+import { RegistryError } from "./core/errors.ts";
+import type { Reference } from "./core/guid.ts";
+import { findByGuid, findById, isAmbiguous } from "./core/queries.ts";
+import { Registration } from "./core/registering.ts";
+import type { StoredSchema } from "./core/state.ts";
+import type { ChangeAudit } from "./audit.ts";
+import { type Registry, type RegistryView, sharedRegistry } from "./registry.ts";
+import type {
+  DecodeOptions,
+  EncodeOptions,
+  ParsedSchema,
+  SchemaSource,
+  SchemaType,
+} from "./schemas/parsed_schema.ts";
+import { withParsers } from "./schemas/parsers.ts";
+import {
+  type Header,
+  headerOfGuid,
+  markOf,
+  type PayloadWithHeader,
+  PREFIX_BYTES,
+  renderDataOrError,
+  type SchemaMark,
+  withGuidHeader,
+} from "./schemas/payload.ts";
+
+export { type Header, headerOfGuid, type PayloadWithHeader } from "./schemas/payload.ts";
+export type { DecodeOptions, EncodeOptions } from "./schemas/parsed_schema.ts";
+
+/** An id that is not known is looked for in what was written since, but not for each record, in milliseconds. */
+const UNKNOWN_MS = 1000;
+
+export interface RegisteredSchema {
+  readonly id: number;
+  readonly guid: string;
+  readonly subject: string;
+  readonly version: number;
+  readonly type: SchemaType;
+  readonly text: string;
+  readonly references: readonly Reference[];
+  readonly parsed: ParsedSchema;
+  /** Set if the schema was found by an ID that means another schema in another context. */
+  readonly isAmbiguous?: true;
+}
+
+export interface DecodedData {
+  /** With every number exact. */
+  readonly json: string;
+  readonly schemaId: number;
+  readonly subject: string;
+  readonly version: number;
+  readonly type: SchemaType;
+}
+
+/** A schema by its id, as a version of a subject (-1 for the latest), or itself: then it is registered. */
+export type WantedSchema =
+  | { readonly id: number; readonly subject?: string }
+  | { readonly subject: string; readonly version: number }
+  | {
+    readonly subject: string;
+    readonly type: SchemaType;
+    readonly text: string;
+    readonly references?: readonly Reference[];
+  };
+
+/** The subject that serializers take unless they are told another way (`TopicNameStrategy`). */
+function subjectOfTopic(topic: string, isKey: boolean): string {
+  return `${topic}-${isKey ? "key" : "value"}`;
+}
+
+export class Serdes {
+  private unknownUntilMs = -Infinity;
+
+  constructor(private readonly registry: Registry, private readonly now: () => number) {}
+
+  /** Null where there is none. Throws `RegistryError` where the registry cannot be read. */
+  async schemaById(id: number, subject = ""): Promise<RegisteredSchema | null> {
+    return await this.find(({ state }) => {
+      const schema = findById(state, id, subject);
+      return schema && isAmbiguous(state, schema) ? { ...schema, isAmbiguous: true } : schema;
+    });
+  }
+
+  async schemaByGuid(guid: string): Promise<RegisteredSchema | null> {
+    return await this.find(({ state }) => findByGuid(state, guid));
+  }
+
+  /** What parses such a schema elsewhere, as a worker does. Throws `RegistryError`. */
+  async sourceOf(schema: RegisteredSchema): Promise<SchemaSource> {
+    return await this.registry.readAll(({ parser }) => parser.sourceOf(schema));
+  }
+
+  private async find(
+    search: (view: RegistryView) => (StoredSchema & Pick<RegisteredSchema, "isAmbiguous">) | null,
+  ): Promise<RegisteredSchema | null> {
+    const find = (view: RegistryView) => {
+      const schema = search(view);
+      return schema && { ...schema, parsed: view.parser.stored(schema) };
+    };
+    const view = this.registry.now;
+    const known = view && await withParsers(() => find(view));
+    if (known !== null || (view !== null && this.now() < this.unknownUntilMs)) return known;
+    const found = await this.registry.readAll(find);
+    if (found === null) this.unknownUntilMs = this.now() + UNKNOWN_MS;
+    return found;
+  }
+
+  /** What a payload says it was written with. Null where there is none. Throws as `schemaById` does. */
+  async schemaOf(
+    mark: SchemaMark,
+    topic: string,
+    isKey: boolean,
+  ): Promise<RegisteredSchema | null> {
+    return "guid" in mark
+      ? await this.schemaByGuid(mark.guid)
+      : await this.schemaById(mark.id, subjectOfTopic(topic, isKey));
+  }
+
+  /**
+   * The data of a record's key or value as JSON; null for what was not written with a schema of the registry.
+   */
+  async decode(
+    payload: Uint8Array,
+    topic: string,
+    isKey: boolean,
+    headers: readonly Header[] = [],
+    options?: DecodeOptions,
+  ): Promise<DecodedData | null> {
+    const decoded = await this.decodeOrExplain(payload, topic, isKey, headers, options);
+    return "problem" in decoded ? null : decoded;
+  }
+
+  /** Like `decode`, but returns the reason instead of null. It completes the sentence "The value ...". */
+  async decodeOrExplain(
+    payload: Uint8Array,
+    topic: string,
+    isKey: boolean,
+    headers: readonly Header[],
+    options?: DecodeOptions,
+  ): Promise<DecodedData | { readonly problem: string }> {
+    const marked = markOf(payload, isKey, headers);
+    if (marked === null) {
+      return { problem: `has no schema ID, as a prefix or in the header ${headerOfGuid(isKey)}` };
+    }
+    const { mark, data } = marked;
+    const schema = await this.schemaOf(mark, topic, isKey);
+    if (schema === null) {
+      const name = "id" in mark ? `ID ${mark.id}` : `GUID ${mark.guid}`;
+      return { problem: `has schema ${name}, which is not registered` };
+    }
+    const { parsed, id, subject, version, type } = schema;
+    const rendered = renderDataOrError(parsed, data, options);
+    return rendered instanceof Error
+      ? { problem: `cannot be decoded with schema ID ${id}: ${rendered.message}` }
+      : { json: rendered.json, schemaId: id, subject, version, type };
+  }
+
+  /** Throws `RegistryError`: for what is not there, is no schema or may not follow the earlier ones. */
+  async resolve(wanted: WantedSchema, audit?: ChangeAudit): Promise<RegisteredSchema> {
+    if ("text" in wanted) {
+      const { subject, type, text, references = [] } = wanted;
+      const request = { type, text, references, metadata: null, ruleSet: null };
+      const { id } = await this.registry.change(({ state, parser }) => {
+        const normalize = state.config(subject).normalize === true;
+        return new Registration(state, parser).register(subject, request, { normalize });
+      }, audit);
+      return (await this.schemaById(id, subject))!;
+    }
+    const [schema, what] = "id" in wanted
+      ? [await this.schemaById(wanted.id, wanted.subject), `Schema ${wanted.id}`]
+      : [
+        await this.find(({ state }) => state.version(wanted.subject, wanted.version)),
+        `Version ${wanted.version} of subject '${wanted.subject}'`,
+      ];
+    if (schema === null) throw new RegistryError(40403, `${what} not found`);
+    return schema;
+  }
+
+  /** A payload with the schema's id before the data. Throws `SchemaDataError`. */
+  encode({ id, parsed }: RegisteredSchema, json: string, options?: EncodeOptions): Uint8Array {
+    const data = parsed.fromJson(json, options);
+    const payload = new Uint8Array(PREFIX_BYTES + data.length);
+    new DataView(payload.buffer).setUint32(1, id);
+    payload.set(data, PREFIX_BYTES);
+    return payload;
+  }
+
+  /**
+   * Like `encode`, but identifies the schema by its GUID in a record header. The caller must replace any
+   * existing header of that name. Throws `SchemaDataError`.
+   */
+  encodeWithHeader(
+    { guid, parsed }: RegisteredSchema,
+    json: string,
+    isKey: boolean,
+    options?: EncodeOptions,
+  ): PayloadWithHeader {
+    return withGuidHeader(parsed, guid, parsed.fromJson(json, options), isKey);
+  }
+}
+
+const opened = new WeakMap<Surface, Serdes>();
+
+/** The schemas of a node's cluster. Nothing is read before the first record asks for it. */
+export function registryOf(surface: Surface): Serdes {
+  let serdes = opened.get(surface);
+  if (serdes === undefined) {
+    serdes = new Serdes(sharedRegistry(surface), () => surface.clock.monotonic());
+    opened.set(surface, serdes);
+  }
+  return serdes;
+}

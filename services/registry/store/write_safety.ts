@@ -1,0 +1,88 @@
+/** Rejects the writes that would lose schemas or reuse their IDs, given the state of `_schemas` (ADR 22). */
+import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
+import {
+  CLEANUP_POLICY,
+  FIRST_SCHEMA_ID,
+  incompleteLogReason,
+  isSafePolicy,
+  SCHEMAS,
+  SCHEMAS_TOPIC,
+} from "../../../config/internal_topics.ts";
+import { ErrorCode } from "../../../protocol/errors.ts";
+import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
+import { storeFailed } from "../core/errors.ts";
+import type { Change } from "../core/records.ts";
+import { RegistryState } from "../core/state.ts";
+import { contextOf } from "../core/subjects.ts";
+
+const TOPIC_RESOURCE = 2;
+
+interface TopicConfigs {
+  readonly cleanupPolicy: string;
+  /** 0 if the operator has not set one. */
+  readonly firstId: number;
+}
+
+export interface TopicStatus {
+  /** Null if the principal lacks DescribeConfigs. The brokers still enforce the cleanup policy. */
+  readonly configs: TopicConfigs | null;
+  readonly partitions: number;
+  readonly logStartOffset: number;
+}
+
+/** A state in which the IDs below `firstId` count as used, in every context. */
+export class StateWithFirstId extends RegistryState {
+  firstId = 0;
+
+  override highestId(context: string): number {
+    return Math.max(super.highestId(context), this.firstId - 1);
+  }
+}
+
+export function readTopicConfigs(cluster: ClusterClient): Promise<TopicConfigs | null> {
+  return cluster.retrying(async () => {
+    const { results: [{ errorCode, errorMessage, configs }] } = await cluster.ask(DescribeConfigs, {
+      resources: [{
+        resourceType: TOPIC_RESOURCE,
+        resourceName: SCHEMAS_TOPIC,
+        configurationKeys: [CLEANUP_POLICY, FIRST_SCHEMA_ID],
+      }],
+    });
+    if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return null;
+    requireNoError(errorCode, errorMessage);
+    const valueOf = (key: string) => configs.find(({ name }) => name === key)?.value ?? "";
+    return { cleanupPolicy: valueOf(CLEANUP_POLICY), firstId: Number(valueOf(FIRST_SCHEMA_ID)) };
+  });
+}
+
+/** Throws `RegistryError` if `changes`, which were decided on `state`, must not be written. */
+export function requireSafeWrite(
+  changes: readonly Change[],
+  state: RegistryState,
+  { configs, partitions, logStartOffset }: TopicStatus,
+): void {
+  if (changes.length === 0) return;
+  if (configs !== null && !isSafePolicy(SCHEMAS, configs.cleanupPolicy)) {
+    throw storeFailed(
+      `The topic ${SCHEMAS_TOPIC} has the unsafe ${CLEANUP_POLICY} "${configs.cleanupPolicy}". ` +
+        `Retry, or run "takhin topic alter ${SCHEMAS_TOPIC} --config ` +
+        `${CLEANUP_POLICY}=${SCHEMAS.cleanupPolicy}".`,
+    );
+  }
+  const reason = incompleteLogReason(partitions, logStartOffset);
+  if (reason === null || (configs?.firstId ?? 0) > 0) return;
+  if (!changes.some((change) => assignsId(change, state))) return;
+  const { consequence, remedy } = SCHEMAS.completeLog;
+  const permission = configs === null
+    ? " The client then needs the DescribeConfigs permission on the topic."
+    : "";
+  throw storeFailed(`The topic ${SCHEMAS_TOPIC} ${reason}. ${consequence} ${remedy}${permission}`);
+}
+
+/** An imported schema brings its own ID, which is how lost schemas are restored. */
+function assignsId(change: Change, state: RegistryState): boolean {
+  if (change.kind !== "SCHEMA" || change.value === null) return false;
+  const { subject, id } = change.value;
+  return state.mode(subject) !== "IMPORT" &&
+    state.versionsOfId(contextOf(subject), id).length === 0;
+}

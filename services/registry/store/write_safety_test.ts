@@ -1,0 +1,226 @@
+import type { Broker } from "../../../server/broker.ts";
+import { inside } from "../../../broker/testing/cluster_simulation/invariants.ts";
+import { SecuredBroker } from "../../../broker/testing/secured_broker.ts";
+import { TestBroker } from "../../../broker/testing/test_broker.ts";
+import { TestCluster } from "../../../broker/testing/test_cluster.ts";
+import { requireNoError } from "../../../client/cluster.ts";
+import { fetchRecords } from "../../../client/reader.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "../../../lib/assert.ts";
+import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
+import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
+import { type MetadataRecord, metadataRecord } from "../../../protocol/metadata_records/mod.ts";
+import { setMode } from "../core/configuring.ts";
+import { RegistryError } from "../core/errors.ts";
+import { Registration } from "../core/registering.ts";
+import { Registry, sharedRegistry } from "../registry.ts";
+
+const TOPIC = "_schemas";
+const TOPIC_RESOURCE = 2;
+const POLL_MS = 10;
+const POLLS_MAX = 3_000;
+
+const register = ({ surface }: Broker, subject: string, name: string, id?: number) =>
+  registerWith(sharedRegistry(surface), subject, name, id);
+
+async function registerWith(registry: Registry, subject: string, name: string, id?: number) {
+  const text = JSON.stringify({ type: "enum", name, symbols: ["A"] });
+  const schema = { type: "AVRO", text, references: [], metadata: null, ruleSet: null, id };
+  const registered = await registry.change(({ state, parser }) =>
+    new Registration(state, parser).register(subject, schema, { normalize: false, force: true })
+  );
+  return registered.id;
+}
+
+/** Writes metadata as earlier versions did, without the controller's checks. */
+async function writeMetadata(broker: Broker, ...records: MetadataRecord[]): Promise<void> {
+  await inside(broker).metadata.controller.decide(() => ({ records, response: null }));
+}
+
+const policyRecord = (resourceName: string, value: string | null) =>
+  metadataRecord("ConfigRecord", 0, {
+    resourceType: TOPIC_RESOURCE,
+    resourceName,
+    name: "cleanup.policy",
+    value,
+  });
+
+async function configOf(broker: Broker, resourceName: string, key: string) {
+  using client = broker.surface.ownClient("test");
+  const resources = [{ resourceType: TOPIC_RESOURCE, resourceName, configurationKeys: [key] }];
+  return (await client.ask(DescribeConfigs, { resources })).results[0].configs[0]?.value;
+}
+
+async function setConfig(broker: Broker, resourceName: string, name: string, value: string) {
+  using client = broker.surface.ownClient("test");
+  const configs = [{ name, value, configOperation: 0 }];
+  const resources = [{ resourceType: TOPIC_RESOURCE, resourceName, configs }];
+  const { responses } = await client.ask(IncrementalAlterConfigs, { resources });
+  requireNoError(responses[0].errorCode, responses[0].errorMessage);
+}
+
+async function autoCreate(broker: Broker, topic: string): Promise<void> {
+  using client = broker.surface.ownClient("test");
+  await until(async () => (await client.metadata([topic], true)).topics[0].errorCode === 0);
+}
+
+async function until(isMet: () => boolean | Promise<boolean>): Promise<void> {
+  for (let polls = 0; !await isMet(); polls++) {
+    assert(polls < POLLS_MAX, `timed out waiting until ${isMet}`);
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
+}
+
+const HTTP = { "takhin.http.address": "127.0.0.1:0" };
+
+async function problemCodes({ httpUrl }: Broker): Promise<string[]> {
+  const health: { problems: { code: string }[] } = await (await fetch(`${httpUrl}/health`)).json();
+  return health.problems.map(({ code }) => code).filter((code) => code.startsWith("internalTopic"));
+}
+
+Deno.test("_schemas: Metadata creates it compacted and with one partition", async () => {
+  await using node = await TestBroker.start({ "num.partitions": "3" });
+  await autoCreate(node.broker, TOPIC);
+  assertEquals(await configOf(node.broker, TOPIC, "cleanup.policy"), "compact");
+  assertEquals(node.broker.surface.topics.get(TOPIC)!.partitions.length, 1);
+  assertEquals(await register(node.broker, "orders", "A"), 1);
+});
+
+Deno.test("internal topics: a node repairs an unsafe policy and reports it in /health", async () => {
+  await using node = await TestBroker.start({ ...HTTP, "offsets.topic.num.partitions": "1" });
+  const { broker } = node;
+  for (const topic of [TOPIC, "__consumer_offsets"]) await autoCreate(broker, topic);
+  assertEquals(await problemCodes(broker), []);
+  await writeMetadata(broker, policyRecord(TOPIC, null));
+  await setConfig(broker, "__consumer_offsets", "cleanup.policy", "compact,delete");
+  await until(() => node.logger.of("internal topic was repaired").length === 2);
+  assertEquals(await configOf(broker, TOPIC, "cleanup.policy"), "compact");
+  assertEquals(await configOf(broker, "__consumer_offsets", "cleanup.policy"), "compact");
+  assertEquals(await problemCodes(broker), ["internalTopicRepaired", "internalTopicRepaired"]);
+});
+
+Deno.test("internal topics: a node with an authorizer repairs a topic that it finds at startup", async () => {
+  await using secured = await SecuredBroker.start({ "log.cleanup.policy": "compact" });
+  const { node } = secured;
+  await autoCreate(node.broker, "audit");
+  await node.restart({ configs: { "takhin.audit.topic": "audit" } });
+  await until(() => node.logger.of("internal topic was repaired").length === 1);
+  assertEquals(await configOf(node.broker, "audit", "cleanup.policy"), "delete");
+  assertEquals(await configOf(node.broker, "audit", "retention.ms"), "-1");
+});
+
+Deno.test("internal topics: a broker repairs an audit topic that the dedicated controller does not know", async () => {
+  await using cluster = await TestCluster.start(2, (id) => ({
+    "process.roles": id === 1 ? "controller" : "broker",
+    "controller.quorum.voters": `1@${TestCluster.controllerAddress(1)}`,
+    "takhin.audit.topic": id === 1 ? "" : "audit",
+  }));
+  const [, { broker, logger }] = cluster.nodes;
+  await autoCreate(broker!, "audit");
+  await setConfig(broker!, "audit", "cleanup.policy", "compact");
+  await until(() => logger.of("internal topic was repaired").length === 1);
+  assertEquals(await configOf(broker!, "audit", "cleanup.policy"), "delete");
+});
+
+Deno.test("_schemas: a dedicated controller and a broker both register, with a reported single replica", async () => {
+  await using cluster = await TestCluster.start(3, (id) => ({
+    "process.roles": id === 1 ? "controller" : "broker",
+    "controller.quorum.voters": `1@${TestCluster.controllerAddress(1)}`,
+    "offsets.topic.replication.factor": id === 2 ? "1" : "2",
+    ...HTTP,
+  }));
+  const [controller, first, second] = cluster.nodes.map(({ broker }) => broker!);
+  await until(() =>
+    cluster.nodes.every(({ broker }) => inside(broker!).metadata.loader.image.brokers.size === 2)
+  );
+  assertEquals(await register(first, "A", "A"), 1);
+  await until(() => second.surface.topics.has(TOPIC));
+  assertEquals(await register(controller, "B", "B"), 2);
+  assertEquals(await problemCodes(first), []);
+  assertEquals(await problemCodes(second), ["internalTopicNotReplicated"]);
+});
+
+Deno.test("_schemas: a principal without DescribeConfigs can register", async () => {
+  await using secured = await SecuredBroker.start();
+  const { surface } = secured.node.broker;
+  await register(secured.node.broker, "A", "A");
+  await secured.allow(
+    ...(["READ", "WRITE"] as const).map((operation) => ({
+      operation,
+      name: TOPIC,
+    })),
+  );
+  const principal = { type: "User", name: "alice" };
+  const asker = { principal, role: "admin", host: "127.0.0.1", port: 1, clientId: "cli" } as const;
+  const { clock, pacer, logger } = surface;
+  const connect = () => surface.clientOf(asker);
+  const registry = new Registry({ connect, clock, pacer, logger, replicationFactor: -1 });
+  surface.share(registry);
+  assertEquals(await registerWith(registry, "B", "B"), 2);
+});
+
+Deno.test("_schemas: after records were deleted, no ID is assigned until the first ID is set", async () => {
+  await using node = await TestBroker.start(HTTP);
+  for (const name of ["A", "B", "C"]) await register(node.broker, name, name);
+  inside(node.broker).replicas.find(TOPIC, 0)!.log.raiseLogStart(2);
+  await node.restart();
+  const { broker } = node;
+  assertEquals(await problemCodes(broker), ["internalTopicIncomplete"]);
+  assertEquals(node.logger.of("internal topic cannot be repaired").length > 0, true);
+  const { message } = await assertRejects(() => register(broker, "D", "D"), RegistryError);
+  assertMatch(message, /lost its records before offset 2.*takhin\.schemas\.first\.id=N/);
+
+  // Stored schemas stay usable, and lost ones can be imported.
+  const registry = sharedRegistry(broker.surface);
+  assertEquals(await registry.readAll(({ state }) => state.subjects()), ["C"]);
+  assertEquals(await register(broker, "other", "C"), 3);
+  await registry.change(({ state }) => setMode(state, "A", "IMPORT", false));
+  assertEquals(await register(broker, "A", "A", 1), 1);
+
+  await setConfig(broker, TOPIC, "takhin.schemas.first.id", "1000");
+  assertEquals([await register(broker, "D", "D"), await register(broker, "E", "E")], [1000, 1001]);
+  assertEquals(await problemCodes(broker), []);
+});
+
+Deno.test("_schemas: the registry can write again after all records were deleted", async () => {
+  await using node = await TestBroker.start();
+  for (const name of ["A", "B"]) await register(node.broker, name, name);
+  inside(node.broker).replicas.find(TOPIC, 0)!.log.raiseLogStart(2);
+  await node.restart();
+  await assertRejects(() => register(node.broker, "C", "C"), RegistryError);
+  await setConfig(node.broker, TOPIC, "takhin.schemas.first.id", "10");
+  assertEquals(await register(node.broker, "C", "C"), 10);
+});
+
+Deno.test("_schemas: with several partitions, no ID is assigned until the first ID is set", async () => {
+  await using node = await TestBroker.start(HTTP);
+  const { broker } = node;
+  await register(broker, "A", "A");
+  const { id: topicId, partitions: [{ directories }] } = broker.surface.topics.get(TOPIC)!;
+  const state = { replicas: [1], isr: [1], leader: 1, directories: [...directories] };
+  const partition = { topicId, partitionId: 1, leaderEpoch: 0, partitionEpoch: 0, ...state };
+  await writeMetadata(broker, metadataRecord("PartitionRecord", 2, partition));
+  await until(() => broker.surface.topics.get(TOPIC)!.partitions.length === 2);
+  const { message } = await assertRejects(() => register(broker, "B", "B"), RegistryError);
+  assertMatch(message, /has 2 partitions/);
+  assertEquals(await problemCodes(broker), ["internalTopicIncomplete"]);
+  assertEquals(await register(broker, "A", "A"), 1);
+  await setConfig(broker, TOPIC, "takhin.schemas.first.id", "2");
+  assertEquals(await register(broker, "B", "B"), 2);
+});
+
+Deno.test("_schemas: compaction is not mistaken for lost records", async () => {
+  await using node = await TestBroker.start({
+    "log.cleaner.backoff.ms": "10",
+    "log.cleaner.min.cleanable.ratio": "0",
+    "log.roll.ms": "1",
+  });
+  const registry = sharedRegistry(node.broker.surface);
+  await until(async () => {
+    await registry.change(({ state }) => setMode(state, null, "READWRITE", false));
+    return inside(node.broker).replicas.find(TOPIC, 0)!.log.activeSegmentOffset >= 2;
+  });
+  using client = node.broker.surface.ownClient("test");
+  await until(async () => (await fetchRecords(client, TOPIC, 0, 0)).records[0]?.offset !== 0);
+  await node.restart();
+  assertEquals(await register(node.broker, "A", "A"), 1);
+});
