@@ -1,5 +1,5 @@
 /** The program. */
-import { addonProblem, runtimeProblem } from "./lib/runtime.ts";
+import { addonProblem, runtimeProblem } from "./lib/os/runtime.ts";
 
 function exitWith(problem: string): never {
   console.error(`takhin: ${problem}`);

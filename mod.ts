@@ -2,7 +2,7 @@
  * For programs that embed a broker, `const broker = await startBroker({ config })`, or a whole cluster for
  * their tests: `const cluster = await startCluster({ nodes: 3 })`.
  */
-import { runtimeProblem } from "./lib/runtime.ts";
+import { runtimeProblem } from "./lib/os/runtime.ts";
 
 const problem = runtimeProblem();
 if (problem !== null) throw new Error(problem);

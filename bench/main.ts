@@ -4,8 +4,8 @@
  * form of the essential ones, of about 3 minutes. Prints a table a part; `--write` takes them
  * into `bench/RESULTS.md`.
  */
-import { ArgumentError, type Arguments, type Options, readArguments } from "../lib/args.ts";
-import { joinPath } from "../lib/files.ts";
+import { ArgumentError, type Arguments, type Options, readArguments } from "../lib/text/args.ts";
+import { joinPath } from "../lib/fs/files.ts";
 import type { BrokerKind } from "./brokers/broker.ts";
 import { requireKafka } from "./brokers/install_kafka.ts";
 import type { Kafka } from "./brokers/kafka.ts";

@@ -2,7 +2,7 @@
  * The storage engine beside what the machine's disk and memory do at most, measured in the same run:
  * appending, reading from memory and from files, looking up, recovering, compacting.
  */
-import { joinPath } from "../lib/files.ts";
+import { joinPath } from "../lib/fs/files.ts";
 import { PROJECT, takhin } from "./brokers/takhin.ts";
 import { RAW, Results, TAKHIN } from "./results.ts";
 import { compactionMeasure } from "./storage/compaction.ts";

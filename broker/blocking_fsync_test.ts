@@ -1,5 +1,5 @@
 /** No fsync may block the event loop of a node that is serving or voting (ADR 2). */
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { errorName } from "../protocol/errors.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
 import { DeleteTopics } from "../protocol/messages/20_delete_topics.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
 import { describeTopics } from "./testing/test_broker.ts";

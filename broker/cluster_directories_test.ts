@@ -1,7 +1,7 @@
 /** Nodes of a cluster with two disks each, of which one is full (KIP-858). */
-import { assertEquals } from "../lib/assert.ts";
-import { pause, systemClock } from "../lib/clock.ts";
-import { FileSystemError } from "../lib/memory_files.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import { pause, systemClock } from "../lib/async/clock.ts";
+import { FileSystemError } from "../lib/testing/memory_files.ts";
 import { ErrorCode, errorName } from "../protocol/errors.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";

@@ -6,7 +6,7 @@
  * CLUSTER_SCENARIO selects one scenario: transactions, metadata or corruption.
  * `deno task simulate` does so on all processors.
  */
-import { assertEquals, assertRejects } from "../lib/assert.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { CLUSTER_FAULTS } from "./testing/cluster_simulation/faults.ts";
 import { prepareCluster } from "./testing/cluster_simulation/prepared_cluster.ts";
 import {

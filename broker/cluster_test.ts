@@ -1,5 +1,5 @@
-import { assertEquals, assertRejects } from "../lib/assert.ts";
-import { inLaterTurn, pause, systemClock } from "../lib/clock.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
+import { inLaterTurn, pause, systemClock } from "../lib/async/clock.ts";
 import { ZERO_UUID } from "../protocol/codec/uuid.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { DescribeQuorum } from "../protocol/messages/55_describe_quorum.ts";

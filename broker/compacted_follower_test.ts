@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { AlterPartitionReassignments } from "../protocol/messages/45_alter_partition_reassignments.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
 import { produceBatch } from "./testing/records.ts";

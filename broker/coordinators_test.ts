@@ -1,5 +1,5 @@
 /** Coordinators on several nodes: who has a group or a transaction, and what all others say of it. */
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { errorName } from "../protocol/errors.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
 import { OffsetCommit } from "../protocol/messages/08_offset_commit.ts";

@@ -1,5 +1,5 @@
 /** `cordoned.log.dirs` (KIP-1066): directories that get no new replicas. */
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { ConfigResourceType } from "../cluster/image/metadata_image.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";

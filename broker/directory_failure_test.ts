@@ -1,6 +1,6 @@
 /** A node one of whose log directories fails (KIP-112, KIP-858), as its clients see it. */
-import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
-import { FileSystemError } from "../lib/memory_files.ts";
+import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
+import { FileSystemError } from "../lib/testing/memory_files.ts";
 import { ErrorCode, errorName } from "../protocol/errors.ts";
 import { ListOffsets } from "../protocol/messages/02_list_offsets.ts";
 import { OffsetCommit } from "../protocol/messages/08_offset_commit.ts";

@@ -1,5 +1,5 @@
 /** Topics that are encrypted at rest, on a whole node. */
-import { assert, assertEquals, assertMatch, assertRejects } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "../lib/testing/assert.ts";
 import { ConfigError } from "../config/parse.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { DescribeConfigs } from "../protocol/messages/32_describe_configs.ts";

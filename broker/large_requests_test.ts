@@ -2,7 +2,7 @@
  * The cost of every API grows linearly with the size of its request, and the work yields to the event loop.
  * `LARGE_REQUESTS=limit` runs the cases at the request size limit, which takes about half an hour.
  */
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { CreateAcls } from "../protocol/messages/30_create_acls.ts";
 import { DeleteAcls } from "../protocol/messages/31_delete_acls.ts";
 import { NAMED_MAX } from "./dispatch/api_handler.ts";

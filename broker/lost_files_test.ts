@@ -1,5 +1,5 @@
-import { assertEquals } from "../lib/assert.ts";
-import type { MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import type { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { batchOf, produceBatch } from "./testing/records.ts";
 import { NODE_IDS, ScriptedCluster } from "./testing/simulation/scripted_cluster.ts";
 

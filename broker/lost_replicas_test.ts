@@ -1,5 +1,5 @@
 /** A replica whose log is missing or unusable must neither lead nor make other replicas truncate. */
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../protocol/errors.ts";
 import type { Machine } from "./testing/cluster_simulation/machine.ts";
 import { batchOf, produceBatch } from "./testing/records.ts";

@@ -3,7 +3,7 @@
  *
  * OPERATOR_RUNS and OPERATOR_SEED select the seeds, and OPERATOR_ACTION limits the run to one action.
  */
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { OPERATOR_FAULTS } from "./testing/cluster_simulation/operator/faults.ts";
 import {
   OPERATOR_ACTIONS,

@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../lib/assert.ts";
-import type { MemoryFiles } from "../lib/memory_files.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import type { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { ElectLeaders } from "../protocol/messages/43_elect_leaders.ts";
 import { inspectLog } from "../storage/recovery/inspect_log.ts";

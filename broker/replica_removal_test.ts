@@ -1,5 +1,5 @@
 /** Requests that wait on a leader when its replica is removed must fail immediately, not time out. */
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { errorName } from "../protocol/errors.ts";
 import { DeleteTopics } from "../protocol/messages/20_delete_topics.ts";
 import { AlterPartitionReassignments } from "../protocol/messages/45_alter_partition_reassignments.ts";

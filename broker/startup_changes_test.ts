@@ -1,6 +1,6 @@
 import { ReplicaManager } from "../cluster/replica_manager.ts";
-import { assertEquals } from "../lib/assert.ts";
-import { patchMethod } from "../lib/patches.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import { patchMethod } from "../lib/testing/patches.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { DeleteTopics } from "../protocol/messages/20_delete_topics.ts";
 import { IncrementalAlterConfigs } from "../protocol/messages/44_incremental_alter_configs.ts";

@@ -1,7 +1,7 @@
 /** `acl list|add|remove`: who may do what. */
 import type { ClusterClient } from "../client/cluster.ts";
 import { requireNoError } from "../client/cluster.ts";
-import { ArgumentError, type Arguments } from "../lib/args.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
 import { DescribeAcls } from "../protocol/messages/29_describe_acls.ts";
 import { CreateAcls } from "../protocol/messages/30_create_acls.ts";
 import { DeleteAcls } from "../protocol/messages/31_delete_acls.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { SecuredBroker } from "../broker/testing/secured_broker.ts";
 import { lines, run } from "./testing/run.ts";
 

@@ -9,8 +9,8 @@ import {
   type Role,
   ROLES,
 } from "../config/api_keys.ts";
-import { ArgumentError, type Arguments } from "../lib/args.ts";
-import { pause, systemClock } from "../lib/clock.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
+import { pause, systemClock } from "../lib/async/clock.ts";
 import { systemRandom } from "../lib/random.ts";
 import { DescribeConfigs } from "../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../protocol/messages/44_incremental_alter_configs.ts";

@@ -1,7 +1,7 @@
 import { TestBroker } from "../broker/testing/test_broker.ts";
 import { ClusterClient } from "../client/cluster.ts";
-import { assertEquals, assertMatch } from "../lib/assert.ts";
-import { patchMethod } from "../lib/patches.ts";
+import { assertEquals, assertMatch } from "../lib/testing/assert.ts";
+import { patchMethod } from "../lib/testing/patches.ts";
 import { DescribeConfigs } from "../protocol/messages/32_describe_configs.ts";
 import type { Api, Draft, Message } from "../protocol/schema/schema.ts";
 import { lines, run } from "./testing/run.ts";

@@ -8,7 +8,7 @@ import { brokerConfigKey } from "../config/broker_config.ts";
 import { ConfigError } from "../config/parse.ts";
 import { CLIENT_SECURITY_KEYS, mentionsSecureProtocol } from "../config/security_keys.ts";
 import { type CompressionId, compressionId } from "../protocol/records/compression/compression.ts";
-import { nearest } from "../lib/nearest.ts";
+import { nearest } from "../lib/text/spelling.ts";
 import { checkDuplicates } from "./config_duplicates.ts";
 import { type FileEntry, readConfigFile } from "./config_file.ts";
 

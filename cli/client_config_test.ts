@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { FakeBroker } from "../peers/testing/fake_broker.ts";
 import { ConfigError } from "../config/parse.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";

@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../lib/assert.ts";
-import { testdataPath } from "../lib/testdata.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { testdataPath } from "../lib/testing/testdata.ts";
 import { TestBroker } from "../broker/testing/test_broker.ts";
 import { run } from "./testing/run.ts";
 

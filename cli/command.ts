@@ -1,5 +1,5 @@
 /** The parts of a command, and its help. */
-import { ArgumentError, type Arguments, type Options } from "../lib/args.ts";
+import { ArgumentError, type Arguments, type Options } from "../lib/text/args.ts";
 
 export interface Command {
   readonly name: string;

@@ -1,6 +1,6 @@
 import { BROKER_CONFIGS } from "../config/broker/mod.ts";
 import { ConfigError } from "../config/parse.ts";
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { keyOfVariable } from "./config_environment.ts";
 import { environmentName } from "./config_keys.ts";
 import { gatherConfig } from "./config_sources.ts";

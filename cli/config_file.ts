@@ -1,8 +1,8 @@
 /** Reading a configuration file, Kafka's `.properties` or YAML, into keys with their lines. */
 import { ConfigError } from "../config/parse.ts";
-import { propertyEntries } from "../lib/properties.ts";
-import { decodeText, TextEncodingError } from "../lib/text_encoding.ts";
-import { parseYaml, yamlKeyLines, type YamlValue } from "../lib/yaml.ts";
+import { propertyEntries } from "../lib/text/properties.ts";
+import { decodeText, TextEncodingError } from "../lib/text/text_encoding.ts";
+import { parseYaml, yamlKeyLines, type YamlValue } from "../lib/text/yaml.ts";
 
 export interface FileEntry {
   readonly key: string;

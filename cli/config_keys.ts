@@ -1,6 +1,6 @@
 /** Names of broker keys as people write them: in the environment, and misspelt. */
 import { BROKER_CONFIGS } from "../config/broker/mod.ts";
-import { nearest } from "../lib/nearest.ts";
+import { nearest } from "../lib/text/spelling.ts";
 import { TOPIC_SYNONYMS, type TopicConfigName } from "../config/topic/topic_configs.ts";
 
 export const ENVIRONMENT_PREFIX = "TAKHIN_";

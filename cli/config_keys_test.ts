@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { environmentName, suggestion } from "./config_keys.ts";
 
 Deno.test("config keys: every key has a variable of its own", () => {

@@ -3,8 +3,8 @@ import { checkNodeConfig, type IgnoredKey } from "../broker/configs/node_config.
 import { checkStart } from "../server/start_broker.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
 import { ConfigError } from "../config/parse.ts";
-import type { Arguments, Options } from "../lib/args.ts";
-import { type RootLog, silentLog } from "../lib/log_output.ts";
+import type { Arguments, Options } from "../lib/text/args.ts";
+import { type RootLog, silentLog } from "../lib/logging/log_output.ts";
 import { keyValue, noArguments } from "./command.ts";
 import { gatherConfig, type GivenConfig, placed, valuesOf } from "./config_sources.ts";
 import { checkKafkaVariables } from "./kafka_variables.ts";

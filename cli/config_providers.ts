@@ -4,8 +4,8 @@
  * before the colon are the names in `config.providers`.
  */
 import { ConfigError } from "../config/parse.ts";
-import { joinPath } from "../lib/files.ts";
-import { parseProperties } from "../lib/properties.ts";
+import { joinPath } from "../lib/fs/files.ts";
+import { parseProperties } from "../lib/text/properties.ts";
 
 const PREFIX = "config.providers.";
 const REFERENCE = /\$\{([^}:]*):(?:([^}]*?):)?([^}:]*)\}/g;

@@ -1,6 +1,6 @@
 /** SIGHUP reloads certificates, keys and JAAS files, but not the configuration that names them. */
 import { ConfigError } from "../config/parse.ts";
-import type { LogOutput } from "../lib/log_output.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { GivenConfig } from "./config_sources.ts";
 
 /** Warns about edits since the start, so that a removed user or a new restriction is not assumed to apply. */

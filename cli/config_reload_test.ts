@@ -1,5 +1,5 @@
 import { ConfigError } from "../config/parse.ts";
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { warnIfChanged } from "./config_reload.ts";
 import type { GivenConfig } from "./config_sources.ts";
 

@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
+import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { ConfigError } from "../config/parse.ts";
-import { testdataPath } from "../lib/testdata.ts";
+import { testdataPath } from "../lib/testing/testdata.ts";
 import { startNode } from "../server/start_node.ts";
 import { run } from "./testing/run.ts";
 

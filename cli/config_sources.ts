@@ -5,7 +5,7 @@
 import { brokerConfigKey } from "../config/broker_config.ts";
 import { canonicalValue, ConfigError } from "../config/parse.ts";
 import { isUnknownSecurityKey } from "../config/security_keys.ts";
-import { expandHome, NoHomeFolderError } from "../lib/home_folder.ts";
+import { expandHome, NoHomeFolderError } from "../lib/fs/home_directory.ts";
 import { checkDuplicates } from "./config_duplicates.ts";
 import { isListenerVariable, keyOfVariable, LISTENER_KEYS } from "./config_environment.ts";
 import { readConfigFile } from "./config_file.ts";

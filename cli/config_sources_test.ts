@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { BROKER_CONFIGS } from "../config/broker/mod.ts";
 import { ConfigError } from "../config/parse.ts";
 import { gatherConfig, valuesOf } from "./config_sources.ts";

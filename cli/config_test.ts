@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { BROKER_CONFIGS } from "../config/broker/mod.ts";
 import { environmentName } from "./config_keys.ts";
 import { lines, run } from "./testing/run.ts";

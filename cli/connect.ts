@@ -2,7 +2,7 @@
 import type { MonitoredCluster } from "../client/availability.ts";
 import { BrokerMonitor } from "../client/broker_monitor.ts";
 import { ClusterClient } from "../client/cluster.ts";
-import type { Arguments, Options } from "../lib/args.ts";
+import type { Arguments, Options } from "../lib/text/args.ts";
 import { type ClientConfig, readClientConfig } from "./client_config.ts";
 import { securedConnect } from "./client_security.ts";
 import { complain } from "./output.ts";

@@ -5,7 +5,7 @@ import {
   formatCompact,
   type SchemaRendering,
 } from "../client/record_files/write_compact.ts";
-import { ArgumentError, type Arguments } from "../lib/args.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM, timestamp } from "./command.ts";
 import { CONNECT_OPTIONS, withCluster } from "./connect.ts";
 import { BufferedOutput, complain, counted, Progress } from "./output.ts";

@@ -1,8 +1,8 @@
 /** `debug bundle`: everything that helps to find out what is wrong with a node, in one file. */
 import { BrokerConfig } from "../config/broker_config.ts";
-import { ArgumentError } from "../lib/args.ts";
-import { systemFiles } from "../lib/files.ts";
-import { type HttpRequest, httpRequest } from "../lib/http_client.ts";
+import { ArgumentError } from "../lib/text/args.ts";
+import { systemFiles } from "../lib/fs/files.ts";
+import { type HttpRequest, httpRequest } from "../lib/net/http_client.ts";
 import { VERSION } from "../lib/version.ts";
 import { Anonymizer } from "./bundle/anonymizer.ts";
 import { Bundle, type Part } from "./bundle/bundle.ts";

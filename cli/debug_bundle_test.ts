@@ -1,7 +1,7 @@
-import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { batchOf, produceBatch } from "../broker/testing/records.ts";
 import { createTopic, TestBroker } from "../broker/testing/test_broker.ts";
-import { gunzip } from "../lib/gzip.ts";
+import { gunzip } from "../lib/compression/gzip.ts";
 import { IncrementalAlterConfigs } from "../protocol/messages/44_incremental_alter_configs.ts";
 import { run } from "./testing/run.ts";
 

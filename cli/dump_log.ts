@@ -2,8 +2,8 @@
  * `dump-log`: shows and checks the files of a log, the metadata log included. The lines of batches,
  * index entries and producers have the form of Kafka's DumpLogSegments, so that scripts read both.
  */
-import { ArgumentError, type Arguments } from "../lib/args.ts";
-import { systemFiles } from "../lib/files.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
+import { systemFiles } from "../lib/fs/files.ts";
 import { systemRandom } from "../lib/random.ts";
 import { toJson } from "../protocol/codec/json.ts";
 import { ControlType, decodeRaftControlRecord } from "../protocol/control_records/mod.ts";

@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
-import { readTestArchive } from "../lib/testdata.ts";
+import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
+import { readTestArchive } from "../lib/testing/testdata.ts";
 import { BatchView } from "../protocol/records/batch.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
 import { TestBroker } from "../broker/testing/test_broker.ts";

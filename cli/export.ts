@@ -1,7 +1,7 @@
 /** `export`: writes a topic's records to a file, in the same formats as the export API. */
 import type { ExportFormat } from "../client/record_files/write.ts";
 import type { Format } from "../services/console/records/content.ts";
-import { ArgumentError, type Arguments } from "../lib/args.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
 import { type Command, onlyArgument, timestamp } from "./command.ts";
 import { CONNECT_OPTIONS } from "./connect.ts";
 import { choice, ISOLATION_OPTION } from "./read_options.ts";

@@ -1,6 +1,6 @@
 /** `export` and `consume` against a broker whose log changes while they read. */
 import { batchOf } from "../broker/testing/records.ts";
-import { assertEquals, assertMatch } from "../lib/assert.ts";
+import { assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { FakeBroker } from "../peers/testing/fake_broker.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";

@@ -10,7 +10,7 @@ import { searchPiece, type SearchSpec } from "../services/console/search/piece.t
 import { type RangeRequest, rangesOf } from "../services/console/search/ranges.ts";
 import { TopicScan } from "../services/console/search/topic_scan.ts";
 import { withSchemas } from "../services/console/search/with_schemas.ts";
-import type { Arguments } from "../lib/args.ts";
+import type { Arguments } from "../lib/text/args.ts";
 import type { Serdes } from "../services/registry/serdes.ts";
 import { ExitCode, PROGRAM } from "./command.ts";
 import { withCluster } from "./connect.ts";

@@ -18,7 +18,7 @@ import {
   listAvailableGroups,
 } from "../client/groups.ts";
 import { LATEST } from "../client/reader.ts";
-import { ArgumentError, type Arguments } from "../lib/args.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { readNodes } from "./cluster/state.ts";
 import {
@@ -30,7 +30,7 @@ import {
   PROGRAM,
 } from "./command.ts";
 import { CONNECT_OPTIONS, withCluster, withMonitoredCluster } from "./connect.ts";
-import { printable } from "../lib/printable.ts";
+import { printable } from "../lib/text/printable.ts";
 import { complain, printLine } from "./output.ts";
 import { type Cell, table } from "./table.ts";
 

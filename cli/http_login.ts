@@ -1,6 +1,6 @@
 /** How commands that ask a node by HTTP log in there. */
-import { ArgumentError, type Arguments, type Options } from "../lib/args.ts";
-import type { HttpRequest } from "../lib/http_client.ts";
+import { ArgumentError, type Arguments, type Options } from "../lib/text/args.ts";
+import type { HttpRequest } from "../lib/net/http_client.ts";
 
 /** Enough for the metrics of a node with very many partitions. */
 const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;

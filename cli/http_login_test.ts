@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { run } from "./testing/run.ts";
 
 Deno.test("commands never print an API key that was given in the wrong place or form", async () => {

@@ -6,7 +6,7 @@ import { findTarget, requireWriteAccess } from "../client/record_files/import_ta
 import { InvalidOptionError } from "../client/record_files/import_types.ts";
 import { readRecordFile } from "../client/record_files/read.ts";
 import type { ReadOptions } from "../client/record_files/types.ts";
-import { ArgumentError, type Arguments } from "../lib/args.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
 import { type Command, ExitCode, InputError } from "./command.ts";
 import { CONNECT_OPTIONS } from "./connect.ts";
 import {

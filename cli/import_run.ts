@@ -4,11 +4,11 @@ import { type ImportOptions, RecordImport } from "../client/record_files/import.
 import type { ImportReport } from "../client/record_files/import_report.ts";
 import { ResumeError } from "../client/record_files/import_token.ts";
 import { RecordFileError } from "../client/record_files/types.ts";
-import { ArgumentError, type Arguments, type Options } from "../lib/args.ts";
-import { afterSockets, systemClock } from "../lib/clock.ts";
-import { Pacer } from "../lib/pacer.ts";
-import { encodingNamed, TextEncodingError } from "../lib/text_encoding.ts";
-import { Turns } from "../lib/turns.ts";
+import { ArgumentError, type Arguments, type Options } from "../lib/text/args.ts";
+import { afterSockets, systemClock } from "../lib/async/clock.ts";
+import { Pacer } from "../lib/async/pacer.ts";
+import { encodingNamed, TextEncodingError } from "../lib/text/text_encoding.ts";
+import { Turns } from "../lib/async/event_loop_yield.ts";
 import { type CompressionId, compressionId } from "../protocol/records/compression/compression.ts";
 import { ExitCode, InputError, PROGRAM } from "./command.ts";
 import { withCluster } from "./connect.ts";

@@ -3,7 +3,7 @@ import { createTopic, TestBroker } from "../broker/testing/test_broker.ts";
 import { fetchRecords } from "../client/reader.ts";
 import { MISSING_RANGES_MAX } from "../client/record_files/import_ledger.ts";
 import { formatOriginal } from "../client/record_files/original.ts";
-import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { run } from "./testing/run.ts";
 
 const PROTO = 'syntax = "proto3"; message Created { int32 id = 1; } ' +

@@ -1,5 +1,5 @@
 /** A file or standard input, read in chunks. */
-import { ArgumentError } from "../lib/args.ts";
+import { ArgumentError } from "../lib/text/args.ts";
 
 const CHUNK_BYTES = 256 * 1024;
 

@@ -3,8 +3,8 @@
  * byte-order mark is no part of the first. They stay bytes, so that what is no text comes through.
  */
 import { concatenate } from "../lib/bytes.ts";
-import { chunkDecoder } from "../lib/text_chunk_decoders.ts";
-import { byteOrderMark, isPartialMark } from "../lib/text_encoding.ts";
+import { chunkDecoder } from "../lib/text/text_chunk_decoders.ts";
+import { byteOrderMark, isPartialMark } from "../lib/text/text_encoding.ts";
 import { InputError } from "./command.ts";
 
 /** The longest line that is taken as one record, in bytes. */

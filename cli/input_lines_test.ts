@@ -1,4 +1,4 @@
-import { assertEquals, assertRejects } from "../lib/assert.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { InputError } from "./command.ts";
 import { type InputLine, inputLines } from "./input_lines.ts";
 

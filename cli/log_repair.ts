@@ -1,10 +1,10 @@
 /**
  * `log repair`: shows what is damaged in a partition's folder, and removes it if asked to.
  */
-import { ArgumentError } from "../lib/args.ts";
-import { systemClock } from "../lib/clock.ts";
-import { type FileLock, lockFile } from "../lib/file_lock.ts";
-import { joinPath, systemFiles } from "../lib/files.ts";
+import { ArgumentError } from "../lib/text/args.ts";
+import { systemClock } from "../lib/async/clock.ts";
+import { type FileLock, lockFile } from "../lib/fs/file_lock.ts";
+import { joinPath, systemFiles } from "../lib/fs/files.ts";
 import { LOCK_FILE } from "../storage/log_directory.ts";
 import { describeFault } from "../storage/recovery/batch_check.ts";
 import { describeOffsets } from "../storage/recovery/damage.ts";

@@ -1,9 +1,9 @@
 /** Where a program's log lines go: to standard output, and to a file where that is asked for. */
 import { fstatSync } from "node:fs";
 import type { BrokerConfig } from "../config/broker_config.ts";
-import { systemFiles } from "../lib/files.ts";
-import type { LogLevel } from "../lib/log_output.ts";
-import { RotatingFile } from "../lib/rotating_file.ts";
+import { systemFiles } from "../lib/fs/files.ts";
+import type { LogLevel } from "../lib/logging/log_output.ts";
+import { RotatingFile } from "../lib/fs/rotating_file.ts";
 import { complain, print } from "./output.ts";
 
 export type WriteLine = (line: string, level: LogLevel) => void;

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { isJournal } from "./log_target.ts";
 
 Deno.test("log target: the journal is told by the stream that it has made", () => {

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { lines, run, runWith } from "./testing/run.ts";
 
 const COMMANDS = [

@@ -1,6 +1,6 @@
 /** The log of a node, or of several. */
 import type { BrokerConfig } from "../config/broker_config.ts";
-import { type LogLevel, makeLogOutput, type RootLog } from "../lib/log_output.ts";
+import { type LogLevel, makeLogOutput, type RootLog } from "../lib/logging/log_output.ts";
 import { logTarget, type WriteLine } from "./log_target.ts";
 
 export interface NodeLog {

@@ -1,5 +1,5 @@
 import { ConfigError } from "../config/parse.ts";
-import { assert, assertEquals, assertThrows } from "../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { gatherConfig, valuesOf } from "./config_sources.ts";
 import { type SplitConfigs, splitSecrets } from "./node_secrets.ts";
 

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { InputError } from "./command.ts";
 import { formatOffset, parseOffsets } from "./offset_file.ts";
 

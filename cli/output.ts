@@ -1,5 +1,5 @@
 /** Writing to standard output and error: whole, and quiet where nobody reads any more. */
-import { printableLines } from "../lib/printable.ts";
+import { printableLines } from "../lib/text/printable.ts";
 
 const encoder = new TextEncoder();
 

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import project from "../deno.json" with { type: "json" };
 import { batchOf, produceBatch, readValues } from "../broker/testing/records.ts";
 import { createTopic, TestBroker } from "../broker/testing/test_broker.ts";

@@ -3,7 +3,7 @@ import type { ClusterClient } from "../client/cluster.ts";
 import { findTarget, type ImportTarget } from "../client/record_files/import_target.ts";
 import { readRecordFile } from "../client/record_files/read.ts";
 import type { FileRecord, ReadItem } from "../client/record_files/types.ts";
-import { ArgumentError, type Arguments } from "../lib/args.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
 import { type Command, ExitCode, InputError, keyValue, onlyArgument } from "./command.ts";
 import { CONNECT_OPTIONS } from "./connect.ts";
 import {

@@ -1,7 +1,7 @@
 /** The options that `consume` and `export` share. */
 import type { TopicMetadata } from "../client/cluster.ts";
 import type { Isolation } from "../client/fetch.ts";
-import { ArgumentError, type Arguments, type Option } from "../lib/args.ts";
+import { ArgumentError, type Arguments, type Option } from "../lib/text/args.ts";
 import type { ClientConfig } from "./client_config.ts";
 
 export const ISOLATION_OPTION: Option = {

@@ -1,8 +1,8 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { batchOf } from "../broker/testing/records.ts";
 import { ClusterClient } from "../client/cluster.ts";
 import { FakeBroker } from "../peers/testing/fake_broker.ts";
-import { type Clock, systemClock } from "../lib/clock.ts";
+import { type Clock, systemClock } from "../lib/async/clock.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../protocol/messages/02_list_offsets.ts";

@@ -1,7 +1,7 @@
 /** The schema options of `produce` and `import`. */
 import type { ImportSchemas } from "../client/record_files/import_types.ts";
-import { ArgumentError, type Arguments } from "../lib/args.ts";
-import { systemClock } from "../lib/clock.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
+import { systemClock } from "../lib/async/clock.ts";
 import { RegistryError } from "../services/registry/core/errors.ts";
 import { type PartOptions, RegistrySchemas } from "../services/registry/import_schemas.ts";
 import { type RegisteredSchema, Serdes } from "../services/registry/serdes.ts";

@@ -1,6 +1,6 @@
 /** Records as text. Bytes that are not UTF-8 are shown as base64. */
 import { utf8Text } from "../client/record_files/write_compact.ts";
-import type { Arguments } from "../lib/args.ts";
+import type { Arguments } from "../lib/text/args.ts";
 
 /** Bytes for a person: text, or base64 in brackets, or `null`. */
 export function displayText(bytes: Uint8Array | null): string {

@@ -1,5 +1,5 @@
-import { assertEquals } from "../lib/assert.ts";
-import { Arguments } from "../lib/args.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import { Arguments } from "../lib/text/args.ts";
 import { displayText, separatorFrom } from "./record_text.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

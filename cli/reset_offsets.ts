@@ -11,8 +11,8 @@ import {
 } from "../client/group_offsets.ts";
 import { describeGroup, listAvailableGroups } from "../client/groups.ts";
 import { EARLIEST, LATEST } from "../client/reader.ts";
-import { ArgumentError, type Arguments } from "../lib/args.ts";
-import { decodeText } from "../lib/text_encoding.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
+import { decodeText } from "../lib/text/text_encoding.ts";
 import { ErrorCode, errorMessage, errorName, KafkaError } from "../protocol/errors.ts";
 import { type Command, ExitCode, InputError, onlyArgument, PROGRAM, timestamp } from "./command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "./connect.ts";

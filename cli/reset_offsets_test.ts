@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { OffsetCommit } from "../protocol/messages/08_offset_commit.ts";
 import { FakeCluster, type FakeClusterOptions } from "../client/testing/fake_groups.ts";

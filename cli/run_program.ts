@@ -1,7 +1,7 @@
 /** Running one of some commands, and how its failures are reported. */
 import { AddressError } from "../client/cluster.ts";
 import { ConfigError } from "../config/parse.ts";
-import { ArgumentError, readArguments } from "../lib/args.ts";
+import { ArgumentError, readArguments } from "../lib/text/args.ts";
 import { ConnectionError } from "../peers/connection.ts";
 import { errorName, KafkaError } from "../protocol/errors.ts";
 import { columns, type Command, ExitCode, helpOf, InputError, PROGRAM } from "./command.ts";

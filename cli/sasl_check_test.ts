@@ -1,4 +1,4 @@
-import { assertEquals, assertRejects } from "../lib/assert.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { type Configs, TestBroker } from "../broker/testing/test_broker.ts";
 import { ConfigError } from "../config/parse.ts";
 import {

@@ -1,5 +1,5 @@
 /** `schema list|show|register|check|delete`. */
-import { ArgumentError, type Arguments } from "../lib/args.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
 import { deleteSubject, deleteVersion } from "../services/registry/core/deleting.ts";
 import {
   schemaNotFound,

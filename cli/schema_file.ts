@@ -1,6 +1,6 @@
 /** Reads the schema file of `schema register` and `schema check`. */
-import { ArgumentError, type Arguments } from "../lib/args.ts";
-import { decodeText, TextEncodingError } from "../lib/text_encoding.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
+import { decodeText, TextEncodingError } from "../lib/text/text_encoding.ts";
 import { SCHEMA_TYPES, type SchemaType } from "../services/registry/schemas/parsed_schema.ts";
 
 export const SCHEMA_FILE_OPTIONS = {

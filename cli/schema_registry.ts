@@ -1,7 +1,7 @@
 /** The cluster's schema registry, read and written by Kafka's protocol: no other address or login is needed. */
-import type { Arguments } from "../lib/args.ts";
-import { afterSockets, systemClock } from "../lib/clock.ts";
-import { Pacer } from "../lib/pacer.ts";
+import type { Arguments } from "../lib/text/args.ts";
+import { afterSockets, systemClock } from "../lib/async/clock.ts";
+import { Pacer } from "../lib/async/pacer.ts";
 import { RegistryError } from "../services/registry/core/errors.ts";
 import { Registry } from "../services/registry/registry.ts";
 import { Serdes } from "../services/registry/serdes.ts";

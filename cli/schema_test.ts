@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { TestBroker } from "../broker/testing/test_broker.ts";
-import { assertEquals, assertMatch, assertStringIncludes } from "../lib/assert.ts";
+import { assertEquals, assertMatch, assertStringIncludes } from "../lib/testing/assert.ts";
 import { lines, run } from "./testing/run.ts";
 
 const order = (...fields: unknown[]) => JSON.stringify({ type: "record", name: "Order", fields });

@@ -1,9 +1,9 @@
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../lib/testing/assert.ts";
 import { TestBroker } from "../broker/testing/test_broker.ts";
 import { batchOf, produceBatch } from "../broker/testing/records.ts";
 import { createTopic } from "../broker/testing/test_broker.ts";
 import { type Configs } from "../broker/testing/test_broker.ts";
-import { replace } from "../lib/patches.ts";
+import { replace } from "../lib/testing/patches.ts";
 import { Progress } from "./output.ts";
 import { lines, run, runWith } from "./testing/run.ts";
 

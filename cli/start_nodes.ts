@@ -1,12 +1,12 @@
 /** `start --nodes N`: a whole cluster on this machine, each node a process of its own. */
 import { checkNodeConfig } from "../broker/configs/node_config.ts";
 import { ConfigError } from "../config/parse.ts";
-import { systemClock } from "../lib/clock.ts";
-import { lockFile } from "../lib/file_lock.ts";
-import { systemFiles } from "../lib/files.ts";
-import { LOG_LEVELS, type LogLevel, logsAt, textLine } from "../lib/log_output.ts";
+import { systemClock } from "../lib/async/clock.ts";
+import { lockFile } from "../lib/fs/file_lock.ts";
+import { systemFiles } from "../lib/fs/files.ts";
+import { LOG_LEVELS, type LogLevel, logsAt, textLine } from "../lib/logging/log_output.ts";
 import { systemRandom } from "../lib/random.ts";
-import { notifyServiceManager } from "../lib/service_manager.ts";
+import { notifyServiceManager } from "../lib/os/service_manager.ts";
 import { launchBy } from "../server/local_cluster/child_node.ts";
 import { writeConfigs } from "../server/local_cluster/cluster_directory.ts";
 import { type ClusterPlan, planCluster } from "../server/local_cluster/cluster_plan.ts";

@@ -1,6 +1,6 @@
 /** What `start` is told: the options, and the configuration that they come to. */
 import { BrokerConfig } from "../config/broker_config.ts";
-import { ArgumentError, type Arguments, type Options } from "../lib/args.ts";
+import { ArgumentError, type Arguments, type Options } from "../lib/text/args.ts";
 import { NODES_MAX, withPort } from "../server/local_cluster/node_configs.ts";
 import { CONFIG_OPTIONS, givenConfig } from "./config_options.ts";
 import { type GivenConfig, type GivenValue, valuesOf } from "./config_sources.ts";

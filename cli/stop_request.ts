@@ -1,6 +1,6 @@
 /** How a program that runs until it is told to stop is told so. */
-import { systemClock } from "../lib/clock.ts";
-import { onLauncherGone } from "../lib/launcher.ts";
+import { systemClock } from "../lib/async/clock.ts";
+import { onLauncherGone } from "../lib/os/launcher.ts";
 
 /** A terminal's Ctrl-C reaches this program, and so does what `npx` makes of it: so soon it is the same. */
 const SAME_SIGNAL_MS = 500;

@@ -1,5 +1,5 @@
 /** Tables for people: columns as wide as their widest cell. */
-import { printable } from "../lib/printable.ts";
+import { printable } from "../lib/text/printable.ts";
 
 /** Null is a cell without a value, shown as a dash. */
 export type Cell = string | number | null;

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { table } from "./table.ts";
 
 Deno.test("table: columns are as wide as their widest cell, numbers stand on the right", () => {

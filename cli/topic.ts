@@ -1,6 +1,6 @@
 /** `topic create|list|describe|delete|alter`. */
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../client/cluster.ts";
-import { ArgumentError, type Arguments } from "../lib/args.ts";
+import { ArgumentError, type Arguments } from "../lib/text/args.ts";
 import { ErrorCode, KafkaError } from "../protocol/errors.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../protocol/messages/20_delete_topics.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { TestBroker } from "../broker/testing/test_broker.ts";
 import { lines, type Run, run } from "./testing/run.ts";
 

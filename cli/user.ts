@@ -9,7 +9,7 @@ import {
   setPassword,
   type UserChange,
 } from "../client/scram_passwords.ts";
-import { ArgumentError } from "../lib/args.ts";
+import { ArgumentError } from "../lib/text/args.ts";
 import type { ClientConfig } from "./client_config.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments, onlyArgument } from "./command.ts";
 import { CONNECT_OPTIONS, withCluster } from "./connect.ts";

@@ -2,7 +2,7 @@
  * Fails reads that wait for a dead or hung broker, long before the request timeout. A slow response alone proves
  * nothing (the caller may be throttled), so the broker is probed on a separate connection.
  */
-import { atMost, type Clock, systemClock } from "../lib/clock.ts";
+import { atMost, type Clock, systemClock } from "../lib/async/clock.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
 import { type ClusterClient, ConnectionError, type Node } from "./cluster.ts";
 

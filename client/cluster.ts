@@ -3,8 +3,8 @@
  * sides know, and sends each request where it belongs.
  */
 import { errorMessage, errorName, isRetriable, KafkaError } from "../protocol/errors.ts";
-import type { Connect } from "../lib/sockets.ts";
-import { type Clock, pause, systemClock } from "../lib/clock.ts";
+import type { Connect } from "../lib/net/sockets.ts";
+import { type Clock, pause, systemClock } from "../lib/async/clock.ts";
 import { EncodeError } from "../protocol/codec/writer.ts";
 import { FindCoordinator } from "../protocol/messages/10_find_coordinator.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";

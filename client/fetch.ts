@@ -1,5 +1,5 @@
 /** Reading partitions as they are stored: whole batches, and what is known beside them. */
-import { pause, systemClock } from "../lib/clock.ts";
+import { pause, systemClock } from "../lib/async/clock.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
 import { type ClusterClient, requireNoError } from "./cluster.ts";

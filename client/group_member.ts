@@ -2,8 +2,8 @@
  * A consumer that belongs to a group: it reads the partitions that the group's coordinator gives it, or those
  * that it is told to, and commits how far it is.
  */
-import { type Clock, pause, systemClock } from "../lib/clock.ts";
-import type { Pattern } from "../lib/re2.ts";
+import { type Clock, pause, systemClock } from "../lib/async/clock.ts";
+import type { Pattern } from "../lib/text/re2.ts";
 import { ErrorCode, type ErrorName, errorName, KafkaError } from "../protocol/errors.ts";
 import type { Record } from "../protocol/records/read.ts";
 import type { ClusterClient } from "./cluster.ts";

@@ -1,5 +1,5 @@
 /** Fetches what comes next in partitions of any topics: one request to each of their leaders at a time. */
-import { type Clock, pause } from "../lib/clock.ts";
+import { type Clock, pause } from "../lib/async/clock.ts";
 import { type ErrorName, errorName, isRetriable, KafkaError } from "../protocol/errors.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
 import type { Record } from "../protocol/records/read.ts";

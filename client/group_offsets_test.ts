@@ -1,4 +1,4 @@
-import { assertEquals, assertRejects } from "../lib/assert.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../protocol/errors.ts";
 import { OffsetCommit } from "../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../protocol/messages/09_offset_fetch.ts";

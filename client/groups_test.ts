@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
+import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../protocol/errors.ts";
 import { FindCoordinator } from "../protocol/messages/10_find_coordinator.ts";
 import { DescribeGroups } from "../protocol/messages/15_describe_groups.ts";

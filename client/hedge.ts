@@ -1,5 +1,5 @@
 /** Runs a repeatable operation against alternatives, without waiting for one that hangs. */
-import type { Clock, Timer } from "../lib/clock.ts";
+import type { Clock, Timer } from "../lib/async/clock.ts";
 import { ConnectionError } from "../peers/connection.ts";
 
 /** How long a client without a connection waits for one broker before it also tries the next. */

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { murmur2, partitionForKey } from "./partitioner.ts";
 

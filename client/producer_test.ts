@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
-import { type Clock, systemClock } from "../lib/clock.ts";
+import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
+import { type Clock, systemClock } from "../lib/async/clock.ts";
 import { ErrorCode, KafkaError } from "../protocol/errors.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
+import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../protocol/errors.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../protocol/messages/02_list_offsets.ts";

@@ -2,7 +2,7 @@
  * Abandons requests to a broker that the cluster has fenced. A hung process keeps its connections
  * open, so they would otherwise wait for the request timeout. Only an overdue request causes traffic.
  */
-import type { Clock } from "../lib/clock.ts";
+import type { Clock } from "../lib/async/clock.ts";
 import { ConnectionError } from "../peers/connection.ts";
 
 /** How late a response must be before other brokers are consulted. No broker is fenced sooner. */

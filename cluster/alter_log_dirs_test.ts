@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
 import { COPY_BYTES_MAX } from "../storage/future_log.ts";
 import { textRecord } from "../storage/testing/batches.ts";

@@ -6,8 +6,8 @@
  * in the copy's directory (KIP-858), so what the image says is right: a future log in that directory,
  * without a current one, is the log; of two folders of one partition the one in that directory is.
  */
-import type { LogOutput } from "../lib/log_output.ts";
-import type { Steps } from "../lib/pacer.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
+import type { Steps } from "../lib/async/pacer.ts";
 import type { LogDirectory } from "../storage/log_directory.ts";
 import type { LogFolder, LogFolders } from "../storage/log_folders.ts";
 import { parsePartitionDirectoryName } from "../storage/topic_partition.ts";

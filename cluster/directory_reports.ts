@@ -3,8 +3,8 @@
  * KIP-858; `AssignmentsManager` in Kafka). A replica whose directory is unknown to the controller
  * cannot lead, so every assignment is retried until it is committed or replaced by a newer one.
  */
-import type { Clock } from "../lib/clock.ts";
-import type { LogOutput } from "../lib/log_output.ts";
+import type { Clock } from "../lib/async/clock.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import { Backoff } from "./replication/backoff.ts";
 
 /** The maximum number of replicas in one request, as in Kafka. */

@@ -1,7 +1,7 @@
-import { assertEquals } from "../lib/assert.ts";
-import { ManualClock } from "../lib/clock.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import { ManualClock } from "../lib/async/clock.ts";
 
-import { silentLog } from "../lib/log_output.ts";
+import { silentLog } from "../lib/logging/log_output.ts";
 import { type DirectoryAssignment, DirectoryReports } from "./directory_reports.ts";
 
 const to = (directoryId: string, partition = 0) => ({ topicId: "t", partition, directoryId });

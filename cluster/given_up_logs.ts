@@ -2,7 +2,7 @@
  * Logs of replicas that are given up and yet to be deleted: each has files to close and a folder to
  * rename, and everybody would wait while those of a thousand partitions are.
  */
-import { atOnce, type Pacer, type Steps } from "../lib/pacer.ts";
+import { atOnce, type Pacer, type Steps } from "../lib/async/pacer.ts";
 import { partitionDirectoryName, type TopicPartition } from "../storage/topic_partition.ts";
 
 export class GivenUpLogs {

@@ -1,5 +1,5 @@
-import { assertEquals } from "../lib/assert.ts";
-import { FileSystemError } from "../lib/memory_files.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import { FileSystemError } from "../lib/testing/memory_files.ts";
 import { settle } from "../storage/testing/settle.ts";
 import { isMoved, move, nodeWith } from "./testing/test_moves.ts";
 

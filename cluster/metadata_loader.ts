@@ -2,7 +2,7 @@
  * Follows the metadata log and keeps the image of what is committed. Records of a metadata
  * transaction (KIP-868) count together, once it has ended.
  */
-import { atOnce, mapInSteps, type Pacer, type Steps } from "../lib/pacer.ts";
+import { atOnce, mapInSteps, type Pacer, type Steps } from "../lib/async/pacer.ts";
 import { decodeMetadataRecord } from "../protocol/metadata_records/mod.ts";
 import type { CommittedBatch, RaftListener } from "../raft/raft_listener.ts";
 import type { SnapshotId } from "../raft/snapshot.ts";

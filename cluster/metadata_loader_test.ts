@@ -1,5 +1,5 @@
-import { assertEquals, assertStrictEquals, assertThrows } from "../lib/assert.ts";
-import { readTestArchive } from "../lib/testdata.ts";
+import { assertEquals, assertStrictEquals, assertThrows } from "../lib/testing/assert.ts";
+import { readTestArchive } from "../lib/testing/testdata.ts";
 import { DecodeError } from "../protocol/codec/reader.ts";
 import {
   encodeMetadataRecord,
@@ -7,7 +7,7 @@ import {
   metadataRecord,
   UnknownRecordError,
 } from "../protocol/metadata_records/mod.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { METADATA_DIRECTORY, TestVoter } from "../raft/testing/test_voter.ts";
 import type { ImageChanges } from "./image/apply.ts";
 import { ConfigResourceType, EMPTY_IMAGE, partitionOf } from "./image/metadata_image.ts";

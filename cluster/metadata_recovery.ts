@@ -6,8 +6,8 @@
  * producer id is used twice, and every other node must replace its own log with that snapshot.
  */
 import { BrokerConfig } from "../config/broker_config.ts";
-import { joinPath } from "../lib/files.ts";
-import { atOnce } from "../lib/pacer.ts";
+import { joinPath } from "../lib/fs/files.ts";
+import { atOnce } from "../lib/async/pacer.ts";
 import { encodeMetadataRecord, type MetadataRecord } from "../protocol/metadata_records/mod.ts";
 import { type KnownQuorum, StoppedMember } from "../raft/only_voter.ts";
 import { DirectoryUnusableError } from "../storage/log_directory.ts";

@@ -1,6 +1,6 @@
-import { assertEquals, assertRejects } from "../lib/assert.ts";
-import { ManualClock } from "../lib/clock.ts";
-import { FileSystemError, type MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
+import { ManualClock } from "../lib/async/clock.ts";
+import { FileSystemError, type MemoryFiles } from "../lib/testing/memory_files.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { encodeMetadataRecord, metadataRecord } from "../protocol/metadata_records/mod.ts";
 import { readElectionState, writeElectionState } from "../raft/quorum_state.ts";

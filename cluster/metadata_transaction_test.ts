@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { type MetadataRecord, metadataRecord } from "../protocol/metadata_records/mod.ts";
 import { MetadataTransaction } from "./metadata_transaction.ts";
 

@@ -2,7 +2,7 @@
  * New replicas whose logs are yet to be made: each takes a few files and a sync, and everybody would
  * wait while those of a thousand partitions are made.
  */
-import type { Pacer, Steps } from "../lib/pacer.ts";
+import type { Pacer, Steps } from "../lib/async/pacer.ts";
 
 export class NewReplicas {
   private readonly waiting = new Set<{ readonly topic: string; readonly index: number }>();

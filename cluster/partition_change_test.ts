@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../lib/assert.ts";
-import { fc } from "../lib/fast_check.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { fc } from "../lib/testing/fast_check.ts";
 import { metadataRecord, type MetadataRecordData } from "../protocol/metadata_records/mod.ts";
 import { applyRecords } from "./image/apply.ts";
 import { EMPTY_IMAGE, LeaderRecoveryState, type PartitionImage } from "./image/metadata_image.ts";

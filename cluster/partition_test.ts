@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { type ErrorName, errorName, KafkaError } from "../protocol/errors.ts";
 import { BatchView } from "../protocol/records/batch.ts";
 import type { LogConfig } from "../storage/log_config.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { TestManager } from "../storage/testing/test_manager.ts";
 import { PREFERRED_DIRECTORIES_MAX, PreferredDirectories } from "./preferred_directories.ts";
 

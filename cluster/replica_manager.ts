@@ -3,7 +3,7 @@
  * opened and given up, leaders appointed, settings changed, as the image says.
  */
 import type { TopicTraffics } from "../metrics/topic_traffic.ts";
-import { atOnce, type Pacer, type Steps } from "../lib/pacer.ts";
+import { atOnce, type Pacer, type Steps } from "../lib/async/pacer.ts";
 import { type ErrorName, KafkaError } from "../protocol/errors.ts";
 import type { PartitionLog } from "../storage/log.ts";
 import { canHaveFuture, partitionDirectoryName } from "../storage/topic_partition.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertStrictEquals } from "../lib/assert.ts";
+import { assert, assertEquals, assertStrictEquals } from "../lib/testing/assert.ts";
 import { metadataRecord } from "../protocol/metadata_records/mod.ts";
 import { textBatch } from "../storage/testing/batches.ts";
 import { ConfigResourceType } from "./image/metadata_image.ts";

@@ -5,10 +5,10 @@
  * replica will lie (KIP-858); when it knows, and the copy has everything, the copy takes the log's
  * place within one turn.
  */
-import type { Clock, Timer } from "../lib/clock.ts";
-import { isDiskFailure } from "../lib/files.ts";
-import { LoopShare } from "../lib/loop_share.ts";
-import type { LogOutput } from "../lib/log_output.ts";
+import type { Clock, Timer } from "../lib/async/clock.ts";
+import { isDiskFailure } from "../lib/fs/files.ts";
+import { LoopShare } from "../lib/async/loop_share.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import { copyPiece, copyStart, isPrefixOf } from "../storage/future_log.ts";
 import type { PartitionLog } from "../storage/log.ts";
 import type { LogDirectory } from "../storage/log_directory.ts";

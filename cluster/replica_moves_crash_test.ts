@@ -3,8 +3,8 @@
  * every acknowledged record is there once, in order, and the move comes to an end.
  */
 import { BrokerConfig } from "../config/broker_config.ts";
-import { assert, assertEquals } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import type { MetadataRecord } from "../protocol/metadata_records/mod.ts";

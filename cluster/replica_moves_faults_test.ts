@@ -1,5 +1,5 @@
 /** Moves between log directories that coincide with compaction, truncation or a failure. */
-import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
 import { batchesOf, readRecords } from "../protocol/records/read.ts";

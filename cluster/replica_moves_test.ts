@@ -1,6 +1,6 @@
-import type { FileHandle } from "../lib/files.ts";
-import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import type { FileHandle } from "../lib/fs/files.ts";
+import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { metadataRecord } from "../protocol/metadata_records/mod.ts";
 import { producerBatch, textBatch } from "../storage/testing/batches.ts";
 import { valuesIn } from "../storage/testing/test_log.ts";

@@ -2,7 +2,7 @@
  * Opens the log of a replica: the one that was found at startup, or a new one in the directory that it
  * is assigned to. It also detects replicas that have lost records while the broker was stopped.
  */
-import type { LogOutput } from "../lib/log_output.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { TopicTraffics } from "../metrics/topic_traffic.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import type { PartitionLog } from "../storage/log.ts";

@@ -4,7 +4,7 @@
  * before it goes on.
  */
 import type { BrokerConfig } from "../config/broker_config.ts";
-import type { Clock } from "../lib/clock.ts";
+import type { Clock } from "../lib/async/clock.ts";
 
 const MS_PER_SECOND = 1000;
 

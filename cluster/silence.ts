@@ -6,7 +6,7 @@
  * On a busy machine everybody is slow. So it counts how long a node is silent as a rule, as TCP does for its
  * time-outs (RFC 6298), and time in which this node itself was held up counts for nobody.
  */
-import { type Clock, every, type Timer } from "../lib/clock.ts";
+import { type Clock, every, type Timer } from "../lib/async/clock.ts";
 
 /** How long a silence has to be at least, as a part of a session (`broker.session.timeout.ms`): 1.5 of 9 seconds. */
 const SESSION_SHARE = 1 / 6;

@@ -1,5 +1,5 @@
-import { assertEquals } from "../lib/assert.ts";
-import { inLaterTurn, ManualClock } from "../lib/clock.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import { inLaterTurn, ManualClock } from "../lib/async/clock.ts";
 import { Silence } from "./silence.ts";
 
 const SESSION_MS = 9_000;

@@ -6,9 +6,9 @@
  * The image does not change while it is written, so that can be done in steps, between which others have
  * their turn.
  */
-import { afterSockets, type Clock, type Timer } from "../lib/clock.ts";
-import type { LogOutput } from "../lib/log_output.ts";
-import type { Pacer, Steps } from "../lib/pacer.ts";
+import { afterSockets, type Clock, type Timer } from "../lib/async/clock.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
+import type { Pacer, Steps } from "../lib/async/pacer.ts";
 import { encodeMetadataRecord } from "../protocol/metadata_records/mod.ts";
 import type { SnapshotId } from "../raft/snapshot.ts";
 import type { SnapshotWriter } from "../raft/snapshot_writer.ts";

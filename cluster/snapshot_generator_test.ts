@@ -1,8 +1,8 @@
-import { assert, assertEquals } from "../lib/assert.ts";
-import type { Clock, ManualClock } from "../lib/clock.ts";
-import { silentLog } from "../lib/log_output.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
-import { Pacer } from "../lib/pacer.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import type { Clock, ManualClock } from "../lib/async/clock.ts";
+import { silentLog } from "../lib/logging/log_output.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
+import { Pacer } from "../lib/async/pacer.ts";
 import {
   decodeMetadataRecord,
   encodeMetadataRecord,

@@ -1,5 +1,5 @@
 /** The metadata as the folder of a stopped node has it, read without touching anything. */
-import { type FileSystem, joinPath } from "../lib/files.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { segmentOffsets } from "../raft/log_check.ts";
 import { findStart } from "../raft/log_start.ts";
 import { committedBatch } from "../raft/raft_listener.ts";

@@ -1,5 +1,5 @@
-import { assertEquals } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { encodeMetadataRecord, metadataRecord } from "../protocol/metadata_records/mod.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
 import { leaderChangeBatch } from "../raft/control_batch.ts";

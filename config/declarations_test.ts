@@ -1,5 +1,5 @@
 /** Holds the declared keys against the facts of Kafka 4.3.1. */
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { AUTHORIZER_CONFIGS } from "./broker/authorizer.ts";
 import { BROKER_CONFIGS, KAFKA_BROKER_CONFIGS } from "./broker/mod.ts";
 import { ONE_NODE_DEFAULTS } from "./broker/one_node_defaults.ts";

@@ -1,5 +1,5 @@
 /** Which fields of records are hidden: `takhin.mask.fields`. */
-import { type JsonPath, parsePath, PathError } from "../lib/json_path.ts";
+import { type JsonPath, parsePath, PathError } from "../lib/text/json_path.ts";
 import { type Role, ROLES } from "./api_keys.ts";
 import { listOf } from "./parse.ts";
 

@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { checkBrokerConfigs } from "./broker_config.ts";
 import { parseMask } from "./mask_fields.ts";
 import { ConfigError } from "./parse.ts";

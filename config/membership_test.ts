@@ -1,4 +1,4 @@
-import { assertEquals, assertStringIncludes, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertStringIncludes, assertThrows } from "../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "./broker_config.ts";
 import { type Membership, membershipOf } from "./membership.ts";
 import { ConfigError } from "./parse.ts";

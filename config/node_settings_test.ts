@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "./broker_config.ts";
 import { nodeSettings } from "./node_settings.ts";
 import { ConfigError } from "./parse.ts";

@@ -1,5 +1,5 @@
-import { assertEquals, assertMatch, assertThrows } from "../lib/assert.ts";
-import { fc } from "../lib/fast_check.ts";
+import { assertEquals, assertMatch, assertThrows } from "../lib/testing/assert.ts";
+import { fc } from "../lib/testing/fast_check.ts";
 import {
   boolean,
   className,

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "./broker_config.ts";
 import { quorumVoters } from "./quorum_voters.ts";
 

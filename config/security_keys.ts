@@ -1,5 +1,5 @@
 /** Recognizes the keys that concern authentication, authorization or encryption, even misspelled. */
-import { nearest } from "../lib/nearest.ts";
+import { nearest } from "../lib/text/spelling.ts";
 import { BROKER_CONFIGS } from "./broker/mod.ts";
 import { brokerConfigKey } from "./broker_config.ts";
 

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { BROKER_CONFIGS } from "./broker/mod.ts";
 import type { ConfigKey } from "./define.ts";
 import { TOPIC_CONFIGS } from "./topic/topic_configs.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertNotEquals } from "./assert.ts";
+import { assert, assertEquals, assertNotEquals } from "./testing/assert.ts";
 import { type Random, SeededRandom, systemRandom } from "./random.ts";
 import { randomUuidBytes } from "./uuid.ts";
 

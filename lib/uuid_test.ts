@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch } from "./assert.ts";
+import { assertEquals, assertMatch } from "./testing/assert.ts";
 import { SeededRandom } from "./random.ts";
 import { hyphenatedUuid, randomUuidBytes } from "./uuid.ts";
 

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { BOUNDS_S, Durations } from "./durations.ts";
 import { Numbers } from "./numbers.ts";
 

@@ -1,5 +1,5 @@
 /** A family of series, such as one for each topic, as a scrape finds it. */
-import type { Steps } from "../lib/pacer.ts";
+import type { Steps } from "../lib/async/pacer.ts";
 import type { MetricsText } from "./metrics_text.ts";
 
 export type MetricType = "counter" | "gauge" | "summary" | "histogram";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { Numbers } from "./numbers.ts";
 
 Deno.test("numbers: places keep their values when the array grows", () => {

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { Numbers } from "./numbers.ts";
 import { TopicTraffics } from "./topic_traffic.ts";
 

@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import project from "../deno.json" with { type: "json" };
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import packageJson from "../package.json" with { type: "json" };
 import {
   ASSETS,

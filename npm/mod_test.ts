@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import project from "../deno.json" with { type: "json" };
 import packageJson from "../package.json" with { type: "json" };
 import * as embedded from "../mod.ts";

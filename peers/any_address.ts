@@ -1,6 +1,6 @@
 /** Connects to hosts whose names stand for several addresses, not all of which need answer. */
-import { hostAddresses } from "../lib/host_addresses.ts";
-import type { Connect, Socket } from "../lib/sockets.ts";
+import { hostAddresses } from "../lib/net/host_addresses.ts";
+import type { Connect, Socket } from "../lib/net/sockets.ts";
 
 /** Makes a way to connect that tries all addresses of a host, beginning with the one that was right last. */
 export function toAnyAddress(connect: Connect, resolve = hostAddresses): Connect {

@@ -1,6 +1,6 @@
-import { assertEquals, assertRejects } from "../lib/assert.ts";
-import { hostAddresses } from "../lib/host_addresses.ts";
-import type { Connect, Socket } from "../lib/sockets.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
+import { hostAddresses } from "../lib/net/host_addresses.ts";
+import type { Connect, Socket } from "../lib/net/sockets.ts";
 import { toAnyAddress } from "./any_address.ts";
 
 const resolve = () => Promise.resolve(["10.0.0.1", "10.0.0.2", "10.0.0.3"]);

@@ -2,9 +2,9 @@
  * A connection to one node: requests out, answers matched by correlation id. Small, for other nodes, tools
  * and tests; a program that wants a client takes one of Kafka's.
  */
-import { type Clock, systemClock, type Timer } from "../lib/clock.ts";
-import { OneAtATime } from "../lib/one_at_a_time.ts";
-import type { Connect, LimitedSocket } from "../lib/sockets.ts";
+import { type Clock, systemClock, type Timer } from "../lib/async/clock.ts";
+import { OneAtATime } from "../lib/async/serial_queue.ts";
+import type { Connect, LimitedSocket } from "../lib/net/sockets.ts";
 import { Writer } from "../protocol/codec/writer.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
 import { decodeFrame, encodeFrame } from "./frames.ts";

@@ -1,7 +1,7 @@
-import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
-import { ManualClock, systemClock } from "../lib/clock.ts";
+import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
+import { ManualClock, systemClock } from "../lib/async/clock.ts";
 import { DecodeError } from "../protocol/codec/reader.ts";
-import type { LimitedSocket } from "../lib/sockets.ts";
+import type { LimitedSocket } from "../lib/net/sockets.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
 import { Heartbeat } from "../protocol/messages/12_heartbeat.ts";

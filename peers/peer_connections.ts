@@ -2,7 +2,7 @@
  * Connections to the other nodes of a cluster, opened when there is something to say. How one is opened, with
  * TLS and login where they are asked for, is a parameter.
  */
-import type { Clock } from "../lib/clock.ts";
+import type { Clock } from "../lib/async/clock.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../protocol/messages/02_list_offsets.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { DecodeError, Reader } from "./codec/reader.ts";
 import { type EncodedRecord, UnknownCoordinatorRecordError } from "./coordinator_record.ts";
 import { type GroupRecord, groupRecords } from "./group_records/mod.ts";

@@ -2,8 +2,8 @@
  * Holds every declaration against the wire facts of Kafka 4.3.1: names, types, versions, tags,
  * nullability, defaults. So a slip in a declaration is found even where no golden line shows it.
  */
-import { assert, assertEquals } from "../lib/assert.ts";
-import { readTestText } from "../lib/testdata.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { readTestText } from "../lib/testing/testdata.ts";
 import { ALL_MESSAGES, messageByName } from "./all_messages.ts";
 import { APIS } from "./messages/mod.ts";
 import type { Field, Fields, Message } from "./schema/schema.ts";

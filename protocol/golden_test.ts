@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../lib/assert.ts";
-import { readTestText } from "../lib/testdata.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { readTestText } from "../lib/testing/testdata.ts";
 import { ALL_MESSAGES } from "./all_messages.ts";
 import type { Json } from "./codec/json.ts";
 import { checkGoldenCase, checkGoldenLine, type GoldenCase } from "./golden.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { PermissiveMutationQuota, StrictMutationQuota } from "./controller_mutation_quota.ts";
 import { TokenBucket } from "./token_bucket.ts";
 

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { type EntityQuota, QuotaLimits } from "./quota_limits.ts";
 
 const quota = (

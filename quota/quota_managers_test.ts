@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertStrictEquals } from "../lib/assert.ts";
+import { assert, assertEquals, assertStrictEquals } from "../lib/testing/assert.ts";
 import { ConnectionRates } from "./connection_rates.ts";
 import type { EntityQuota } from "./quota_limits.ts";
 import { type ClientQuotaKey, QuotaManagers } from "./quota_managers.ts";

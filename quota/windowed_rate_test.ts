@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { RateSensor, THROTTLE_MS_MAX } from "./rate_sensor.ts";
 import { WindowedRate } from "./windowed_rate.ts";
 

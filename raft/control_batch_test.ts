@@ -1,5 +1,5 @@
-import { assertEquals } from "../lib/assert.ts";
-import { readTestArchive } from "../lib/testdata.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import { readTestArchive } from "../lib/testing/testdata.ts";
 import { decodeBytes } from "../protocol/codec/codec.ts";
 import { LeaderChangeMessage } from "../protocol/control_records/leader_change.ts";
 import { BatchView } from "../protocol/records/batch.ts";

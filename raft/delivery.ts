@@ -2,7 +2,7 @@
  * Tells the listeners of the metadata log one thing after the other: a snapshot, what is committed, who
  * leads. Whoever appended records waits here until they are committed and told.
  */
-import { OneAtATime } from "../lib/one_at_a_time.ts";
+import { OneAtATime } from "../lib/async/serial_queue.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import type { RestoredSnapshot } from "./log_start.ts";
 import type { CommittedBatch, LeaderAndEpoch, RaftListener } from "./raft_listener.ts";

@@ -3,7 +3,7 @@
  * another directory id, but only in the second case does that voter still fetch (ADR 8).
  */
 import { ConfigError } from "../config/parse.ts";
-import type { Clock } from "../lib/clock.ts";
+import type { Clock } from "../lib/async/clock.ts";
 import { ZERO_UUID } from "../protocol/codec/uuid.ts";
 import { errorName, KafkaError } from "../protocol/errors.ts";
 import { DescribeQuorum } from "../protocol/messages/55_describe_quorum.ts";

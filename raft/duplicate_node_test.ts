@@ -1,7 +1,7 @@
 /** A process with a voter's node id and another disk is either a replaced disk or a duplicate. */
 import { ConfigError } from "../config/parse.ts";
-import { assert, assertEquals, assertStringIncludes } from "../lib/assert.ts";
-import { patchMethod } from "../lib/patches.ts";
+import { assert, assertEquals, assertStringIncludes } from "../lib/testing/assert.ts";
+import { patchMethod } from "../lib/testing/patches.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { type TestMember, TestQuorum } from "./testing/test_quorum.ts";
 import { VoterChanges } from "./voter_changes.ts";

@@ -1,7 +1,7 @@
 /** Loads and saves the consensus core's election state in `quorum-state`. */
-import { type Clock, pause } from "../lib/clock.ts";
-import { type FileSystem, isOutOfDescriptors } from "../lib/files.ts";
-import type { LogOutput } from "../lib/log_output.ts";
+import { type Clock, pause } from "../lib/async/clock.ts";
+import { type FileSystem, isOutOfDescriptors } from "../lib/fs/files.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { ElectionState } from "./consensus/effects.ts";
 import type { QuorumHistory } from "./quorum_history.ts";
 import { type StoredElectionState, writeElectionState } from "./quorum_state.ts";

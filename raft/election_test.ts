@@ -1,5 +1,5 @@
-import { assertEquals, assertRejects, assertThrows } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { decodeBytes, encodeBytes } from "../protocol/codec/codec.ts";
 import { controlRecordKey, ControlType } from "../protocol/control_records/mod.ts";
 import { KRaftVersionRecord } from "../protocol/control_records/kraft_version.ts";

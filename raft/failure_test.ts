@@ -1,7 +1,7 @@
 /** A Raft member either works or reports a fatal error, and a slow disk never blocks the event loop. */
-import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
-import { FileSystemError } from "../lib/memory_files.ts";
-import { patchMethod } from "../lib/patches.ts";
+import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
+import { FileSystemError } from "../lib/testing/memory_files.ts";
+import { patchMethod } from "../lib/testing/patches.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { readElectionState } from "./quorum_state.ts";
 import { RaftLog } from "./raft_log.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { DirectoryUnusableError } from "../storage/log_directory.ts";
 import { fixedVoters, type FixedVotersOptions } from "./fixed_voters.ts";
 

@@ -2,7 +2,7 @@
  * A file that marks the disk of a configured voter until it has become a voter. Once a snapshot has replaced the
  * history of the voters, only this file tells a new disk, which must join, from a removed voter, which must not.
  */
-import { type FileSystem, joinPath } from "../lib/files.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 
 const FILE = "join-pending";
 

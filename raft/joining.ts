@@ -3,8 +3,8 @@
  * else to the quorum: it replaces the old voter once it has the log and the old voter has stopped fetching. One
  * that has moved reports its new endpoints.
  */
-import { atMost, type Clock, type Timer } from "../lib/clock.ts";
-import type { LogOutput } from "../lib/log_output.ts";
+import { atMost, type Clock, type Timer } from "../lib/async/clock.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import { ErrorCode, errorMessage, errorName, KafkaError } from "../protocol/errors.ts";
 import { AddRaftVoter } from "../protocol/messages/80_add_raft_voter.ts";
 import { RemoveRaftVoter } from "../protocol/messages/81_remove_raft_voter.ts";

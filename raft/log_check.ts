@@ -6,7 +6,7 @@
  *
  * Unlike the log of a topic, this one has no gaps: every offset belongs to a batch.
  */
-import { type FileSystem, joinPath } from "../lib/files.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import {
   BATCH_HEADER_BYTES,
   BatchView,

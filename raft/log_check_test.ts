@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertThrows } from "../lib/assert.ts";
-import { fc } from "../lib/fast_check.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
+import { fc } from "../lib/testing/fast_check.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
 import { MalformedFileError } from "../storage/files_format.ts";
 import { checkLog } from "./log_check.ts";

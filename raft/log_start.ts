@@ -3,7 +3,7 @@
  * Where neither snapshots nor log hold every decision any more, there is no start: it would be one
  * without topics that exist.
  */
-import { type FileSystem, joinPath } from "../lib/files.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { MalformedFileError } from "../storage/files_format.ts";
 import { type CheckedLog, checkLog, segmentOffsets } from "./log_check.ts";
 import {

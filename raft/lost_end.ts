@@ -3,7 +3,7 @@
  * Pages reach the disk in any order: one that was never written is a hole of zeros, and what lies behind it may
  * be there. None of that was synced, so nobody was told that it is committed, and the log can end at the hole.
  */
-import type { FileSystem } from "../lib/files.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView } from "../protocol/records/batch.ts";
 import { checkBatches } from "../storage/recovery/batch_check.ts";
 import { findBatchFrom, lacksPage } from "../storage/recovery/find_batch.ts";

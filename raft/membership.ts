@@ -4,7 +4,7 @@ import { DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
 import { FirstVoters } from "./first_voters.ts";
 import type { JoinMarker } from "./join_marker.ts";
 import { Joining } from "./joining.ts";
-import type { LogOutput } from "../lib/log_output.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import { SAME_ID_LEADER } from "./member_addresses.ts";
 import { VoterChanges, type VoterChangesOptions } from "./voter_changes.ts";
 import { keyOf } from "./voter_set.ts";

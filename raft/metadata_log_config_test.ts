@@ -1,5 +1,5 @@
 import { BrokerConfig, checkBrokerConfigs } from "../config/broker_config.ts";
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { DEFAULT_METADATA_LOG_CONFIG, metadataLogConfigOf } from "./metadata_log_config.ts";
 
 const configOf = (values: Readonly<Record<string, string>>) =>

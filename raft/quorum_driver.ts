@@ -4,10 +4,10 @@
  * Writing `quorum-state`, truncating the log and installing a snapshot fsync off the event loop. Until such a
  * write completes, later effects and all events wait, so no message reveals state that is not yet on disk.
  */
-import type { Clock, Timer } from "../lib/clock.ts";
-import { type FileSystem, isOutOfDescriptors } from "../lib/files.ts";
-import type { LogOutput } from "../lib/log_output.ts";
-import { OneAtATime } from "../lib/one_at_a_time.ts";
+import type { Clock, Timer } from "../lib/async/clock.ts";
+import { type FileSystem, isOutOfDescriptors } from "../lib/fs/files.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
+import { OneAtATime } from "../lib/async/serial_queue.ts";
 import type { Random } from "../lib/random.ts";
 import { PeerGoneError } from "../peers/peer_gone.ts";
 import { KafkaError } from "../protocol/errors.ts";

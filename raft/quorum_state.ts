@@ -2,7 +2,7 @@
  * The election state of a voter (`quorum-state`): the epoch it is in, who leads it, for whom it
  * voted. Kept as Kafka keeps it, a JSON form of QuorumStateData, and always synced.
  */
-import { type FileSystem, joinPath } from "../lib/files.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { fromJson, type Json, toJson } from "../protocol/codec/json.ts";
 import { QuorumStateData } from "../protocol/data/quorum_state.ts";
 import { MalformedFileError } from "../storage/files_format.ts";

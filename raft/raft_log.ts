@@ -5,9 +5,9 @@
  * The log begins at offset 0 or where one of the snapshots ends, and reaches from every snapshot that
  * is kept to its end. Only what a snapshot that is kept stands for is ever deleted from it.
  */
-import type { Clock, Timer } from "../lib/clock.ts";
-import type { FileSystem } from "../lib/files.ts";
-import type { LogOutput } from "../lib/log_output.ts";
+import type { Clock, Timer } from "../lib/async/clock.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import { BatchView } from "../protocol/records/batch.ts";
 import { batchesOf } from "../protocol/records/read.ts";
 import type { PartitionLog } from "../storage/log.ts";

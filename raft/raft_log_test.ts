@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertThrows } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { MalformedFileError, readLeaderEpochs } from "../storage/files_format.ts";
 import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";

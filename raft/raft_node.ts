@@ -5,9 +5,9 @@
  * time later or never, committed ones are delivered in order. Who leads and what is committed is decided by
  * the core (`consensus/`), which `quorum_driver.ts` runs.
  */
-import { type Clock, every, type Timer } from "../lib/clock.ts";
-import type { FileSystem } from "../lib/files.ts";
-import type { LogOutput } from "../lib/log_output.ts";
+import { type Clock, every, type Timer } from "../lib/async/clock.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { BatchView } from "../protocol/records/batch.ts";
 import { ErrorCode, KafkaError } from "../protocol/errors.ts";
 import type {

@@ -1,7 +1,7 @@
-import { assert, assertEquals, assertRejects, assertThrows } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { SeededRandom } from "../lib/random.ts";
-import { readTestArchive } from "../lib/testdata.ts";
+import { readTestArchive } from "../lib/testing/testdata.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { DIRECTORY_ID, METADATA_DIRECTORY as DIRECTORY, TestVoter } from "./testing/test_voter.ts";
 

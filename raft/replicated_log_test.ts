@@ -1,6 +1,6 @@
-import { assertEquals } from "../lib/assert.ts";
-import { ManualClock } from "../lib/clock.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import { ManualClock } from "../lib/async/clock.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
 import { Delivery } from "./delivery.ts";
 import { QuorumHistory } from "./quorum_history.ts";

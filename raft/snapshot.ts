@@ -2,7 +2,7 @@
  * Snapshots of the metadata log (`OFFSET-EPOCH.checkpoint`) and `bootstrap.checkpoint`, which has
  * the same form: batches of records between a header and a footer (KIP-630).
  */
-import { type FileSystem, joinPath } from "../lib/files.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { decodeBytes } from "../protocol/codec/codec.ts";
 import { ControlType } from "../protocol/control_records/mod.ts";
 import { SnapshotHeaderRecord } from "../protocol/control_records/snapshot_header.ts";

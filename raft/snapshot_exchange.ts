@@ -1,5 +1,5 @@
 /** Snapshots go from member to member in parts, by FetchSnapshot (KIP-630). */
-import type { FileHandle, FileSystem } from "../lib/files.ts";
+import type { FileHandle, FileSystem } from "../lib/fs/files.ts";
 import { ZERO_UUID } from "../protocol/codec/uuid.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../protocol/errors.ts";
 import {

@@ -1,6 +1,6 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
-import { readTestArchive } from "../lib/testdata.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
+import { readTestArchive } from "../lib/testing/testdata.ts";
 import { encodeBytes } from "../protocol/codec/codec.ts";
 import { controlRecordKey, ControlType } from "../protocol/control_records/mod.ts";
 import { KRaftVersionRecord } from "../protocol/control_records/kraft_version.ts";

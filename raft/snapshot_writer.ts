@@ -2,7 +2,7 @@
  * Writes one snapshot (KIP-630): piece by piece to a `.part` file, which gets its name once all of it
  * is on the device. A kill at any point leaves a whole snapshot or none.
  */
-import type { FileHandle, FileSystem } from "../lib/files.ts";
+import type { FileHandle, FileSystem } from "../lib/fs/files.ts";
 import { BatchView } from "../protocol/records/batch.ts";
 import { BatchBuilder } from "../protocol/records/builder.ts";
 import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";

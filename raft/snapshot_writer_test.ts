@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertRejects, assertThrows } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { ControlType } from "../protocol/control_records/mod.ts";
 import { batchesOf, readRecords } from "../protocol/records/read.ts";
 import { listLeftovers, readSnapshot, readSnapshotTimestamp, snapshotPath } from "./snapshot.ts";

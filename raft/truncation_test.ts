@@ -1,6 +1,6 @@
-import { assertEquals, assertRejects } from "../lib/assert.ts";
-import { ManualClock } from "../lib/clock.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
+import { ManualClock } from "../lib/async/clock.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { encodeBytes } from "../protocol/codec/codec.ts";
 import { KRaftVersionRecord } from "../protocol/control_records/kraft_version.ts";

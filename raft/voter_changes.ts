@@ -3,7 +3,7 @@
  * voter has to have the log already and to be reachable, so that the quorum does not come to need a member that
  * cannot help it.
  */
-import { type Clock, pause } from "../lib/clock.ts";
+import { type Clock, pause } from "../lib/async/clock.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { isSameReplica, type ReplicaKey } from "./consensus/messages.ts";

@@ -1,5 +1,5 @@
-import { assertEquals } from "../lib/assert.ts";
-import { fc } from "../lib/fast_check.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import { fc } from "../lib/testing/fast_check.ts";
 import {
   type Acl,
   AclOperation,

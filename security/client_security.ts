@@ -1,7 +1,7 @@
 /** How to connect to nodes, from the same keys as those of a listener: for other nodes and for commands. */
 import type { ListenerConfig } from "../config/listener_config.ts";
-import type { Clock } from "../lib/clock.ts";
-import type { FileSystem } from "../lib/files.ts";
+import type { Clock } from "../lib/async/clock.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
 import { readClientLogin } from "./sasl/client_config.ts";
 import type { ClientSecurity } from "./secure_connect.ts";
 import { readClientTls } from "./tls/settings.ts";

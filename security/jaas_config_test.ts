@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { parseJaasFile, parseJaasModule } from "./jaas_config.ts";
 
 const PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule";

@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { isSamePrincipal, kerberosMapper } from "./kerberos_names.ts";
 
 Deno.test("Kerberos rules: DEFAULT matches no realm if there is no default realm", () => {

@@ -3,7 +3,7 @@
  * when, what they lead to, and when a session ends (KIP-43, KIP-152, KIP-368). There is a session only
  * after an exchange whose mechanism says that the client has proved who it is.
  */
-import type { Clock } from "../lib/clock.ts";
+import type { Clock } from "../lib/async/clock.ts";
 import { type Principal, principalText } from "./principal.ts";
 import {
   LoginOrderError,

@@ -1,6 +1,6 @@
-import { assertEquals, assertRejects, assertThrows } from "../lib/assert.ts";
-import { ManualClock } from "../lib/clock.ts";
-import { fc } from "../lib/fast_check.ts";
+import { assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
+import { ManualClock } from "../lib/async/clock.ts";
+import { fc } from "../lib/testing/fast_check.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { Login } from "./login.ts";
 import { principalText } from "./principal.ts";

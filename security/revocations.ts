@@ -1,5 +1,5 @@
 /** Polls the credentials of open streams and connections, so that idle ones end too (ADR 18). */
-import { type Clock, every, type Timer } from "../lib/clock.ts";
+import { type Clock, every, type Timer } from "../lib/async/clock.ts";
 import type { RevocationCheck } from "./sasl/exchange.ts";
 
 export const REVOCATION_POLL_MS = 200;

@@ -1,9 +1,9 @@
 /** Connecting as somebody: TLS and a login before the connection is handed on. */
 import type { Random } from "../lib/random.ts";
-import type { Connect, LimitedSocket, Socket } from "../lib/sockets.ts";
-import { secureAsClient, type TlsClientSettings } from "../lib/tls_client.ts";
-import { TlsError } from "../lib/tls_settings.ts";
-import { closeSocket } from "../lib/tls_stream.ts";
+import type { Connect, LimitedSocket, Socket } from "../lib/net/sockets.ts";
+import { secureAsClient, type TlsClientSettings } from "../lib/tls/tls_client.ts";
+import { TlsError } from "../lib/tls/tls_settings.ts";
+import { closeSocket } from "../lib/tls/tls_stream.ts";
 import { decodeFrame, encodeFrame } from "../peers/frames.ts";
 import { Writer } from "../protocol/codec/writer.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";

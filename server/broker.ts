@@ -5,10 +5,10 @@ import { isActive, type MetadataImage } from "../cluster/image/metadata_image.ts
 import { ReplicaManager } from "../cluster/replica_manager.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";
-import { afterSockets, inLaterTurn } from "../lib/clock.ts";
-import { descriptorLimit } from "../lib/descriptor_limit.ts";
-import { hostPort } from "../lib/ip_address.ts";
-import { Pacer } from "../lib/pacer.ts";
+import { afterSockets, inLaterTurn } from "../lib/async/clock.ts";
+import { descriptorLimit } from "../lib/os/descriptor_limit.ts";
+import { hostPort } from "../lib/net/ip_address.ts";
+import { Pacer } from "../lib/async/pacer.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import type { LogManager } from "../storage/log_manager.ts";

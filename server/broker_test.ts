@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertMatch, assertRejects } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "../lib/testing/assert.ts";
 import { ConfigError } from "../config/parse.ts";
-import { JobAbortedError } from "../lib/jobs.ts";
+import { JobAbortedError } from "../lib/async/jobs.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { DescribeCluster } from "../protocol/messages/60_describe_cluster.ts";

@@ -1,7 +1,7 @@
 /** A node that starts in a cluster first learns what that has decided while it was away. */
 import type { BrokerConfig } from "../config/broker_config.ts";
-import { JobAbortedError } from "../lib/jobs.ts";
-import type { LogOutput } from "../lib/log_output.ts";
+import { JobAbortedError } from "../lib/async/jobs.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { DescribeQuorum } from "../protocol/messages/55_describe_quorum.ts";
 import type { RaftNode } from "../raft/raft_node.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { shareDescriptors } from "./descriptor_budget.ts";
 
 Deno.test("descriptor shares: files and connections together leave some for everything else", () => {

@@ -6,7 +6,7 @@ import {
   type MetadataImage,
 } from "../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
-import type { LogOutput } from "../lib/log_output.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import { applicableValues } from "../broker/configs/broker_changes.ts";
 
 /** The name under which those of all nodes are stored. */

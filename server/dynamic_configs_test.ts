@@ -1,5 +1,5 @@
 import { BrokerConfig } from "../config/broker_config.ts";
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { warnIfMinIsrOverridden } from "./dynamic_configs.ts";
 import { LogRecorder } from "../broker/testing/log_recorder.ts";
 

@@ -1,10 +1,10 @@
 /** What a node meets outside itself, as parameters: tests have their own. */
-import type { Clock } from "../lib/clock.ts";
-import type { FileSystem } from "../lib/files.ts";
-import type { LogAreas } from "../lib/log_areas.ts";
-import type { RootLog } from "../lib/log_output.ts";
+import type { Clock } from "../lib/async/clock.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
+import type { LogAreas } from "../lib/logging/log_areas.ts";
+import type { RootLog } from "../lib/logging/log_output.ts";
 import type { Random } from "../lib/random.ts";
-import type { Connect, Listen } from "../lib/sockets.ts";
+import type { Connect, Listen } from "../lib/net/sockets.ts";
 import type { LogArea } from "../broker/configs/loggers.ts";
 import type { Mount } from "./host/http_service.ts";
 import type { OpenSchemaValidator } from "./host/schema_validator.ts";

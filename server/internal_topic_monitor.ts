@@ -19,9 +19,9 @@ import {
   type InternalTopic,
   internalTopicNames,
 } from "../config/internal_topics.ts";
-import type { Clock, Timer } from "../lib/clock.ts";
-import type { LogOutput } from "../lib/log_output.ts";
-import { RareWarning } from "../lib/rare_warning.ts";
+import type { Clock, Timer } from "../lib/async/clock.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
+import { RareWarning } from "../lib/logging/rate_limited_warning.ts";
 import { IncrementalAlterConfigs } from "../protocol/messages/44_incremental_alter_configs.ts";
 import { OperationType } from "../broker/configs/operations.ts";
 import type { ControllerChannel } from "../broker/dispatch/controller_channel.ts";

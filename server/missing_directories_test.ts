@@ -1,4 +1,4 @@
-import { assertThrows } from "../lib/assert.ts";
+import { assertThrows } from "../lib/testing/assert.ts";
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
 import { DirectoryUnusableError, type LogDirectory } from "../storage/log_directory.ts";
 import { requireNoneReplaced } from "./missing_directories.ts";

@@ -1,11 +1,11 @@
 /** The keys of topics that are encrypted at rest: where they come from, and which are not there. */
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { ConfigError } from "../config/parse.ts";
-import { fastestAead } from "../lib/aead.ts";
-import { every, type Timer } from "../lib/clock.ts";
-import { isPublic } from "../lib/file_access.ts";
-import { systemFiles } from "../lib/files.ts";
-import { RareWarning } from "../lib/rare_warning.ts";
+import { fastestAead } from "../lib/crypto/aead.ts";
+import { every, type Timer } from "../lib/async/clock.ts";
+import { isPublic } from "../lib/fs/file_permissions.ts";
+import { systemFiles } from "../lib/fs/files.ts";
+import { RareWarning } from "../lib/logging/rate_limited_warning.ts";
 import { BatchCipher } from "../storage/encryption/batch_cipher.ts";
 import { type EncryptionKeys, parseEncryptionKeys } from "../storage/encryption/encryption_keys.ts";
 import type { MissingKeyError } from "../storage/encryption/missing_key.ts";

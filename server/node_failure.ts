@@ -1,6 +1,6 @@
 /** What a node cannot do without: the folder of its metadata log, and at least one of `log.dirs`. */
 import { ConfigError } from "../config/parse.ts";
-import { isDiskFailure } from "../lib/files.ts";
+import { isDiskFailure } from "../lib/fs/files.ts";
 import { DirectoryUnusableError } from "../storage/log_directory.ts";
 import type { OpenDirectories } from "./open_directories.ts";
 

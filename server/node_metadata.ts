@@ -6,7 +6,7 @@ import { SnapshotGenerator } from "../cluster/snapshot_generator.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";
 import { bootstrapServers, quorumVoters } from "../config/quorum_voters.ts";
-import type { Pacer } from "../lib/pacer.ts";
+import type { Pacer } from "../lib/async/pacer.ts";
 import { metadataLogConfigOf } from "../raft/metadata_log_config.ts";
 import type { PeerTransport, QuorumPeers } from "../raft/peers.ts";
 import { RaftNode } from "../raft/raft_node.ts";

@@ -1,7 +1,7 @@
 /** Puts together what request handlers work with. */
 import type { ReplicaManager } from "../cluster/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
-import type { Pacer } from "../lib/pacer.ts";
+import type { Pacer } from "../lib/async/pacer.ts";
 import type { QuotaManagers } from "../quota/quota_managers.ts";
 import type { LogManager } from "../storage/log_manager.ts";
 import { advertisedApis } from "../broker/dispatch/api_table.ts";

@@ -1,8 +1,8 @@
 /** The logs of a node: how `storage/` is set up from the configuration. */
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";
-import { inLaterTurn } from "../lib/clock.ts";
-import { systemFiles } from "../lib/files.ts";
+import { inLaterTurn } from "../lib/async/clock.ts";
+import { systemFiles } from "../lib/fs/files.ts";
 import { cleanerSettingsOf } from "../storage/cleaner/cleaner_settings.ts";
 import type { CleaningRunner } from "../storage/cleaner/cleaning.ts";
 import { CleaningInProcess } from "../storage/cleaner/cleaning_in_process.ts";

@@ -3,8 +3,8 @@
  * node and cluster.
  */
 import type { NodeSettings } from "../config/node_settings.ts";
-import { type FileSystem, isDiskFailure, joinPath } from "../lib/files.ts";
-import type { FileLock } from "../lib/file_lock.ts";
+import { type FileSystem, isDiskFailure, joinPath } from "../lib/fs/files.ts";
+import type { FileLock } from "../lib/fs/file_lock.ts";
 import type { Random } from "../lib/random.ts";
 import { randomUuid } from "../protocol/codec/uuid.ts";
 import {

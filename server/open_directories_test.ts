@@ -1,8 +1,14 @@
-import { assert, assertEquals, assertMatch, assertNotEquals, assertThrows } from "../lib/assert.ts";
+import {
+  assert,
+  assertEquals,
+  assertMatch,
+  assertNotEquals,
+  assertThrows,
+} from "../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../config/broker_config.ts";
 import { nodeSettings } from "../config/node_settings.ts";
-import type { FileLock } from "../lib/file_lock.ts";
-import { type DiskOperation, FileSystemError, MemoryFiles } from "../lib/memory_files.ts";
+import type { FileLock } from "../lib/fs/file_lock.ts";
+import { type DiskOperation, FileSystemError, MemoryFiles } from "../lib/testing/memory_files.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { DirectoryUnusableError } from "../storage/log_directory.ts";
 import { readMetaProperties } from "../storage/meta_properties.ts";

@@ -11,10 +11,10 @@ import {
   type TopicImage,
 } from "../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
-import type { Clock } from "../lib/clock.ts";
-import { javaAddress } from "../lib/ip_address.ts";
-import type { LogOutput } from "../lib/log_output.ts";
-import type { Pacer } from "../lib/pacer.ts";
+import type { Clock } from "../lib/async/clock.ts";
+import { javaAddress } from "../lib/net/ip_address.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
+import type { Pacer } from "../lib/async/pacer.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { AclOperation, ResourceType } from "../security/acl.ts";
 import { ANONYMOUS } from "../security/principal.ts";

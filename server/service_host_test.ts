@@ -2,7 +2,7 @@ import { requireNoError } from "../client/cluster.ts";
 import { describeGroup, listGroups } from "../client/groups.ts";
 import { Producer } from "../client/producer.ts";
 import { fetchRecords, resolvePosition } from "../client/reader.ts";
-import { assertEquals, assertMatch, assertRejects } from "../lib/assert.ts";
+import { assertEquals, assertMatch, assertRejects } from "../lib/testing/assert.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
 import { FindCoordinator } from "../protocol/messages/10_find_coordinator.ts";

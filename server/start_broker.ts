@@ -1,11 +1,11 @@
 /** What the command line, the tests and programs that embed a broker start a node with. */
-import { type Clock, systemClock } from "../lib/clock.ts";
-import { type FileLock, lockFile } from "../lib/file_lock.ts";
-import { type FileSystem, isDiskFailure, systemFiles } from "../lib/files.ts";
-import { LogAreas } from "../lib/log_areas.ts";
-import { type RootLog, silentLog } from "../lib/log_output.ts";
+import { type Clock, systemClock } from "../lib/async/clock.ts";
+import { type FileLock, lockFile } from "../lib/fs/file_lock.ts";
+import { type FileSystem, isDiskFailure, systemFiles } from "../lib/fs/files.ts";
+import { LogAreas } from "../lib/logging/log_areas.ts";
+import { type RootLog, silentLog } from "../lib/logging/log_output.ts";
 import { type Random, systemRandom } from "../lib/random.ts";
-import type { Connect, Listen } from "../lib/sockets.ts";
+import type { Connect, Listen } from "../lib/net/sockets.ts";
 import { Broker } from "./broker.ts";
 import { guardDynamicSecurity } from "../broker/configs/dynamic_security.ts";
 import { LOG_AREAS } from "../broker/configs/loggers.ts";

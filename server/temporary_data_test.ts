@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
+import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { startBroker } from "./start_broker.ts";
 import { withTemporaryData } from "./temporary_data.ts";
 import { WireClient } from "../broker/testing/wire_client.ts";

@@ -1,5 +1,5 @@
 /** Walking the batches of a file that no open log owns. */
-import type { FileSystem } from "../lib/files.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
 import type { BatchView } from "../protocol/records/batch.ts";
 import { scanBatches } from "./segment_scan.ts";
 

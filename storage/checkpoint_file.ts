@@ -2,9 +2,9 @@
  * One offset checkpoint file of a log directory. Writes run off the event loop, one at a time. All
  * requests that arrive during a write share the next one, and unchanged content is not rewritten.
  */
-import { type Clock, pause } from "../lib/clock.ts";
-import { type FileSystem, isOutOfDescriptors } from "../lib/files.ts";
-import type { Pacer, Steps } from "../lib/pacer.ts";
+import { type Clock, pause } from "../lib/async/clock.ts";
+import { type FileSystem, isOutOfDescriptors } from "../lib/fs/files.ts";
+import type { Pacer, Steps } from "../lib/async/pacer.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { entryBytes } from "./files_format.ts";
 

@@ -2,8 +2,8 @@
  * Logs that were given up: their folders have another name at once, and are removed a little later
  * (`file.delete.delay.ms`), so that whoever reads from them comes to an end.
  */
-import type { Clock, Timer } from "../lib/clock.ts";
-import { type FileSystem, isOutOfDescriptors } from "../lib/files.ts";
+import type { Clock, Timer } from "../lib/async/clock.ts";
+import { type FileSystem, isOutOfDescriptors } from "../lib/fs/files.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogDirectory } from "./log_directory.ts";
 

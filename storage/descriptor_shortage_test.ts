@@ -1,6 +1,6 @@
 /** Logs of a process that has as many files and connections open as it may. */
-import { assertEquals, assertThrows } from "../lib/assert.ts";
-import { FileSystemError } from "../lib/memory_files.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
+import { FileSystemError } from "../lib/testing/memory_files.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { endTxnMarkerBatch } from "../protocol/records/end_txn_marker.ts";
 import type { PartitionLog } from "./log.ts";

@@ -4,7 +4,7 @@
  * A sync notes what it is about when it begins and counts when it has ended, unless the log was cut
  * meanwhile: the offsets that it was about may belong to other records then.
  */
-import type { Clock } from "../lib/clock.ts";
+import type { Clock } from "../lib/async/clock.ts";
 
 /** What the log consists of when a sync begins. */
 export interface SyncScope {

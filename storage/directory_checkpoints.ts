@@ -6,9 +6,9 @@
  * offset would hide records, a stale high watermark would commit them, and a stale cleaner offset
  * would exempt them from compaction. So only an offset that moves backward forces a write.
  */
-import type { Clock } from "../lib/clock.ts";
-import { type FileSystem, joinPath } from "../lib/files.ts";
-import type { Pacer, Steps } from "../lib/pacer.ts";
+import type { Clock } from "../lib/async/clock.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
+import type { Pacer, Steps } from "../lib/async/pacer.ts";
 import { CheckpointFile, type Offsets } from "./checkpoint_file.ts";
 import {
   CLEANER_CHECKPOINT,

@@ -1,7 +1,7 @@
-import { assert, assertEquals, assertRejects, assertThrows } from "../lib/assert.ts";
-import { inLaterTurn } from "../lib/clock.ts";
-import type { MemoryFiles } from "../lib/memory_files.ts";
-import { STEP_MS_MAX } from "../lib/pacer.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
+import { inLaterTurn } from "../lib/async/clock.ts";
+import type { MemoryFiles } from "../lib/testing/memory_files.ts";
+import { STEP_MS_MAX } from "../lib/async/pacer.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { CONCURRENT_SYNCS_MAX } from "./directory_io.ts";
 import { MalformedFileError } from "./files_format.ts";

@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertMatch, assertThrows } from "../lib/assert.ts";
-import { inLaterTurn } from "../lib/clock.ts";
-import { type DiskOperation, FileSystemError, MemoryFiles } from "../lib/memory_files.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "../lib/testing/assert.ts";
+import { inLaterTurn } from "../lib/async/clock.ts";
+import { type DiskOperation, FileSystemError, MemoryFiles } from "../lib/testing/memory_files.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import type { PartitionLog } from "./log.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "./log_config.ts";

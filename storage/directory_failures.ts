@@ -2,9 +2,9 @@
  * What fails on the disks of a node's log directories: a disk that fails takes its directory out of use,
  * with all logs in it (KIP-112); anything else concerns only what was being done.
  */
-import { isDiskFailure, joinPath } from "../lib/files.ts";
-import { Listeners } from "../lib/listeners.ts";
-import type { LogOutput } from "../lib/log_output.ts";
+import { isDiskFailure, joinPath } from "../lib/fs/files.ts";
+import { Listeners } from "../lib/async/listeners.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogDirectory } from "./log_directory.ts";
 

@@ -1,7 +1,7 @@
 /** The background I/O of a node's log directories: checkpoints, markers and the limit on fsyncs. */
-import { pause } from "../lib/clock.ts";
-import { ConcurrencyLimit } from "../lib/concurrency_limit.ts";
-import { isOutOfDescriptors, joinPath } from "../lib/files.ts";
+import { pause } from "../lib/async/clock.ts";
+import { ConcurrencyLimit } from "../lib/async/concurrency_limit.ts";
+import { isOutOfDescriptors, joinPath } from "../lib/fs/files.ts";
 import {
   type CheckpointKind,
   DirectoryCheckpoints,

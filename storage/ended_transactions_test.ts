@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { BatchView } from "../protocol/records/batch.ts";
 import { endTxnMarkerBatch } from "../protocol/records/end_txn_marker.ts";
 import { producerBatch, TEST_TIME_MS } from "./testing/batches.ts";

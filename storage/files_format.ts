@@ -2,7 +2,7 @@
  * The small text files that Kafka keeps beside its logs: offset checkpoints, the history of leader
  * epochs, `partition.metadata`, `.kafka_cleanshutdown`.
  */
-import { type FileSystem, joinPath } from "../lib/files.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import type { TopicPartition } from "./topic_partition.ts";
 
 /** A file of this folder is not of the form it must have. */

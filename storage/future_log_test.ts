@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { COPY_BYTES_MAX, copyPiece, copyStart, isPrefixOf } from "./future_log.ts";
 import { batchOfSize, textBatch } from "./testing/batches.ts";

@@ -7,7 +7,7 @@
  * the controller knows by then that the replica lies in its directory (KIP-858), so that the next
  * start, Apache Kafka's too, gives it the partition's name.
  */
-import { type FileSystem, isDiskFailure, joinPath } from "../lib/files.ts";
+import { type FileSystem, isDiskFailure, joinPath } from "../lib/fs/files.ts";
 import type { Random } from "../lib/random.ts";
 import type { DirectoryIo } from "./directory_io.ts";
 import type { PartitionLog } from "./log.ts";

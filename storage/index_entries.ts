@@ -5,7 +5,7 @@
  * After a crash the indexes of what was written last are built anew from the log, which recovery
  * reads anyway: nothing here needs to be on the device at a certain time.
  */
-import type { FileSystem } from "../lib/files.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
 import type { IndexPages } from "./index_pages.ts";
 
 /** How many entries are read, and written, at once. */

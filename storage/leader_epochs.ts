@@ -4,7 +4,7 @@
  * Kept in `leader-epoch-checkpoint`, ascending in epoch and offset. The file may lag behind: recovery
  * adds what batches past the recovery point say, and loading shortens it to what the log has.
  */
-import { type FileSystem, joinPath } from "../lib/files.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { MissingDirectoryError } from "./checkpoint_file.ts";
 import {
   type EpochEntry,

@@ -1,6 +1,6 @@
-import { assertEquals } from "../lib/assert.ts";
-import { systemFiles } from "../lib/files.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import { systemFiles } from "../lib/fs/files.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { LeaderEpochs } from "./leader_epochs.ts";
 
 const PATH = "/data/demo-0/leader-epoch-checkpoint";

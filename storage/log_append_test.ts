@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { BatchView } from "../protocol/records/batch.ts";
 import { buildBatch } from "../protocol/records/builder.ts";

@@ -1,5 +1,5 @@
 /** Appending batches to a log: as the partition's leader, which checks them, or as they are. */
-import { isOutOfDescriptors } from "../lib/files.ts";
+import { isOutOfDescriptors } from "../lib/fs/files.ts";
 import { BatchView, NO_TIMESTAMP } from "../protocol/records/batch.ts";
 import { requireFitsSegment, requireSize, requireSound } from "./batch_checks.ts";
 import { KEYLESS } from "./encryption/batch_cipher.ts";

@@ -1,7 +1,7 @@
 /** Closing the logs of a directory in order, thousands of them within seconds. */
-import type { FileSystem } from "../lib/files.ts";
-import type { LogOutput } from "../lib/log_output.ts";
-import type { Pacer, Steps } from "../lib/pacer.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
+import type { Pacer, Steps } from "../lib/async/pacer.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogDirectory } from "./log_directory.ts";
 

@@ -1,6 +1,10 @@
 /** Closing many logs in order: everything on the device, in a folder that is said to be clean. */
-import { assertEquals, assertGreater, assertLess } from "../lib/assert.ts";
-import { type DiskOperation, FileSystemError, type MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals, assertGreater, assertLess } from "../lib/testing/assert.ts";
+import {
+  type DiskOperation,
+  FileSystemError,
+  type MemoryFiles,
+} from "../lib/testing/memory_files.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { DEFAULT_LOG_CONFIG } from "./log_config.ts";
 import { textBatch } from "./testing/batches.ts";

@@ -2,7 +2,7 @@
  * Every topic config that acts on a log is altered while the log is written: the effect is there from
  * the next append, segment, look or pass on.
  */
-import { assert, assertEquals, assertNotEquals } from "../lib/assert.ts";
+import { assert, assertEquals, assertNotEquals } from "../lib/testing/assert.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
 import { TopicConfig } from "../config/topic/topic_config.ts";
 import { TOPIC_CONFIGS, type TopicConfigName } from "../config/topic/topic_configs.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
 import { TopicConfig } from "../config/topic/topic_config.ts";
 import { TOPIC_SYNONYMS, type TopicConfigName } from "../config/topic/topic_configs.ts";

@@ -1,8 +1,8 @@
 /**
  * One of the folders in `log.dirs`: locked while it is in use, with its own id and its checkpoints.
  */
-import { type DiskSpace, type FileSystem, joinPath, parentPath } from "../lib/files.ts";
-import type { FileLock } from "../lib/file_lock.ts";
+import { type DiskSpace, type FileSystem, joinPath, parentPath } from "../lib/fs/files.ts";
+import type { FileLock } from "../lib/fs/file_lock.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { replaceFile } from "./checkpoint_file.ts";
 import {

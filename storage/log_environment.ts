@@ -1,5 +1,5 @@
 /** What a log is opened with and lives in, and what it answers to an append. */
-import type { ConcurrencyLimit } from "../lib/concurrency_limit.ts";
+import type { ConcurrencyLimit } from "../lib/async/concurrency_limit.ts";
 import type { LeaderEpochs } from "./leader_epochs.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogSegments, SegmentEnvironment } from "./log_segments.ts";

@@ -3,9 +3,9 @@
  * device what has to be there before it is acknowledged (`flush.messages`) or has waited long enough
  * (`flush.ms`). Whoever waits for it is told.
  */
-import type { Clock } from "../lib/clock.ts";
-import type { LogOutput } from "../lib/log_output.ts";
-import { RareWarning } from "../lib/rare_warning.ts";
+import type { Clock } from "../lib/async/clock.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
+import { RareWarning } from "../lib/logging/rate_limited_warning.ts";
 import type { PartitionLog } from "./log.ts";
 
 /** After how long a log is tried again that could not be written, in milliseconds. */

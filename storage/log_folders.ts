@@ -2,7 +2,7 @@
  * The folders of partitions in a node's log directories, as a start finds them, before any log is
  * opened. A directory whose disk fails meanwhile has none.
  */
-import { type FileSystem, joinPath } from "../lib/files.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import type { Random } from "../lib/random.ts";
 import {
   isPartitionMetadataTorn,

@@ -2,7 +2,7 @@
  * Whether a log can be used: what fails on its disk takes it offline, damaged records do not, nor does a
  * lack of descriptors, which says nothing about the disk and passes.
  */
-import { isOutOfDescriptors } from "../lib/files.ts";
+import { isOutOfDescriptors } from "../lib/fs/files.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { CorruptBatchError } from "../protocol/records/batch.ts";
 import { DecompressError } from "../protocol/records/compression/compression.ts";

@@ -5,8 +5,8 @@
  * segment and the newest producer snapshot say all. Where more has to be read, after an unclean stop or
  * for an index that is missing, opening comes to a `RecoveryJob`, and is repeated with its result.
  */
-import type { FileSystem } from "../lib/files.ts";
-import { joinPath } from "../lib/files.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
+import { joinPath } from "../lib/fs/files.ts";
 import { CorruptBatchError } from "../protocol/records/batch.ts";
 import { CorruptIndexError } from "./index_entries.ts";
 import { LeaderEpochs } from "./leader_epochs.ts";

@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertThrows } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { MalformedFileError } from "./files_format.ts";
 import { DamagedLogError } from "./recovery/damage.ts";
 import { batchOfSize, producerBatch, TEST_TIME_MS, textBatch } from "./testing/batches.ts";

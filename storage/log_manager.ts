@@ -1,12 +1,12 @@
 /**
  * All logs of a node: where they lie, opening and deleting them, periodic work, and closing in order.
  */
-import { afterSockets, type Clock } from "../lib/clock.ts";
+import { afterSockets, type Clock } from "../lib/async/clock.ts";
 import { type CleanerOptions, LogCleaner } from "./cleaner/log_cleaner.ts";
-import { type FileSystem, isDiskFailure, joinPath } from "../lib/files.ts";
-import { Listeners } from "../lib/listeners.ts";
-import type { LogOutput } from "../lib/log_output.ts";
-import { Pacer } from "../lib/pacer.ts";
+import { type FileSystem, isDiskFailure, joinPath } from "../lib/fs/files.ts";
+import { Listeners } from "../lib/async/listeners.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
+import { Pacer } from "../lib/async/pacer.ts";
 import type { Random } from "../lib/random.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { CheckpointedCuts } from "./checkpointed_cuts.ts";

@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertMatch, assertThrows } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { DEFAULT_LOG_CONFIG } from "./log_config.ts";
 import type { LogFolder } from "./log_folders.ts";

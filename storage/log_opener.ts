@@ -2,9 +2,9 @@
  * Opening the logs of a node's directories, from what their checkpoints say. At start those that need
  * it are recovered together before they are opened one by one.
  */
-import { afterSockets } from "../lib/clock.ts";
-import { joinPath } from "../lib/files.ts";
-import type { LogOutput } from "../lib/log_output.ts";
+import { afterSockets } from "../lib/async/clock.ts";
+import { joinPath } from "../lib/fs/files.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { OffsetsByPartition } from "./files_format.ts";
 import { PartitionLog } from "./log.ts";
 import type { LogEnvironment } from "./log_environment.ts";

@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertRejects, assertThrows } from "../lib/assert.ts";
-import { JobAbortedError } from "../lib/jobs.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
+import { JobAbortedError } from "../lib/async/jobs.ts";
 import { MalformedFileError } from "./files_format.ts";
 import { DEFAULT_LOG_CONFIG } from "./log_config.ts";
 import { InconsistentTopicIdError, type LogToOpen } from "./log_opener.ts";

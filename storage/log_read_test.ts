@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertNotEquals, assertThrows } from "../lib/assert.ts";
-import { inLaterTurn } from "../lib/clock.ts";
+import { assert, assertEquals, assertNotEquals, assertThrows } from "../lib/testing/assert.ts";
+import { inLaterTurn } from "../lib/async/clock.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { batchesOf } from "../protocol/records/read.ts";
 import { batchOfSize, textBatch } from "./testing/batches.ts";

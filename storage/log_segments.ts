@@ -1,8 +1,8 @@
 /**
  * The segments of one log, ascending: rolling, looking up, reading ranges, deleting old ones.
  */
-import type { Clock, Timer } from "../lib/clock.ts";
-import type { FileSystem } from "../lib/files.ts";
+import type { Clock, Timer } from "../lib/async/clock.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
 import type { Random } from "../lib/random.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import type { BatchView } from "../protocol/records/batch.ts";

@@ -7,10 +7,10 @@
  * `partition.metadata` is fsynced before any record counts as durable. So a log whose topic ID was lost
  * in a power failure holds only records that the same failure was allowed to lose.
  */
-import { pause } from "../lib/clock.ts";
-import type { ConcurrencyLimit } from "../lib/concurrency_limit.ts";
-import { OneAtATime } from "../lib/one_at_a_time.ts";
-import { isOutOfDescriptors, joinPath, parentPath } from "../lib/files.ts";
+import { pause } from "../lib/async/clock.ts";
+import type { ConcurrencyLimit } from "../lib/async/concurrency_limit.ts";
+import { OneAtATime } from "../lib/async/serial_queue.ts";
+import { isOutOfDescriptors, joinPath, parentPath } from "../lib/fs/files.ts";
 import { PARTITION_METADATA, writePartitionMetadata } from "./files_format.ts";
 import type { LogParts } from "./log_parts.ts";
 import type { Segment } from "./segment.ts";

@@ -1,5 +1,5 @@
 /** When what was appended has to be on the device: `flush.messages` and `flush.ms`. */
-import { assertEquals, assertGreater } from "../lib/assert.ts";
+import { assertEquals, assertGreater } from "../lib/testing/assert.ts";
 import { SeededRandom } from "../lib/random.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogConfig } from "./log_config.ts";

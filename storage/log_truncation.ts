@@ -8,9 +8,9 @@
  * After a power loss the log may be there again as it was before. What was appended since is gone then, so that
  * no record lies where another one is expected, as long as the history of epochs knows of none that came later.
  */
-import { pause } from "../lib/clock.ts";
-import { isOutOfDescriptors } from "../lib/files.ts";
-import { atOnce, type Steps } from "../lib/pacer.ts";
+import { pause } from "../lib/async/clock.ts";
+import { isOutOfDescriptors } from "../lib/fs/files.ts";
+import { atOnce, type Steps } from "../lib/async/pacer.ts";
 import type { LogHealth } from "./log_health.ts";
 import type { LogParts } from "./log_parts.ts";
 import { replayInSteps } from "./recovery/recover_producers.ts";

@@ -1,7 +1,7 @@
 /** Cutting a log at its end, as followers do. */
-import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
+import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { NO_TIMESTAMP } from "../protocol/records/batch.ts";
-import { FileSystemError } from "../lib/memory_files.ts";
+import { FileSystemError } from "../lib/testing/memory_files.ts";
 import { producerBatch, TEST_TIME_MS, textBatch } from "./testing/batches.ts";
 import { keyedBatch } from "./testing/cleaning.ts";
 import { settle } from "./testing/settle.ts";

@@ -1,8 +1,8 @@
 /**
  * `meta.properties`: which node and cluster a log directory belongs to, and its own id.
  */
-import { type FileSystem, joinPath } from "../lib/files.ts";
-import { formatProperties, parseProperties } from "../lib/properties.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
+import { formatProperties, parseProperties } from "../lib/text/properties.ts";
 import { MalformedFileError, wholeNumber } from "./files_format.ts";
 
 const FILE = "meta.properties";

@@ -1,5 +1,5 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { MalformedFileError } from "./files_format.ts";
 import { readMetaProperties, writeMetaProperties } from "./meta_properties.ts";
 

@@ -1,5 +1,5 @@
 /** Index files without the records that they index: harmless leftovers, or evidence of a lost segment. */
-import { type FileSystem, joinPath } from "../lib/files.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { MalformedFileError } from "./files_format.ts";
 import type { LogConfig } from "./log_config.ts";
 import { LOG_SUFFIX, segmentBaseOffsets, segmentPaths } from "./segment.ts";

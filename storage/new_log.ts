@@ -1,5 +1,5 @@
 /** Creates the files of a new log, with no fsync and without reading anything back. */
-import { joinPath } from "../lib/files.ts";
+import { joinPath } from "../lib/fs/files.ts";
 import { LEADER_EPOCH_CHECKPOINT, writePartitionMetadata } from "./files_format.ts";
 import { LeaderEpochs } from "./leader_epochs.ts";
 import { PartitionLog } from "./log.ts";

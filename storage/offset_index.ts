@@ -2,7 +2,7 @@
  * The sparse offset index of a segment (`.index`): pairs of int32, offset relative to the segment's
  * base and position in its log file, ascending.
  */
-import type { FileSystem } from "../lib/files.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
 import { type EntryKind, IndexEntries } from "./index_entries.ts";
 import { IndexPages } from "./index_pages.ts";
 

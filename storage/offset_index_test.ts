@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertThrows } from "../lib/assert.ts";
-import { fc } from "../lib/fast_check.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
+import { fc } from "../lib/testing/fast_check.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { CorruptIndexError, PAGE_ENTRIES } from "./index_entries.ts";
 import { IndexPages } from "./index_pages.ts";
 import { OffsetIndex } from "./offset_index.ts";

@@ -1,6 +1,6 @@
 /** What a log lives in that is opened alone, without a node. */
-import type { Clock } from "../lib/clock.ts";
-import type { FileSystem } from "../lib/files.ts";
+import type { Clock } from "../lib/async/clock.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
 import type { Random } from "../lib/random.ts";
 import type { LogEnvironment } from "./log_environment.ts";
 import { OpenFiles } from "./open_files.ts";

@@ -3,7 +3,7 @@
  * and the one that was not used for the longest time is closed for it. So a node has many more
  * partitions than the system lets it have open files.
  */
-import type { FileHandle, FileSystem } from "../lib/files.ts";
+import type { FileHandle, FileSystem } from "../lib/fs/files.ts";
 import { IndexPages } from "./index_pages.ts";
 import { sparingFiles } from "./sparing_files.ts";
 

@@ -1,5 +1,5 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { OpenFiles } from "./open_files.ts";
 import { textBatch } from "./testing/batches.ts";
 import { valuesIn } from "./testing/test_log.ts";

@@ -2,9 +2,9 @@
  * What is done for all logs of a node from time to time: checkpoints, retention, idle producers,
  * what has waited for `flush.ms`. Nothing of it touches a directory that is offline.
  */
-import { type Clock, every, type Timer } from "../lib/clock.ts";
-import type { LogOutput } from "../lib/log_output.ts";
-import type { Pacer, Steps } from "../lib/pacer.ts";
+import { type Clock, every, type Timer } from "../lib/async/clock.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
+import type { Pacer, Steps } from "../lib/async/pacer.ts";
 import type { CheckpointKind } from "./directory_checkpoints.ts";
 import type { PartitionLog } from "./log.ts";
 import { RetentionWork } from "./retention_work.ts";

@@ -1,5 +1,5 @@
 /** `preallocate`: segment files have their full length from the beginning, and zeros at the end. */
-import { assert, assertEquals, assertThrows } from "../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { DamagedLogError } from "./recovery/damage.ts";
 import { batchOfSize, TEST_TIME_MS } from "./testing/batches.ts";
 import { TestLog } from "./testing/test_log.ts";

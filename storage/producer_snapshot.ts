@@ -2,8 +2,8 @@
  * Producer-state snapshots (`OFFSET.snapshot`): what a log knows of its producers at an offset, in
  * Kafka's format, version 1: int16 version, uint32 CRC-32C of what follows it, then the entries.
  */
-import { type FileSystem } from "../lib/files.ts";
-import { crc32c } from "../lib/crc32c.ts";
+import { type FileSystem } from "../lib/fs/files.ts";
+import { crc32c } from "../lib/crypto/crc32c.ts";
 import { Reader } from "../protocol/codec/reader.ts";
 import { Writer } from "../protocol/codec/writer.ts";
 import { MalformedFileError } from "./files_format.ts";

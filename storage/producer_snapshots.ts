@@ -2,7 +2,7 @@
  * The producer snapshots in a log's folder, one where each segment begins and one at the log's end: from
  * the newest on, the log itself tells what has come since.
  */
-import { type FileSystem, joinPath } from "../lib/files.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { MalformedFileError } from "./files_format.ts";
 import {
   type ProducerSnapshotEntry,

@@ -3,8 +3,8 @@
  * sequence number, and open transactions. From it duplicates are answered with their first offset,
  * gaps in the sequence and stale epochs are refused.
  */
-import type { FileSystem } from "../lib/files.ts";
-import { LazyMap } from "../lib/lazy_map.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
+import { LazyMap } from "../lib/collections/lazy_map.ts";
 import type { BatchView } from "../protocol/records/batch.ts";
 import { endTxnMarkerOf } from "../protocol/records/end_txn_marker.ts";
 import { ProducerJournal } from "./producer_journal.ts";

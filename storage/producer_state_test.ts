@@ -1,5 +1,5 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { controlRecordKey, ControlType } from "../protocol/control_records/mod.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { BatchView } from "../protocol/records/batch.ts";

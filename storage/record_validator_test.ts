@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { BATCH_HEADER_BYTES, BatchView } from "../protocol/records/batch.ts";
 import { type BatchOptions, buildBatch, type RecordInput } from "../protocol/records/builder.ts";

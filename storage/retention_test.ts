@@ -1,4 +1,4 @@
-import { assertEquals, assertGreater, assertLess } from "../lib/assert.ts";
+import { assertEquals, assertGreater, assertLess } from "../lib/testing/assert.ts";
 import {
   type Expired,
   expiredSegments,
@@ -6,7 +6,7 @@ import {
   type RetentionBounds,
   type RetentionReason,
 } from "./retention.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { batchOfSize, TEST_TIME_MS } from "./testing/batches.ts";
 import { INITIAL_DELAY_MS, RETENTION_CHECK_MS, TestManager } from "./testing/test_manager.ts";
 import { TestLog } from "./testing/test_log.ts";

@@ -2,9 +2,9 @@
  * Deletes what the logs of a node no longer keep, bit by bit: a log may have thousands of old segments,
  * and a node thousands of logs, while clients wait for the event loop.
  */
-import type { Clock } from "../lib/clock.ts";
-import type { LogOutput } from "../lib/log_output.ts";
-import { STEP_MS_MAX } from "../lib/pacer.ts";
+import type { Clock } from "../lib/async/clock.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
+import { STEP_MS_MAX } from "../lib/async/pacer.ts";
 import type { PartitionLog } from "./log.ts";
 import type { Expired, RetentionReason } from "./retention.ts";
 

@@ -5,8 +5,8 @@
  * `size` counts what was appended, `writtenSize` what is on file; between them lies what the next
  * `flush` writes. Reads see everything that was appended.
  */
-import type { FileHandle, FileSystem } from "../lib/files.ts";
-import { joinPath } from "../lib/files.ts";
+import type { FileHandle, FileSystem } from "../lib/fs/files.ts";
+import { joinPath } from "../lib/fs/files.ts";
 import type { BatchView } from "../protocol/records/batch.ts";
 import type { SendFile } from "../protocol/schema/schema.ts";
 import { type FirstBatch, firstBatchOf, NO_BATCH, readFirstBatch } from "./first_batch.ts";

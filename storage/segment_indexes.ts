@@ -6,7 +6,7 @@
  * index leads readers astray, a wrong time index hides records from those who ask by time. (Kafka
  * checks nothing but that the files are there.)
  */
-import type { FileSystem } from "../lib/files.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
 import type { BatchView } from "../protocol/records/batch.ts";
 import { CorruptIndexError } from "./index_entries.ts";
 import type { OpenFiles } from "./open_files.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { batchOfSize, producerBatch, TEST_TIME_MS } from "./testing/batches.ts";
 import { TestLog } from "./testing/test_log.ts";
 

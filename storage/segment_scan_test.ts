@@ -1,5 +1,5 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { BatchView, CorruptBatchError } from "../protocol/records/batch.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
 import { Segment } from "./segment.ts";

@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertRejects, assertThrows } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { BatchView } from "../protocol/records/batch.ts";
 import { offsetFileName, Segment, type SegmentOptions } from "./segment.ts";

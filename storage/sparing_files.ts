@@ -5,7 +5,7 @@
  * A process with as many open files and connections as it may have says nothing about the disk: that
  * no directory goes offline for it is where Takhin differs from Kafka on purpose.
  */
-import { type FileSystem, isOutOfDescriptors } from "../lib/files.ts";
+import { type FileSystem, isOutOfDescriptors } from "../lib/fs/files.ts";
 
 /**
  * The same files; where one cannot be opened for lack of descriptors, `giveBack` is called and it is

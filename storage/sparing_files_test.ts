@@ -1,5 +1,5 @@
-import { assertEquals, assertRejects, assertThrows } from "../lib/assert.ts";
-import { FileSystemError, MemoryFiles } from "../lib/memory_files.ts";
+import { assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
+import { FileSystemError, MemoryFiles } from "../lib/testing/memory_files.ts";
 import { OpenFiles } from "./open_files.ts";
 
 const PATHS = ["/data/a", "/data/b", "/data/c"];

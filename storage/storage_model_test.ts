@@ -5,8 +5,8 @@
  *
  * STORAGE_MODEL_RUNS and STORAGE_MODEL_SEED make it try more, and other things.
  */
-import { assert, assertEquals } from "../lib/assert.ts";
-import { fc } from "../lib/fast_check.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { fc } from "../lib/testing/fast_check.ts";
 import { CLEANING_FAULTS } from "./testing/model/cleaning_faults.ts";
 import { LOG_FAULTS } from "./testing/model/log_faults.ts";
 import { type Counts, type Fault, ModelledNode } from "./testing/model/modelled_node.ts";

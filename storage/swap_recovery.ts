@@ -6,7 +6,7 @@
  * ending once those that they replace are `.deleted`. So `.cleaned` files are worth nothing, and
  * `.swap` files count more than what lies under their offsets.
  */
-import { type FileSystem, joinPath } from "../lib/files.ts";
+import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { CLEANED_SUFFIX, DELETED_SUFFIX, LOG_SUFFIX, SWAP_SUFFIX } from "./segment.ts";
 
 const TEMPORARY_SUFFIXES = [DELETED_SUFFIX, CLEANED_SUFFIX, ".tmp"];

@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../lib/assert.ts";
-import { MemoryFiles } from "../lib/memory_files.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { cleanLog } from "./cleaner/clean_log.ts";
 import { completeSwaps } from "./swap_recovery.ts";
 import { TEST_TIME_MS } from "./testing/batches.ts";

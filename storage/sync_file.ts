@@ -1,4 +1,4 @@
-import type { FileSystem } from "../lib/files.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
 
 /** Fsyncs a file off the event loop, if it exists. */
 export async function syncFile(files: FileSystem, path: string): Promise<void> {

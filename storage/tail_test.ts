@@ -1,4 +1,9 @@
-import { assert, assertEquals, assertLessOrEqual, assertStrictEquals } from "../lib/assert.ts";
+import {
+  assert,
+  assertEquals,
+  assertLessOrEqual,
+  assertStrictEquals,
+} from "../lib/testing/assert.ts";
 import { TailCache, type TailChunk } from "./tail.ts";
 
 const KIB = 1024;

@@ -2,7 +2,7 @@
  * The sparse time index of a segment (`.timeindex`): pairs of int64 timestamp and int32 relative
  * offset, both ascending. An entry says: up to this offset no timestamp is larger.
  */
-import type { FileSystem } from "../lib/files.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
 import { getInt64, setInt64 } from "../protocol/records/batch.ts";
 import { type EntryKind, IndexEntries } from "./index_entries.ts";
 import { IndexPages } from "./index_pages.ts";

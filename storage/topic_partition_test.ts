@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch } from "../lib/assert.ts";
+import { assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { SeededRandom } from "../lib/random.ts";
 import {
   asideDirectoryName,

@@ -2,7 +2,7 @@
  * The aborted transactions of a segment (`.txnindex`, KIP-98), in the order of their markers. A
  * segment without any has no such file.
  */
-import type { FileSystem } from "../lib/files.ts";
+import type { FileSystem } from "../lib/fs/files.ts";
 import { getInt64, setInt64 } from "../protocol/records/batch.ts";
 import { MalformedFileError } from "./files_format.ts";
 import { CorruptIndexError, type EntryKind, IndexEntries } from "./index_entries.ts";

@@ -5,7 +5,7 @@
  * A guard stands for one such question. It is good until something is written for the producer, so
  * that an answer that comes after the transaction was aborted lets nothing in.
  */
-import { LazyMap } from "../lib/lazy_map.ts";
+import { LazyMap } from "../lib/collections/lazy_map.ts";
 import type { ProducedBy } from "./producer_checks.ts";
 
 /** Stands for one question to the coordinator; compared by identity. */

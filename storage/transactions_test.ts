@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { producerBatch } from "./testing/batches.ts";
 import { TestLog } from "./testing/test_log.ts";

@@ -1,6 +1,6 @@
 import { TestBroker } from "../broker/testing/test_broker.ts";
 import { CONSOLE } from "../services/console/mount.ts";
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { PROXY } from "../services/proxy/mount.ts";
 import { REGISTRY } from "../services/registry/mount.ts";
 

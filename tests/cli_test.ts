@@ -1,5 +1,5 @@
 /** The commands that work on a running cluster or its files, each a process of its own. */
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../lib/testing/assert.ts";
 import { NodeProcess } from "./support/node_process.ts";
 import { type ProgramResult, runProgram } from "./support/program.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";

@@ -2,7 +2,7 @@
  * `kill -9` under load: whatever was acknowledged is there once and in order. `deno task compat crash`
  * kills more often.
  */
-import { assert } from "../lib/assert.ts";
+import { assert } from "../lib/testing/assert.ts";
 import { killUnderLoad } from "./support/kill_rounds.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";
 

@@ -6,7 +6,7 @@
  */
 import type { ClusterClient } from "../client/cluster.ts";
 import { listOffset } from "../client/reader.ts";
-import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";

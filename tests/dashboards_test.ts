@@ -1,6 +1,6 @@
 /** What dashboards and alerts ask for must be there, by these names. */
-import { assert, assertEquals } from "../lib/assert.ts";
-import { parseYaml } from "../lib/yaml.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { parseYaml } from "../lib/text/yaml.ts";
 import { Scraped } from "../broker/testing/scraped.ts";
 import { batchOf, fetchPartitions, produceBatch } from "../broker/testing/records.ts";
 import { createTopic, TestBroker } from "../broker/testing/test_broker.ts";

@@ -1,6 +1,6 @@
 /** Topics that are encrypted at rest, on several nodes. */
 import { type Admin, Kafka, logLevel } from "kafkajs";
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { startCluster } from "../mod.ts";
 import { pause } from "./support/pause.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";

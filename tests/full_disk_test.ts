@@ -1,6 +1,6 @@
 /** A node on several disks of which one fills up, as its users see it. */
 import { requireNoError } from "../client/cluster.ts";
-import { assert, assertEquals, assertGreater, assertMatch } from "../lib/assert.ts";
+import { assert, assertEquals, assertGreater, assertMatch } from "../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../protocol/errors.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
 import { DescribeLogDirs } from "../protocol/messages/35_describe_log_dirs.ts";

@@ -3,8 +3,8 @@
  * are told of and that is handled has a request and a response among the golden data.
  */
 import { advertisedApis, API_TABLE } from "../broker/dispatch/api_table.ts";
-import { assert, assertEquals } from "../lib/assert.ts";
-import { readTestText } from "../lib/testdata.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { readTestText } from "../lib/testing/testdata.ts";
 import type { GoldenCase } from "../protocol/golden.ts";
 import { APIS } from "../protocol/messages/mod.ts";
 import { parseVersions } from "../protocol/schema/versions.ts";

@@ -2,8 +2,8 @@ import { ClusterClient } from "../client/cluster.ts";
 import { type Assigned, GroupMember, SubscriptionError } from "../client/group_member.ts";
 import { Producer } from "../client/producer.ts";
 import { createTopic, TestBroker } from "../broker/testing/test_broker.ts";
-import { assert, assertEquals, assertRejects, assertThrows } from "../lib/assert.ts";
-import { compilePattern } from "../lib/re2.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
+import { compilePattern } from "../lib/text/re2.ts";
 import { KafkaError } from "../protocol/errors.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);

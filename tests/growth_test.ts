@@ -1,7 +1,7 @@
 /** Runs the steps of "From one node to three" in docs/cluster.md. */
 import { batchOf } from "../broker/testing/records.ts";
 import { type ClusterClient, requireNoError } from "../client/cluster.ts";
-import { assert, assertEquals, assertStringIncludes } from "../lib/assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../lib/testing/assert.ts";
 import { errorName } from "../protocol/errors.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
 import { FindCoordinator } from "../protocol/messages/10_find_coordinator.ts";

@@ -6,7 +6,7 @@ import { WireClient } from "../broker/testing/wire_client.ts";
 import type { ClusterClient } from "../client/cluster.ts";
 import { Producer } from "../client/producer.ts";
 import { fetchRecords } from "../client/reader.ts";
-import { assertEquals, assertLess, assertMatch } from "../lib/assert.ts";
+import { assertEquals, assertLess, assertMatch } from "../lib/testing/assert.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";

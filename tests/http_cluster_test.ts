@@ -8,7 +8,7 @@ import { commitOffsets } from "../client/group_offsets.ts";
 import { fetchRecords } from "../client/reader.ts";
 import type { Cluster as Overview } from "../services/console/api/cluster.ts";
 import { LiveClient } from "../services/console/live/testing/live_client.ts";
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { type Cluster, startCluster } from "../mod.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";

@@ -1,7 +1,7 @@
 import { createTopic, TestBroker } from "../broker/testing/test_broker.ts";
-import { assert, assertEquals, assertRejects } from "../lib/assert.ts";
-import { ManualClock, systemClock } from "../lib/clock.ts";
-import { fc } from "../lib/fast_check.ts";
+import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
+import { ManualClock, systemClock } from "../lib/async/clock.ts";
+import { fc } from "../lib/testing/fast_check.ts";
 import { ErrorCode, type ErrorName, KafkaError } from "../protocol/errors.ts";
 import type { Produce } from "../protocol/messages/00_produce.ts";
 import type { Decoded } from "../protocol/schema/schema.ts";

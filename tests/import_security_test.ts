@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { CreateAcls } from "../protocol/messages/30_create_acls.ts";
 import { AclOperation } from "../security/acl.ts";
 import { apiKeyConfig } from "../config/api_keys.ts";

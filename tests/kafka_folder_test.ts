@@ -6,7 +6,7 @@ import type { ClusterClient } from "../client/cluster.ts";
 import { commitOffsets, committedOffsets } from "../client/group_offsets.ts";
 import { describeGroup } from "../client/groups.ts";
 import { Producer } from "../client/producer.ts";
-import { assertEquals, assertRejects } from "../lib/assert.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { DescribeConfigs } from "../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../protocol/messages/44_incremental_alter_configs.ts";

@@ -1,6 +1,6 @@
 /** KafkaJS's balanced consumers against the program: shared work, leaving, commits, restarts. */
 import { type Consumer, type Kafka, Partitioners } from "kafkajs";
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { kafkaJs } from "./support/kafkajs.ts";
 import { NodeProcess } from "./support/node_process.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";

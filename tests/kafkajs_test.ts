@@ -6,7 +6,7 @@ import {
   Partitioners,
   type ProducerConfig,
 } from "kafkajs";
-import { assertEquals, assertRejects } from "../lib/assert.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { kafkaJs, kafkaJsRead } from "./support/kafkajs.ts";
 import { NodeProcess } from "./support/node_process.ts";
 import { readPartition, type ReadRecord } from "./support/records.ts";

@@ -1,7 +1,7 @@
 /** What a node takes from one client: sizes of requests and batches, connections, requests at once. */
 import { WireClient } from "../broker/testing/wire_client.ts";
 import type { ClusterClient } from "../client/cluster.ts";
-import { assert, assertEquals, assertMatch } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";

@@ -3,7 +3,7 @@
  * came to, and the controller's listener serves what is the controller's.
  */
 import { WireClient } from "../broker/testing/wire_client.ts";
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { NodeProcess } from "./support/node_process.ts";
 import { startProgram } from "./support/program.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";

@@ -2,7 +2,7 @@
  * The metadata of a node that is killed again and again while it takes snapshots and deletes the log
  * before them; and what an operator is told where that log is damaged.
  */
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../lib/testing/assert.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../protocol/messages/20_delete_topics.ts";
 import { NodeProcess } from "./support/node_process.ts";

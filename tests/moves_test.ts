@@ -7,7 +7,7 @@ import type { ClusterClient } from "../client/cluster.ts";
 import { requireNoError } from "../client/cluster.ts";
 import { ClientConnection, ConnectionError } from "../peers/connection.ts";
 import { EARLIEST, LATEST, listOffset } from "../client/reader.ts";
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";

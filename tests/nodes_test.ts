@@ -1,6 +1,6 @@
 /** `start --nodes 3`: a cluster of ordinary processes from one command. */
 import { ClusterClient } from "../client/cluster.ts";
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { systemRandom } from "../lib/random.ts";
 import { ReservedPorts } from "../server/local_cluster/free_ports.ts";
 import { type LogLine, type NodeOptions, NodeProcess } from "./support/node_process.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { NodeProcess } from "./support/node_process.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";
 

@@ -1,5 +1,5 @@
 /** What users of a runtime that is too old are told, before anything that it cannot load. */
-import { assertEquals, assertMatch } from "../lib/assert.ts";
+import { assertEquals, assertMatch } from "../lib/testing/assert.ts";
 
 /** Says that the runtime is an old one, then imports a module, then runs something. */
 async function runOnOldRuntime(module: "main.ts" | "mod.ts", then = "") {

@@ -3,7 +3,7 @@ import { committedOffsets } from "../client/group_offsets.ts";
 import type { LiveRecords } from "../services/console/api/live.ts";
 import type { Records } from "../services/console/api/records.ts";
 import { LiveClient } from "../services/console/live/testing/live_client.ts";
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import {
   COMMITTED,
   OutageCluster,

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 
 const ROOT = new URL("../", import.meta.url);
 
@@ -25,5 +25,5 @@ Deno.test("only the wrappers that verify certificates use the runtime's TLS clie
     const text = Deno.readTextFileSync(new URL(path, ROOT));
     return RUNTIME_CLIENTS.some((pattern) => pattern.test(text));
   });
-  assertEquals(users.sort(), ["lib/http_client.ts", "lib/runtime_tls_client.ts"]);
+  assertEquals(users.sort(), ["lib/net/http_client.ts", "lib/tls/runtime_tls_client.ts"]);
 });

@@ -1,7 +1,7 @@
 /** The metadata log of three real nodes, whose leaders are killed while decisions are taken. */
 import type { ClusterClient } from "../client/cluster.ts";
-import { assert, assertEquals } from "../lib/assert.ts";
-import { systemFiles } from "../lib/files.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { systemFiles } from "../lib/fs/files.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
 import { DescribeQuorum } from "../protocol/messages/55_describe_quorum.ts";

@@ -4,9 +4,9 @@
  */
 import { COMMANDS } from "../cli/mod.ts";
 import { committedOffsets } from "../client/group_offsets.ts";
-import { assert, assertEquals } from "../lib/assert.ts";
-import { readArguments } from "../lib/args.ts";
-import { readTestText } from "../lib/testdata.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { readArguments } from "../lib/text/args.ts";
+import { readTestText } from "../lib/testing/testdata.ts";
 import { compareAll, readExpected, startOn, unpackArchive } from "./support/data_folder.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";
 import * as exported from "../mod.ts";

@@ -1,7 +1,7 @@
 /** SIGHUP: a node takes over keys and logins whose files have changed, and goes on. */
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { systemRandom } from "../lib/random.ts";
-import { readTestText } from "../lib/testdata.ts";
+import { readTestText } from "../lib/testing/testdata.ts";
 import { logInAt } from "../security/sasl/client_login.ts";
 import { WireClient } from "../broker/testing/wire_client.ts";
 import { NodeProcess } from "./support/node_process.ts";

@@ -1,7 +1,7 @@
 /** What clients notice of long work in the program as users start it: others are answered meanwhile. */
 import type { ClusterClient } from "../client/cluster.ts";
 import { requireNoError } from "../client/cluster.ts";
-import { assert } from "../lib/assert.ts";
+import { assert } from "../lib/testing/assert.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
 import { DescribeLogDirs } from "../protocol/messages/35_describe_log_dirs.ts";
 import { AnswerProbe } from "./support/answer_probe.ts";

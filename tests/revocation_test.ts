@@ -14,7 +14,7 @@ import {
   RecordService,
 } from "../services/console/grpc/generated/takhin/console/v1/console_pb.ts";
 import { OPERATIONS } from "../services/console/http/routes/mod.ts";
-import { assertEquals, assertRejects } from "../lib/assert.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { altNames, basicConstraints, certificate } from "../lib/testing/certificates.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
 import { CreateAcls } from "../protocol/messages/30_create_acls.ts";

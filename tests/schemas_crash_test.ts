@@ -1,5 +1,5 @@
 /** `kill -9` while schemas are registered: what was answered is there, and no id stands for two schemas. */
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { NodeProcess } from "./support/node_process.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";

@@ -1,5 +1,5 @@
 /** Runs the commands of docs/security.md. */
-import { assert, assertEquals, assertStringIncludes } from "../lib/assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../lib/testing/assert.ts";
 import { guideBlocks, GuideReader } from "./support/security_guide.ts";
 
 const ONE_NODE = "Secure one node";

@@ -1,6 +1,6 @@
 /** `startCluster`, as programs use it to test what the loss of a node does to them. */
 import { Kafka, logLevel } from "kafkajs";
-import { assertEquals, assertRejects } from "../lib/assert.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { startCluster } from "../mod.ts";
 
 Deno.test("a program writes on while each node of its cluster is killed and comes back", async () => {

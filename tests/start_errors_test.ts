@@ -2,7 +2,7 @@
  * Starting and stopping as an operator meets it: whatever keeps a node from starting is one line on
  * standard error that names the key and the remedy, with exit code 2; a stop is in order.
  */
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "../lib/assert.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../lib/testing/assert.ts";
 import { NodeProcess } from "./support/node_process.ts";
 import { type ProgramOptions, runProgram } from "./support/program.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";

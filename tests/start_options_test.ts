@@ -1,5 +1,5 @@
 /** The options of `start` that stand for keys, and those that say how long it runs. */
-import { assertEquals, assertStringIncludes } from "../lib/assert.ts";
+import { assertEquals, assertStringIncludes } from "../lib/testing/assert.ts";
 import { runProgram, startProgram } from "./support/program.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";
 

@@ -5,7 +5,7 @@
  */
 import { createGzip } from "node:zlib";
 import { Readable } from "node:stream";
-import { ArgumentError, readArguments } from "../lib/args.ts";
+import { ArgumentError, readArguments } from "../lib/text/args.ts";
 import project from "../deno.json" with { type: "json" };
 import { stage, start } from "./staging.ts";
 import { findTarget } from "./targets.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { addCounts, junitCounts, junitFailures, lineCoverage } from "./ci_summary.ts";
 
 Deno.test("line coverage is summed over all files", () => {

@@ -7,7 +7,7 @@ import { Buffer } from "node:buffer";
 import { statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import project from "../deno.json" with { type: "json" };
-import { ArgumentError, readArguments } from "../lib/args.ts";
+import { ArgumentError, readArguments } from "../lib/text/args.ts";
 import { NATIVE_PACKAGES } from "../npm/contents.js";
 import { type Payload, readPayload } from "./executable_payload.ts";
 import { stage } from "./staging.ts";

@@ -1,5 +1,5 @@
 /** Invalid input to `deno task compile`. The `executable` part of `compat` tests its output. */
-import { assertEquals, assertStringIncludes, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertStringIncludes, assertThrows } from "../lib/testing/assert.ts";
 import { readPayload } from "./executable_payload.ts";
 import { ROOT } from "./staging.ts";
 import { TARGETS } from "./targets.ts";

@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../lib/assert.ts";
-import { parseYaml } from "../lib/yaml.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { parseYaml } from "../lib/text/yaml.ts";
 import { BROKER_CONFIGS, type BrokerConfigName } from "../config/broker/mod.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../config/broker_config.ts";
 import { nodeSettings } from "../config/node_settings.ts";

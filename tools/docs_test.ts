@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { GENERATED, withGenerated } from "./docs.ts";
 
 for (const [path, text] of GENERATED) {

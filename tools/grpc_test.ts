@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { generate } from "./grpc.ts";
 
 async function filesBelow(folder: string, prefix = ""): Promise<[string, string][]> {

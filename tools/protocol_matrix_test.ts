@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../lib/assert.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { APIS } from "../protocol/messages/mod.ts";
 import { apiEntry } from "../broker/dispatch/api_table.ts";
 import { protocolMatrix } from "./protocol_matrix.ts";

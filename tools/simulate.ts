@@ -2,7 +2,7 @@
  * `deno task simulate`: many histories of whole clusters, on all processors. What goes wrong is told with its
  * seed, by which `broker/cluster_simulation_test.ts` does it again.
  */
-import { ArgumentError, readArguments } from "../lib/args.ts";
+import { ArgumentError, readArguments } from "../lib/text/args.ts";
 import { SCENARIO_NAMES } from "../broker/testing/cluster_simulation/simulation.ts";
 import type { HistoryDone, HistoryWanted } from "../broker/testing/cluster_simulation/worker.ts";
 

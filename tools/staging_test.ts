@@ -1,4 +1,4 @@
-import { assertEquals, assertRejects } from "../lib/assert.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import packageJson from "../package.json" with { type: "json" };
 import { install } from "./staging.ts";
 

@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../lib/assert.ts";
+import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { findTarget, requireBinaryFor, targetOfBinary, TARGETS } from "./targets.ts";
 
 const HEADERS = {

@@ -4,7 +4,7 @@
  *
  * Usage: torn_profiles.ts FOLDER
  */
-import { joinPath } from "../lib/files.ts";
+import { joinPath } from "../lib/fs/files.ts";
 
 /** How a whole profile ends: everything else in it is indented. */
 const END = new TextEncoder().encode("\n}");

@@ -1,5 +1,5 @@
-import { assertEquals } from "../lib/assert.ts";
-import { joinPath } from "../lib/files.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
+import { joinPath } from "../lib/fs/files.ts";
 import { removeTorn } from "./torn_profiles.ts";
 
 Deno.test("torn profiles: what a killed program left of one is removed, whole ones stay", async () => {

@@ -1,4 +1,4 @@
-import { assertEquals } from "../lib/assert.ts";
+import { assertEquals } from "../lib/testing/assert.ts";
 import { ASSETS, buildPage } from "./web.ts";
 
 Deno.test("the console's page in git is what its sources build", async () => {

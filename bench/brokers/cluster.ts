@@ -1,7 +1,7 @@
 /** Three brokers under test that are one cluster, each a process of its own on loopback. */
 import { Producer } from "../../client/producer.ts";
 import { requireNoError } from "../../client/cluster.ts";
-import { systemFiles } from "../../lib/files.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import { portOf } from "../../server/local_cluster/node_configs.ts";

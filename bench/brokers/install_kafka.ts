@@ -2,7 +2,7 @@
  * Where Kafka's jars come from: a folder that the user names, what `deno task compat` has installed,
  * or Maven with the same list of versions.
  */
-import { joinPath } from "../../lib/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import { run } from "../programs.ts";
 import { Kafka } from "./kafka.ts";
 import { PROJECT } from "./takhin.ts";

@@ -2,7 +2,7 @@
  * Apache Kafka from a folder with its jars: a broker that is controller too, with the
  * heap and the virtual machine's options of Kafka's own start scripts, and its tools.
  */
-import { joinPath } from "../../lib/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { ProgramError, run } from "../programs.ts";

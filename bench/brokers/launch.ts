@@ -1,5 +1,5 @@
 /** Starting a program in the background with its output in a file. */
-import { joinPath } from "../../lib/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 
 /**
  * The command for a program that writes to `output.log` of `folder`. The shell only redirects: it

@@ -1,5 +1,5 @@
 /** Takhin as a user starts it from a checkout: `deno run … main.ts start` with the task's permissions. */
-import { joinPath } from "../../lib/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import type { BrokerKind, Settings } from "./broker.ts";
 import { background } from "./launch.ts";
 

@@ -4,7 +4,7 @@
  * what it has measured since the last one, as JSON.
  */
 import { startBroker } from "../../server/start_broker.ts";
-import { makeLogOutput } from "../../lib/log_output.ts";
+import { makeLogOutput } from "../../lib/logging/log_output.ts";
 
 const TICK_MS = 1;
 const RESIDENT_EVERY_MS = 20;

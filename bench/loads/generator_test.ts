@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
 import { withBareServer } from "../brokers/bare.ts";
 import { endToEnd, flood, produceClosedLoop, withIdleConnections } from "./generator.ts";

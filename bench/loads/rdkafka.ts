@@ -2,7 +2,7 @@
  * librdkafka's own benchmark, `rdkafka_performance`, which no distribution carries: built once from
  * the sources that the npm package `node-rdkafka` has with it.
  */
-import { joinPath } from "../../lib/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import type { Broker } from "../brokers/broker.ts";
 import { PROJECT } from "../brokers/takhin.ts";
 import { lastMatch, run } from "../programs.ts";

@@ -1,5 +1,5 @@
 /** A transactional producer of Kafka's Java client (`TransactionalLoad.java`). */
-import { joinPath } from "../../lib/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import type { Broker } from "../brokers/broker.ts";
 import type { Kafka } from "../brokers/kafka.ts";
 import { PROJECT } from "../brokers/takhin.ts";

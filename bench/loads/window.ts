@@ -2,7 +2,7 @@
  * Consumers that read what was written last again and again: from a broker's memory, where it keeps that.
  * Kafka's Java client (`WindowConsumer.java`) and librdkafka (`window_consumer.c`).
  */
-import { joinPath } from "../../lib/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import type { Broker } from "../brokers/broker.ts";
 import type { Kafka } from "../brokers/kafka.ts";
 import { PROJECT } from "../brokers/takhin.ts";

@@ -1,5 +1,5 @@
 /** The log of a partition on a real disk: appending, reading from memory and from the file. */
-import { joinPath, systemFiles } from "../../lib/files.ts";
+import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import type { PartitionLog } from "../../storage/log.ts";
 import { TAIL_BYTES_MAX } from "../../storage/log_manager.ts";
 import { OffsetIndex } from "../../storage/offset_index.ts";

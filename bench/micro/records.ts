@@ -1,5 +1,5 @@
 /** What is done to the bytes of a batch: checksum, scan, validation, decompression. */
-import { crc32c, crc32cSliced } from "../../lib/crc32c.ts";
+import { crc32c, crc32cSliced } from "../../lib/crypto/crc32c.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { BatchBuilder } from "../../protocol/records/builder.ts";

@@ -1,6 +1,6 @@
 /** Recovering a log on a real disk, beside what its parts can do at most: reading, and the checksum. */
-import { crc32c } from "../../lib/crc32c.ts";
-import { joinPath, systemFiles } from "../../lib/files.ts";
+import { crc32c } from "../../lib/crypto/crc32c.ts";
+import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { DEFAULT_LOG_CONFIG } from "../../storage/log_config.ts";
 import { recoverLog } from "../../storage/recovery/recover_log.ts";

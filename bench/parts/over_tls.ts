@@ -1,6 +1,6 @@
 /** Brokers that serve TLS besides, each on a port of its own. */
-import { joinPath } from "../../lib/files.ts";
-import { testdataPath } from "../../lib/testdata.ts";
+import { joinPath } from "../../lib/fs/files.ts";
+import { testdataPath } from "../../lib/testing/testdata.ts";
 import { freePort, type Settings } from "../brokers/broker.ts";
 import type { PartContext } from "./part.ts";
 

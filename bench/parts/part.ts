@@ -1,5 +1,5 @@
 /** A part of the benchmark beside Kafka: what it gets, and rounds in which the brokers take turns. */
-import { joinPath } from "../../lib/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import type { Kafka } from "../brokers/kafka.ts";
 import { cpuSeconds } from "../brokers/process_use.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { growth } from "./soak.ts";
 
 Deno.test("soak: what grows at the beginning is no growth, what grows afterwards is", () => {

@@ -1,5 +1,5 @@
 /** The same records as in `produce` and `consume`, encrypted. */
-import { testdataPath } from "../../lib/testdata.ts";
+import { testdataPath } from "../../lib/testing/testdata.ts";
 import { useFreeMemory } from "../free_memory.ts";
 import { consumerPerformance, producerPerformance } from "../loads/performance_tools.ts";
 import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";

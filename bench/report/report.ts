@@ -2,8 +2,8 @@
  * What was measured last, kept in `bench/results.json`. `bench/RESULTS.md` and the plots are made of it,
  * so that an explanation (`bench/missed.yaml`) can be added without measuring again.
  */
-import { joinPath } from "../../lib/files.ts";
-import { parseYaml } from "../../lib/yaml.ts";
+import { joinPath } from "../../lib/fs/files.ts";
+import { parseYaml } from "../../lib/text/yaml.ts";
 import { PROJECT } from "../brokers/takhin.ts";
 import { KAFKA } from "../results.ts";
 import { linePlot } from "./line_plot.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch } from "../../lib/assert.ts";
+import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { atLeastOfKafka, KAFKA, Results, TAKHIN } from "../results.ts";
 import { HEADLINES, headlineTable } from "./headline.ts";
 import { readReport, render, withSection } from "./report.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { linearScale, logScale, shortNumber } from "./scale.ts";
 
 Deno.test("linear scale: from zero to a round value above all", () => {

@@ -1,5 +1,5 @@
 /** Three broker processes that can be stopped, killed and restarted, and the fencings that they log. */
-import { joinPath } from "../../lib/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import { type PlannedNode, planNodes } from "../brokers/cluster.ts";
 

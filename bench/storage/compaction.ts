@@ -1,6 +1,6 @@
 /** How fast a log is compacted, in a node that does nothing else, beside reading as many bytes. */
 import { ClusterClient } from "../../client/cluster.ts";
-import { joinPath, systemFiles } from "../../lib/files.ts";
+import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { BatchBuilder } from "../../protocol/records/builder.ts";
 import { produceBatch } from "../compaction/load.ts";
 import { beginCompaction, createTopic, MeasuredNode } from "../compaction/measured_node.ts";

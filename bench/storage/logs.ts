@@ -1,5 +1,5 @@
 /** Appending to a log and reading from it, beside the same bytes written to and read from a file. */
-import { joinPath, systemFiles } from "../../lib/files.ts";
+import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import type { PartitionLog } from "../../storage/log.ts";
 import { TAIL_BYTES_MAX } from "../../storage/log_manager.ts";
 import { TailCache } from "../../storage/tail.ts";

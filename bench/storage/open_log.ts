@@ -1,6 +1,6 @@
 /** A partition's log on the machine's disk, without a broker around it. */
-import { systemClock } from "../../lib/clock.ts";
-import { joinPath, systemFiles } from "../../lib/files.ts";
+import { systemClock } from "../../lib/async/clock.ts";
+import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import type { PartitionLog } from "../../storage/log.ts";
 import type { LogEnvironment } from "../../storage/log_environment.ts";

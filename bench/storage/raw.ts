@@ -1,5 +1,5 @@
 /** What disk and memory do at most, by the calls that a log makes and nothing else. */
-import { joinPath, systemFiles } from "../../lib/files.ts";
+import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { run } from "../programs.ts";
 
 /** A file that is made anew, and removed afterwards. */

@@ -2,7 +2,7 @@
  * How fast a log is recovered after `kill -9`: how much later the whole program serves the partition
  * than after a clean stop, when it need not look at the log. Beside reading as many bytes.
  */
-import { joinPath, systemFiles } from "../../lib/files.ts";
+import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import { produceBatch } from "../compaction/load.ts";
 import { makeBatch } from "../micro/records.ts";

@@ -2,9 +2,9 @@
  * Limits the audit events that any client can cause at will: authentication attempts, denials and requests
  * that change nothing. Otherwise a flood of them would rotate the recorded changes out of the audit files.
  */
-import type { Clock, Timer } from "../../lib/clock.ts";
-import { limitFields, loggedBytes, truncate } from "../../lib/log_limits.ts";
-import type { LogFields, LogOutput } from "../../lib/log_output.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
+import { limitFields, loggedBytes, truncate } from "../../lib/logging/log_limits.ts";
+import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
 
 interface Rate {
   readonly burstBytes: number;

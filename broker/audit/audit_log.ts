@@ -5,10 +5,10 @@
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import type { Clock } from "../../lib/clock.ts";
-import { errorCodeOf, type FileSystem } from "../../lib/files.ts";
-import { type LogFields, type LogOutput, makeLogOutput } from "../../lib/log_output.ts";
-import { RotatingFile } from "../../lib/rotating_file.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
+import { type LogFields, type LogOutput, makeLogOutput } from "../../lib/logging/log_output.ts";
+import { RotatingFile } from "../../lib/fs/rotating_file.ts";
 import { AuditDrops } from "../../server/audit/audit_drops.ts";
 import { AuditLimiter } from "./audit_limiter.ts";
 import { AuditTopic } from "../../server/audit/audit_topic.ts";

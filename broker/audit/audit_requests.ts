@@ -2,8 +2,8 @@
  * Audits requests. A change is recorded by the node that the client sent it to, even if another node decides
  * it (docs/adr/0020-audit-log.md).
  */
-import { truncate } from "../../lib/log_limits.ts";
-import type { Steps } from "../../lib/pacer.ts";
+import { truncate } from "../../lib/logging/log_limits.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { codeOf } from "../../protocol/errors.ts";
 import type { Fields } from "../../protocol/schema/schema.ts";
 import { principalText } from "../../security/principal.ts";

@@ -1,12 +1,12 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { Api } from "../../protocol/schema/schema.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { WriteTxnMarkers } from "../../protocol/messages/27_write_txn_markers.ts";
 import { nodeClientId } from "../lifecycle/node_client_id.ts";
-import { atOnce } from "../../lib/pacer.ts";
-import { FIELDS_BYTES_MAX, loggedBytes } from "../../lib/log_limits.ts";
+import { atOnce } from "../../lib/async/pacer.ts";
+import { FIELDS_BYTES_MAX, loggedBytes } from "../../lib/logging/log_limits.ts";
 import { API_TABLE } from "../dispatch/api_table.ts";
 import { SECURED, SecuredBroker } from "../testing/secured_broker.ts";
 import { createTopic, TestBroker } from "../testing/test_broker.ts";

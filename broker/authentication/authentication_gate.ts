@@ -3,7 +3,7 @@
  * is done, and to the handlers after it. What may come when is said in `security/login.ts`; here it gets
  * its form on the wire (KIP-43, KIP-152, KIP-368).
  */
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import { decode } from "../../protocol/codec/codec.ts";
 import { DecodeError, Reader } from "../../protocol/codec/reader.ts";
 import { isFlexible } from "../../protocol/codec/shape.ts";

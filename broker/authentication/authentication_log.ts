@@ -1,6 +1,6 @@
 /** Who has logged in, and who was refused and why: the latter is for the log alone. */
-import { truncate } from "../../lib/log_limits.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import { truncate } from "../../lib/logging/log_limits.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { principalText } from "../../security/principal.ts";
 import type { Client } from "../network/client.ts";
 

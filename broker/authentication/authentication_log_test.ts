@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { Client } from "../network/client.ts";
 import { LogRecorder } from "../testing/log_recorder.ts";
 import { LoginLog } from "./authentication_log.ts";

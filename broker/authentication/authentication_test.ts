@@ -1,4 +1,4 @@
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";

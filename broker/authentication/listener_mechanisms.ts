@@ -2,7 +2,7 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { HttpMechanisms } from "../../security/direct_logins.ts";
 import type { LoginMechanism } from "../../security/login.ts";
 import {

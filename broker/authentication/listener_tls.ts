@@ -1,10 +1,10 @@
 /** TLS of one listener: who the clients are by their certificates, and new keys without a restart. */
 import type { ListenerConfig } from "../../config/listener_config.ts";
-import type { Clock } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import type { Socket } from "../../lib/sockets.ts";
-import { TlsServer } from "../../lib/tls_server.ts";
-import { TlsError, type TlsSettings } from "../../lib/tls_settings.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { Socket } from "../../lib/net/sockets.ts";
+import { TlsServer } from "../../lib/tls/tls_server.ts";
+import { TlsError, type TlsSettings } from "../../lib/tls/tls_settings.ts";
 import { type NameMapper, nameMapper } from "../../security/certificate_names.ts";
 import { userNamed } from "../../security/principal.ts";
 import { concernsAbout, endOf } from "../../security/tls/concerns.ts";

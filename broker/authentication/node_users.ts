@@ -4,7 +4,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
-import type { FileSystem } from "../../lib/files.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
 import { jaasModule } from "../../security/sasl/jaas_modules.ts";
 import { hasLogins, peerListeners } from "../network/listeners.ts";
 

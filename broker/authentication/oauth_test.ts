@@ -1,6 +1,6 @@
 import { STRIMZI_LOGIN, STRIMZI_VALIDATOR } from "../../config/sasl_classes.ts";
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
-import { systemClock } from "../../lib/clock.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";
 import { LoginRefusedError } from "../../security/sasl/exchange.ts";

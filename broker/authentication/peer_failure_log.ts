@@ -1,8 +1,8 @@
 /** Logs why this node could not establish TLS with a peer, or authenticate to it. */
-import type { Clock } from "../../lib/clock.ts";
-import { hostPort } from "../../lib/ip_address.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import { RareWarning } from "../../lib/rare_warning.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { hostPort } from "../../lib/net/ip_address.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { SecurityFailure } from "../../security/secure_connect.ts";
 
 const MESSAGES: Readonly<Record<SecurityFailure["step"], string>> = {

@@ -4,7 +4,7 @@ import type { BrokerTextName } from "../../config/broker/mod.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
-import type { Connect } from "../../lib/sockets.ts";
+import type { Connect } from "../../lib/net/sockets.ts";
 import { readClientSecurity } from "../../security/client_security.ts";
 import {
   type ClientSecurity,

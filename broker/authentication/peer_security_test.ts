@@ -1,7 +1,7 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { assertEquals, assertMatch, assertRejects } from "../../lib/assert.ts";
-import { ManualClock } from "../../lib/clock.ts";
-import { systemFiles } from "../../lib/files.ts";
+import { assertEquals, assertMatch, assertRejects } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import {
   altNames,

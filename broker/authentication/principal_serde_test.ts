@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
 import { principalBytes, principalFrom } from "./principal_serde.ts";

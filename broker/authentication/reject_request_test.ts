@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";

@@ -1,9 +1,9 @@
 /** Closes Kafka connections whose SASL credential was revoked, or whose client certificate has expired (ADR 18). */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { type Clock, every, type Timer } from "../../lib/clock.ts";
-import { javaAddress } from "../../lib/ip_address.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import { javaAddress } from "../../lib/net/ip_address.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { AclOperation, CLUSTER_NAME, ResourceType } from "../../security/acl.ts";
 import type { Authorizer } from "../../security/authorizer.ts";
 import type { Session } from "../../security/login.ts";

@@ -1,9 +1,9 @@
 import { type BrokerImage, EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
-import { ManualClock } from "../../lib/clock.ts";
-import { systemFiles } from "../../lib/files.ts";
-import { silentLog } from "../../lib/log_output.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";

@@ -3,7 +3,7 @@ import { tokenHmac } from "../../cluster/controller/delegation_tokens.ts";
 import { scramKey } from "../../cluster/image/access.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import type { Random } from "../../lib/random.ts";
 import { parsePrincipal } from "../../security/principal.ts";
 import { LoginOrderError } from "../../security/sasl/exchange.ts";

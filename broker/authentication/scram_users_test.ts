@@ -1,8 +1,8 @@
 import { scramKey } from "../../cluster/image/access.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { assertEquals } from "../../lib/assert.ts";
-import { ManualClock } from "../../lib/clock.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { HashQueue } from "../../security/sasl/hash_queue.ts";
 import { makeScramCredential, SCRAM_SHA_256 } from "../../security/sasl/scram_keys.ts";

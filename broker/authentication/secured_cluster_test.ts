@@ -1,8 +1,8 @@
 import { ConfigError } from "../../config/parse.ts";
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
-import { pause, systemClock } from "../../lib/clock.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { pause, systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { readTestText } from "../../lib/testdata.ts";
+import { readTestText } from "../../lib/testing/testdata.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";

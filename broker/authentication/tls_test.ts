@@ -1,9 +1,9 @@
 import { connect as connectTcp } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { ConfigError } from "../../config/parse.ts";
-import { assert, assertEquals, assertRejects } from "../../lib/assert.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { readTestText, testdataPath } from "../../lib/testdata.ts";
+import { readTestText, testdataPath } from "../../lib/testing/testdata.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";

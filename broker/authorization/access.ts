@@ -1,6 +1,6 @@
 /** What the client of a request may do. */
 import { topicNameOf } from "../../cluster/image/metadata_image.ts";
-import { javaAddress } from "../../lib/ip_address.ts";
+import { javaAddress } from "../../lib/net/ip_address.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import {

@@ -1,7 +1,7 @@
 /** Rights on making and deleting topics, and on configs. */
 import { ConfigResourceType, topicNameOf } from "../../cluster/image/metadata_image.ts";
 import { apiKeyNameOf } from "../../config/api_keys.ts";
-import { duplicatesInSteps, filterInSteps, mapInSteps } from "../../lib/pacer.ts";
+import { duplicatesInSteps, filterInSteps, mapInSteps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, errorMessage } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";

@@ -2,9 +2,9 @@
  * Logs authorization failures in the terms of Kafka's authorizer, one line per request. Clients retry, so a
  * repeated line is logged once a minute, with a count.
  */
-import type { Clock, Timer } from "../../lib/clock.ts";
-import { truncate } from "../../lib/log_limits.ts";
-import type { LogFields, LogOutput } from "../../lib/log_output.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
+import { truncate } from "../../lib/logging/log_limits.ts";
+import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
 import { operationText, resourceTypeText } from "../../security/acl.ts";
 import type { Ruling } from "../../security/authorizer.ts";
 import { principalText } from "../../security/principal.ts";

@@ -1,5 +1,5 @@
 /** No API answers somebody without rights as it answers a super user. */
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { Api, Draft, Message } from "../../protocol/schema/schema.ts";

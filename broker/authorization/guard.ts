@@ -6,7 +6,7 @@
  * A guard never calls the handler. It returns a verdict, and does work that grows with the request or the
  * response in generators, which `guarded` runs with the pacer.
  */
-import { forEachInSteps, type Steps } from "../../lib/pacer.ts";
+import { forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { OperationName, ResourceTypeName } from "../../security/acl.ts";

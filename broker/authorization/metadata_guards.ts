@@ -1,5 +1,5 @@
 /** Rights on what there is: topics that the client may not describe do not exist for it. */
-import { filterInSteps, mapInSteps } from "../../lib/pacer.ts";
+import { filterInSteps, mapInSteps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Metadata, type MetadataRequest } from "../../protocol/messages/03_metadata.ts";

@@ -1,8 +1,8 @@
 /** A request has no effect before it is authorized. */
 import { Controller } from "../../cluster/controller/controller.ts";
 import { ReplicaManager } from "../../cluster/replica_manager.ts";
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { patchMethod } from "../../lib/patches.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { patchMethod } from "../../lib/testing/patches.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";

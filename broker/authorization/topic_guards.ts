@@ -1,5 +1,5 @@
 /** Rights on topics: who may write, look, make and delete. */
-import { duplicatesInSteps, type Steps } from "../../lib/pacer.ts";
+import { duplicatesInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode, errorMessage } from "../../protocol/errors.ts";
 import { Produce, type ProduceRequest } from "../../protocol/messages/00_produce.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";

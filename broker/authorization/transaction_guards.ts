@@ -1,5 +1,5 @@
 /** Rights on transactions: by transactional id, and on what is written in them. */
-import { filterInSteps, mapInSteps } from "../../lib/pacer.ts";
+import { filterInSteps, mapInSteps } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { AddPartitionsToTxn } from "../../protocol/messages/24_add_partitions_to_txn.ts";

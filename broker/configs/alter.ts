@@ -6,7 +6,7 @@
 import type { ResourceChange, ResourceResult } from "../../cluster/controller/configs.ts";
 import { type ApiError, requireBounded } from "../../cluster/controller/decision.ts";
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
-import { forEachInSteps, mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { hereOrForwarded } from "../dispatch/forwarding.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { ConfigSource } from "../../config/broker_config.ts";
 import { ErrorCode } from "../../protocol/errors.ts";

@@ -4,7 +4,7 @@ import { BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { isSecurityKey } from "../../config/security_keys.ts";
 import { requireHonored } from "../../config/security_rules.ts";
-import { silentLog } from "../../lib/log_output.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
 import type { ListenerSpec } from "../network/listeners.ts";
 import { NodeSecurity } from "../../server/node_security.ts";
 import type { World } from "../../server/environment.ts";

@@ -2,8 +2,8 @@
  * The resource type BROKER_LOGGER (KIP-412): `root`, whose level holds for all lines, and a logger for each
  * area of a node, which may have a level of its own.
  */
-import type { LogAreas } from "../../lib/log_areas.ts";
-import type { LogLevel } from "../../lib/log_output.ts";
+import type { LogAreas } from "../../lib/logging/log_areas.ts";
+import type { LogLevel } from "../../lib/logging/log_output.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type {
   IncrementalAlterConfigsRequest,

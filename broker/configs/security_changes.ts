@@ -5,7 +5,7 @@ import { apiKeyNameOf } from "../../config/api_keys.ts";
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { isSecuritySetting } from "../../config/security_keys.ts";
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { applicableValues, checkBrokerChange, valuesAfter } from "./broker_changes.ts";

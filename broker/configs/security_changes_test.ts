@@ -1,7 +1,7 @@
-import { assert, assertEquals, assertRejects } from "../../lib/assert.ts";
-import { systemClock } from "../../lib/clock.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { testdataPath } from "../../lib/testdata.ts";
+import { testdataPath } from "../../lib/testing/testdata.ts";
 import { encodeFrame } from "../../peers/frames.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";

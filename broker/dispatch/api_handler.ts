@@ -1,5 +1,5 @@
 /** How an API is handled: one file per API in `handlers/`, all of them listed in `api_table.ts`. */
-import { atOnce, type Steps } from "../../lib/pacer.ts";
+import { atOnce, type Steps } from "../../lib/async/pacer.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { Client } from "../network/client.ts";
 import type { RequestThrottle } from "../quotas/request_throttle.ts";

@@ -2,7 +2,7 @@
  * The way to the active controller, wherever it is: in this process or on another node. It is asked in
  * Kafka's own requests either way (`NodeToControllerChannelManager`).
  */
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { PeerGoneError } from "../../peers/peer_gone.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";

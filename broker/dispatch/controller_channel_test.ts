@@ -1,5 +1,5 @@
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
-import { inLaterTurn, ManualClock } from "../../lib/clock.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { inLaterTurn, ManualClock } from "../../lib/async/clock.ts";
 import { PeerGoneError } from "../../peers/peer_gone.ts";
 import { completed } from "../../protocol/codec/complete.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";

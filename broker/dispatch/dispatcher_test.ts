@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertRejects } from "../../lib/assert.ts";
-import { systemClock } from "../../lib/clock.ts";
-import { Pacer } from "../../lib/pacer.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { systemClock } from "../../lib/async/clock.ts";
+import { Pacer } from "../../lib/async/pacer.ts";
 import { decode, decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";

@@ -2,8 +2,8 @@
  * Clients ask any broker for what only the active controller decides. The broker hands such a request on,
  * with the name and address of whoever asks, and the answer back (KIP-590).
  */
-import { addressBytes } from "../../lib/ip_address.ts";
-import type { Steps } from "../../lib/pacer.ts";
+import { addressBytes } from "../../lib/net/ip_address.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { decode, decodeInSteps, encode, encodeInSteps } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { isFlexible } from "../../protocol/codec/shape.ts";

@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { pause, systemClock } from "../../lib/clock.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { pause, systemClock } from "../../lib/async/clock.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { decodeFrame, encodeFrame } from "../../peers/frames.ts";
 import { Writer } from "../../protocol/codec/writer.ts";

@@ -1,5 +1,5 @@
 /** A request's way through its handler, wherever it came from; a failure becomes the API's own answer. */
-import { atOnce, type Steps } from "../../lib/pacer.ts";
+import { atOnce, type Steps } from "../../lib/async/pacer.ts";
 import { completed } from "../../protocol/codec/complete.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";

@@ -1,5 +1,5 @@
 /** Requests that may name thousands of things are worked off in steps, other clients in between. */
-import { atOnce, mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { atOnce, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type { RequestContext } from "./api_handler.ts";
 import type { Client } from "../network/client.ts";
 

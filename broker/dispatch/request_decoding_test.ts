@@ -1,6 +1,6 @@
-import { assertEquals, assertRejects, assertThrows } from "../../lib/assert.ts";
-import { systemClock } from "../../lib/clock.ts";
-import { atOnce, STEP_MS_MAX } from "../../lib/pacer.ts";
+import { assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
+import { systemClock } from "../../lib/async/clock.ts";
+import { atOnce, STEP_MS_MAX } from "../../lib/async/pacer.ts";
 import { encodeFrame } from "../../peers/frames.ts";
 import { decode, decodeInSteps, encodeBytes, encodeInSteps } from "../../protocol/codec/codec.ts";
 import { DecodeError, Reader } from "../../protocol/codec/reader.ts";

@@ -7,10 +7,10 @@ import type { GroupCoordinator } from "../../coordinator/group/group_coordinator
 import type { TransactionCoordinator } from "../../coordinator/transaction/transaction_coordinator.ts";
 import type { WriteMarker } from "../../coordinator/transaction/transaction_markers.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import type { Clock } from "../../lib/clock.ts";
-import type { LogAreas } from "../../lib/log_areas.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import type { Pacer } from "../../lib/pacer.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import type { LogAreas } from "../../lib/logging/log_areas.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { Pacer } from "../../lib/async/pacer.ts";
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
 import type { QuotaManagers } from "../../quota/quota_managers.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";

@@ -2,8 +2,8 @@
  * Incremental fetch sessions (KIP-227): a client that fetches many partitions sends only what
  * changed since its last request and is told only what changed since its last answer.
  */
-import type { Clock } from "../../lib/clock.ts";
-import type { Steps } from "../../lib/pacer.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import type { Random } from "../../lib/random.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01_fetch.ts";

@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertNotEquals } from "../../lib/assert.ts";
-import { ManualClock } from "../../lib/clock.ts";
-import { atOnce } from "../../lib/pacer.ts";
+import { assert, assertEquals, assertNotEquals } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { atOnce } from "../../lib/async/pacer.ts";
 import { userNamed } from "../../security/principal.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";

@@ -2,7 +2,7 @@
  * Reading what a fetch asks for: partition after partition, within the limits of each and of the
  * whole answer (KIP-74).
  */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { Partition } from "../../cluster/partition.ts";

@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { atOnce } from "../../lib/pacer.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { atOnce } from "../../lib/async/pacer.ts";
 import type { ReplicaManager } from "../../cluster/replica_manager.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";

@@ -1,5 +1,5 @@
 /** Consumers that read from a replica in their own rack (KIP-392). */
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { Fetch, FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { valuesIn } from "../../storage/testing/test_log.ts";

@@ -2,7 +2,7 @@
  * Random histories of nodes that replicate a partition, and the same with something made wrong on purpose, which
  * must be seen.
  */
-import { assert } from "../../lib/assert.ts";
+import { assert } from "../../lib/testing/assert.ts";
 import { REPLICATION_FAULTS } from "../testing/replication/replication_faults.ts";
 import { ReplicaHistory } from "../testing/replication/replica_history.ts";
 

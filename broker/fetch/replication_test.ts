@@ -2,8 +2,8 @@
  * Partitions on several nodes: what is written to the leader gets to the others, and ways in which clusters have lost
  * data, each with the fault that it is about done on purpose.
  */
-import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/assert.ts";
-import { MemoryFiles } from "../../lib/memory_files.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import { textBatch } from "../../storage/testing/batches.ts";

@@ -1,8 +1,8 @@
 /** Fetch sessions skip idle partitions, and still notice everything that happens to them. */
 import { Partition } from "../../cluster/partition.ts";
 import type { ReadOptions } from "../../cluster/partition_reading.ts";
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { patchMethod } from "../../lib/patches.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { patchMethod } from "../../lib/testing/patches.ts";
 import { requestOf } from "../../cluster/testing/test_cluster.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";

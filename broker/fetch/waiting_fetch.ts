@@ -2,7 +2,7 @@
  * Fetches that wait for data (`fetch.min.bytes`, `fetch.max.wait.ms`): woken by the append itself,
  * by anything that makes waiting pointless, or by the end of their time.
  */
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/partition.ts";
 import type { ReplicaManager } from "../../cluster/replica_manager.ts";
 import type { Awaited, Client } from "../network/client.ts";

@@ -1,7 +1,7 @@
 /** API 1, Fetch: reads records for consumers and followers (KIP-74, KIP-227, KIP-320, KIP-951). */
 import type { Isolation } from "../../cluster/partition_reading.ts";
 import { topicNameOf } from "../../cluster/image/metadata_image.ts";
-import { atOnce, type Steps } from "../../lib/pacer.ts";
+import { atOnce, type Steps } from "../../lib/async/pacer.ts";
 import { encodeInSteps } from "../../protocol/codec/codec.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";

@@ -4,7 +4,7 @@ import {
   NO_LEADER,
   type TopicImage,
 } from "../../cluster/image/metadata_image.ts";
-import { mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {

@@ -6,7 +6,7 @@
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
 import { GROUP_METADATA_TOPIC } from "../../coordinator/group/group_coordinator.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../coordinator/transaction/transaction_coordinator.ts";
-import { mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import {
   FindCoordinator,

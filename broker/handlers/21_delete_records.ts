@@ -1,6 +1,6 @@
 /** API 21, DeleteRecords: lets partitions begin later (KIP-107). */
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
-import { mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   DeleteRecords,

@@ -1,6 +1,6 @@
 /** API 23, OffsetForLeaderEpoch: where an epoch ended, to find divergence (KIP-101, KIP-320). */
 import { candidatesOf, type PartitionImage } from "../../cluster/image/metadata_image.ts";
-import { mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   OffsetForLeaderEpoch,

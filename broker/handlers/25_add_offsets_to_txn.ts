@@ -3,7 +3,7 @@
  * Clients of transaction version 2 need not ask (KIP-890).
  */
 import { GROUP_METADATA_TOPIC } from "../../coordinator/group/group_coordinator.ts";
-import { hashOf } from "../../lib/java_hash.ts";
+import { hashOf } from "../../lib/crypto/java_hash.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { AddOffsetsToTxn } from "../../protocol/messages/25_add_offsets_to_txn.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";

@@ -2,7 +2,7 @@
  * API 27, WriteTxnMarkers (KIP-98): ends transactions in partitions, for their coordinator, and for
  * tools that abort a transaction which nobody ends (KIP-664).
  */
-import { forEachInSteps, mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type { AddressedMarker } from "../../coordinator/transaction/transaction_markers.ts";
 import {
   WriteTxnMarkers,

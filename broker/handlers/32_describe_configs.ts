@@ -1,6 +1,6 @@
 /** API 32, DescribeConfigs: values, where they come from, what they mean. */
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
-import { mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import {
   DescribeConfigs,

@@ -1,5 +1,5 @@
 /** API 34, AlterReplicaLogDirs: moves replicas between the log directories of this node (KIP-113). */
-import { mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   AlterReplicaLogDirs,

@@ -1,7 +1,7 @@
 /** API 35, DescribeLogDirs: the folders of a node, what room they have, and how large each replica is. */
 import { isCordoningSupported } from "../../cluster/features.ts";
-import { atMost } from "../../lib/clock.ts";
-import type { Steps } from "../../lib/pacer.ts";
+import { atMost } from "../../lib/async/clock.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import {
   DescribeLogDirs,

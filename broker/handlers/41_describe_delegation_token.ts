@@ -1,5 +1,5 @@
 /** API 41, DescribeDelegationToken: one's own tokens, and those that one may see (KIP-48, KIP-373). */
-import { filterInSteps, mapInSteps, setInSteps } from "../../lib/pacer.ts";
+import { filterInSteps, mapInSteps, setInSteps } from "../../lib/async/pacer.ts";
 import type { DelegationToken } from "../../cluster/image/access.ts";
 import { tokenHmac } from "../../cluster/controller/delegation_tokens.ts";
 import { ErrorCode } from "../../protocol/errors.ts";

@@ -1,5 +1,5 @@
 /** API 42, DeleteGroups: groups without members go, with their offsets (KIP-229). */
-import { setInSteps } from "../../lib/pacer.ts";
+import { setInSteps } from "../../lib/async/pacer.ts";
 import { codeOf } from "../../protocol/errors.ts";
 import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";

@@ -1,6 +1,6 @@
 /** API 58, Envelope: a request that another broker hands on to the active controller (KIP-590). */
-import { addressText } from "../../lib/ip_address.ts";
-import type { Steps } from "../../lib/pacer.ts";
+import { addressText } from "../../lib/net/ip_address.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { encode, encodeInSteps } from "../../protocol/codec/codec.ts";
 import { DecodeError } from "../../protocol/codec/reader.ts";
 import { isFlexible } from "../../protocol/codec/shape.ts";

@@ -2,9 +2,9 @@
  * API 66, ListTransactions (KIP-664, KIP-994): the transactional ids that this node coordinates, by
  * state, producer, age and pattern (KIP-1152).
  */
-import { setInSteps } from "../../lib/pacer.ts";
+import { setInSteps } from "../../lib/async/pacer.ts";
 import { isStatusName } from "../../coordinator/transaction/transaction_metadata.ts";
-import { compilePattern, PatternError } from "../../lib/re2.ts";
+import { compilePattern, PatternError } from "../../lib/text/re2.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { ListTransactions } from "../../protocol/messages/66_list_transactions.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";

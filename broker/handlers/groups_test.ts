@@ -1,5 +1,5 @@
 /** Groups over the wire: the whole way from a request to the log and back. */
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { encode } from "../../protocol/codec/codec.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
 import { ConsumerProtocolSubscription } from "../../protocol/data/consumer_protocol_subscription.ts";

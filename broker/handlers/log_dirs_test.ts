@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { FileSystemError, MemoryFiles } from "../../lib/memory_files.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";

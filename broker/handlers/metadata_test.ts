@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";

@@ -7,8 +7,8 @@ import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { silenceMsMax } from "../../cluster/silence.ts";
 import type { DirectoryAssignment } from "../../cluster/directory_reports.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { type Clock, every, pause, type Timer } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import { type Clock, every, pause, type Timer } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
 import { BrokerRegistration } from "../../protocol/messages/62_broker_registration.ts";
 import {

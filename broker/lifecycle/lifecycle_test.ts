@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch, assertRejects } from "../../lib/assert.ts";
+import { assertEquals, assertMatch, assertRejects } from "../../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   type Folder,

@@ -1,5 +1,5 @@
 /** How far a node is in its life (`BrokerState` in Kafka), with Kafka's numbers. */
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import type { RecoveryLeft } from "../../storage/recovery/recover_logs.ts";
 
 const STATES = { starting: 1, recovering: 2, running: 3, stopping: 6 } as const;

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { Numbers } from "../../metrics/numbers.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import { ErrorCode } from "../../protocol/errors.ts";

@@ -2,10 +2,10 @@
  * A port that is in use may be so for a while only: a connection that some program has made from it holds
  * it, and for a minute after its end. A node that starts again waits for that, but not for another server.
  */
-import { type Clock, pauseAlive } from "../../lib/clock.ts";
-import { JobAbortedError } from "../../lib/jobs.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import type { Connect } from "../../lib/sockets.ts";
+import { type Clock, pauseAlive } from "../../lib/async/clock.ts";
+import { JobAbortedError } from "../../lib/async/jobs.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { Connect } from "../../lib/net/sockets.ts";
 import { ListenError } from "./server.ts";
 
 /** How often a port is tried again, in milliseconds. */

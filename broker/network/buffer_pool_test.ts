@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertStrictEquals } from "../../lib/assert.ts";
+import { assert, assertEquals, assertStrictEquals } from "../../lib/testing/assert.ts";
 import { BufferPool } from "./buffer_pool.ts";
 
 const KIB = 1024;

@@ -1,6 +1,6 @@
 /** Spreads work that many connections start at the same time over several event loop iterations. */
-import { afterSockets, type Clock } from "../../lib/clock.ts";
-import { STEP_MS_MAX } from "../../lib/pacer.ts";
+import { afterSockets, type Clock } from "../../lib/async/clock.ts";
+import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
 
 /** How many delayed callers continue per iteration. */
 const BATCH_SIZE = 8;

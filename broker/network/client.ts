@@ -1,6 +1,6 @@
 /** Who is at the other end of a connection, and what it waits for. */
-import type { Clock } from "../../lib/clock.ts";
-import { Deadline } from "../../lib/deadline.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { Deadline } from "../../lib/async/deadline.ts";
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
 import type { ClientSensors } from "../../quota/quota_managers.ts";
 import type { Rights } from "../../security/authorizer.ts";

@@ -1,5 +1,5 @@
 /** Why a connection is closed, and how that is logged. */
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Client } from "./client.ts";
 import { FrameError } from "./frame_reader.ts";
 

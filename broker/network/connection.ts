@@ -6,9 +6,9 @@
  * since what they append is appended in order anyway. So a connection holds a bounded number of
  * requests, and whoever does not read his answers is not read from.
  */
-import { afterSockets, type Clock, inLaterTurn } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import { STEP_MS_MAX } from "../../lib/pacer.ts";
+import { afterSockets, type Clock, inLaterTurn } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { PERCENT_PER_MS } from "../../quota/quota_managers.ts";
 import type { BufferPool } from "./buffer_pool.ts";

@@ -4,9 +4,9 @@
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { listOf, numberOf } from "../../config/parse.ts";
-import { type Clock, pause } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import { RareWarning } from "../../lib/rare_warning.ts";
+import { type Clock, pause } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { UnauthenticatedConnections } from "./unauthenticated.ts";
 
 /** How often a new connection checks whether an unauthenticated one can be evicted. */

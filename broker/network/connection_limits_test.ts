@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { request, Served } from "../testing/test_server.ts";
 
 Deno.test("connection limits: beyond max.connections a client waits until another leaves", async () => {

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import type { Draft, Message } from "../../protocol/schema/schema.ts";
 import {
   answerTo,

@@ -1,5 +1,5 @@
 /** Muting: what a throttled client sends is not read before its time (KIP-219). */
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import {
   answerTo,
   connect,

@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertThrows } from "../../lib/assert.ts";
-import { fc } from "../../lib/fast_check.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { FrameError, FrameReader } from "./frame_reader.ts";
 import { RequestBuffers } from "./request_buffers.ts";

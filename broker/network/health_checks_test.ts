@@ -1,8 +1,8 @@
-import { assertEquals } from "../../lib/assert.ts";
-import { systemClock } from "../../lib/clock.ts";
-import type { Socket } from "../../lib/sockets.ts";
-import { TlsServer } from "../../lib/tls_server.ts";
-import type { TlsEngine, TlsSettings } from "../../lib/tls_settings.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { systemClock } from "../../lib/async/clock.ts";
+import type { Socket } from "../../lib/net/sockets.ts";
+import { TlsServer } from "../../lib/tls/tls_server.ts";
+import type { TlsEngine, TlsSettings } from "../../lib/tls/tls_settings.ts";
 import { Served } from "../testing/test_server.ts";
 import type { ConnectionSecurity } from "./server.ts";
 import { TlsTransport } from "./tls_transport.ts";

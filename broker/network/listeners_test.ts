@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { type ListenerSpec, listenerSpecs } from "./listeners.ts";

@@ -1,5 +1,5 @@
-import { assertEquals } from "../../lib/assert.ts";
-import { ManualClock } from "../../lib/clock.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
 import { LogRecorder } from "../testing/log_recorder.ts";
 import { AuthenticationPacer } from "./authentication_pacer.ts";
 import { BurstLimiter } from "./burst_limiter.ts";

@@ -6,7 +6,7 @@
  * start of a request until enough has arrived to reserve all of it. Overflow buffers let a waiter overtake a
  * queue that may consist of stalled senders: the newest waiter of the group that has the fewest.
  */
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import { BufferPool } from "./buffer_pool.ts";
 
 const KIB = 1024;

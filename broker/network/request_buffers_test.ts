@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { RequestBuffers } from "./request_buffers.ts";
 
 const KIB = 1024;

@@ -2,7 +2,7 @@
  * Putting answers on the wire: several in one write, record data copied from the log straight to
  * its place, large answers piece by piece, so that a slow reader holds no more than one piece.
  */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { encode, encodeInSteps } from "../../protocol/codec/codec.ts";
 import { type RecordsSlot, Writer } from "../../protocol/codec/writer.ts";
 import { ResponseHeader } from "../../protocol/headers.ts";

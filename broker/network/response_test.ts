@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { decode } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";

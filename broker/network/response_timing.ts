@@ -1,5 +1,5 @@
 /** Tells how long requests took, from when they were there until their answers have left. */
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import type { OutgoingResponse, RequestTimes } from "./response.ts";
 
 /** A request and what has become of it. */

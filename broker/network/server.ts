@@ -3,10 +3,10 @@
  * and lets go of them in order at the end.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { atMost, type Clock, every, type Timer } from "../../lib/clock.ts";
-import { withoutMapping } from "../../lib/ip_address.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import { RareWarning } from "../../lib/rare_warning.ts";
+import { atMost, type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import { withoutMapping } from "../../lib/net/ip_address.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { ConnectionRates } from "../../quota/connection_rates.ts";
 import { AuthenticationPacer } from "./authentication_pacer.ts";
 import { BufferPool } from "./buffer_pool.ts";
@@ -19,7 +19,7 @@ import type { RequestTimes } from "./response.ts";
 import { RefusedConnections } from "./throttled_connections.ts";
 import { RequestBuffers } from "./request_buffers.ts";
 import { SlowRequests } from "./slow_requests.ts";
-import type { Listen, ListeningSocket, Socket } from "../../lib/sockets.ts";
+import type { Listen, ListeningSocket, Socket } from "../../lib/net/sockets.ts";
 import { tcpTransport } from "./tcp_transport.ts";
 
 /** What all connections may hold of received requests where the config sets no limit, in bytes. */

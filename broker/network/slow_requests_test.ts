@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { SlowRequests } from "./slow_requests.ts";
 
 const MIB = 1024 * 1024;

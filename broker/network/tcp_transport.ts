@@ -1,8 +1,11 @@
 /** A TCP connection as the server uses it. */
-import { ConnectionDescriptors, type KnownConnection } from "../../lib/connection_descriptors.ts";
-import { canSendFiles, sendFile } from "../../lib/send_file.ts";
+import {
+  ConnectionDescriptors,
+  type KnownConnection,
+} from "../../lib/net/connection_descriptors.ts";
+import { canSendFiles, sendFile } from "../../lib/net/send_file.ts";
 import type { Transport } from "./connection.ts";
-import type { Socket } from "../../lib/sockets.ts";
+import type { Socket } from "../../lib/net/sockets.ts";
 
 class TcpTransport implements Transport {
   constructor(protected readonly socket: Socket) {}

@@ -2,7 +2,7 @@
  * Connections of addresses that make too many too fast (KIP-612). They are not served, and closed
  * only after a while: what is closed at once is made anew at once.
  */
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 
 /** How many are kept open; beyond it, they are closed at once. */
 export const REFUSED_CONNECTIONS_MAX = 1_000;

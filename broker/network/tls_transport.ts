@@ -2,9 +2,9 @@
  * A connection under TLS as the server uses it. It sends no files: what went from a file to the
  * connection's descriptor would not be encrypted.
  */
-import type { Socket } from "../../lib/sockets.ts";
-import { NoHandshakeError } from "../../lib/tls_server.ts";
-import { TlsError } from "../../lib/tls_settings.ts";
+import type { Socket } from "../../lib/net/sockets.ts";
+import { NoHandshakeError } from "../../lib/tls/tls_server.ts";
+import { TlsError } from "../../lib/tls/tls_settings.ts";
 import { CloseConnectionError, type Transport } from "./connection.ts";
 
 export class TlsTransport implements Transport {

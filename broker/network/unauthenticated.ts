@@ -2,9 +2,9 @@
  * Limits on connections that have not authenticated yet: their number, their memory and their time. Anyone who can
  * reach a port can open them, so they share no budget with authenticated clients (ADR 17).
  */
-import type { Clock } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import { RareWarning } from "../../lib/rare_warning.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { BurstLimiter } from "./burst_limiter.ts";
 
 /** Kafka clients abort a connection attempt after this time at the latest (`socket.connection.setup.timeout.max.ms`). */

@@ -2,7 +2,7 @@
  * When a write is acknowledged: with acks=1 once it is on file here, with acks=all once every
  * replica in sync has it, or when its time is over.
  */
-import type { Clock, Timer } from "../../lib/clock.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { ACKS_ALL, type Partition, type PartitionWatcher } from "../../cluster/partition.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/log_manager.ts";

@@ -1,5 +1,5 @@
-import { assertEquals } from "../../lib/assert.ts";
-import { ManualClock } from "../../lib/clock.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/partition.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/log_manager.ts";

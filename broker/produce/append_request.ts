@@ -4,7 +4,7 @@
  */
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
 import type { Partition } from "../../cluster/partition.ts";
-import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/pacer.ts";
+import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type { TopicTraffic } from "../../metrics/topic_traffic.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00_produce.ts";

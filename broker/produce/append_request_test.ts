@@ -1,6 +1,6 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { ManualClock } from "../../lib/clock.ts";
-import { MemoryFiles } from "../../lib/memory_files.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";

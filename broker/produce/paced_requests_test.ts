@@ -1,9 +1,9 @@
 /** Produce and Fetch requests with many partitions yield to the event loop. */
 import { Partition } from "../../cluster/partition.ts";
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { systemClock } from "../../lib/clock.ts";
-import { MemoryFiles } from "../../lib/memory_files.ts";
-import { patchMethod } from "../../lib/patches.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { systemClock } from "../../lib/async/clock.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { patchMethod } from "../../lib/testing/patches.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { batchOf, fetchPartitions, NAMED_VERSION, valuesIn } from "../testing/records.ts";
 import { LogSlice } from "../../storage/log_slice.ts";

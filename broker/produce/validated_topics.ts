@@ -9,7 +9,7 @@ import {
 } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
-import { atMost, type Clock } from "../../lib/clock.ts";
+import { atMost, type Clock } from "../../lib/async/clock.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { RecordValidationError } from "../../storage/record_validator.ts";

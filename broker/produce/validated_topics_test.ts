@@ -4,8 +4,8 @@ import {
   EMPTY_IMAGE,
 } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { assertEquals } from "../../lib/assert.ts";
-import { ManualClock } from "../../lib/clock.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";

@@ -11,9 +11,9 @@ import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { MAX_INT } from "../../config/define.ts";
 import { numberOf } from "../../config/parse.ts";
-import { type Clock, every, type Timer } from "../../lib/clock.ts";
-import { canonicalAddress } from "../../lib/ip_address.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import { canonicalAddress } from "../../lib/net/ip_address.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { ConnectionRates } from "../../quota/connection_rates.ts";
 import type { EntityQuota } from "../../quota/quota_limits.ts";
 import {

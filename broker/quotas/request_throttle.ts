@@ -4,7 +4,7 @@
  * is, nothing is read from it, for that time (KIP-219). Made only while there are quotas.
  */
 import { type MutationQuota, UNLIMITED } from "../../cluster/controller/decision.ts";
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {
   type ControllerMutationQuota,

@@ -3,7 +3,7 @@
  * numbers of each (`ClientMetricsManager` in Kafka, which hands them to a plugin).
  */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import type { Random } from "../../lib/random.ts";
 import { randomUuid, ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";

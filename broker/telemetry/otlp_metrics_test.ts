@@ -1,4 +1,4 @@
-import { assertThrows } from "../../lib/assert.ts";
+import { assertThrows } from "../../lib/testing/assert.ts";
 import { OtlpError, readMetrics } from "./otlp_metrics.ts";
 
 Deno.test("OTLP metrics: a message with too many fields is rejected", () => {

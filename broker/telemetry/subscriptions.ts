@@ -2,8 +2,8 @@
 import { ConfigResourceType, type MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { clientMetricsConfigKey } from "../../config/client_metrics_config.ts";
 import { listOf, numberOf } from "../../config/parse.ts";
-import { crc32c } from "../../lib/crc32c.ts";
-import { compilePattern, type Pattern, PatternError } from "../../lib/re2.ts";
+import { crc32c } from "../../lib/crypto/crc32c.ts";
+import { compilePattern, type Pattern, PatternError } from "../../lib/text/re2.ts";
 
 /** By what subscriptions select clients; null where a client does not say. */
 export type ClientAttributes = ReadonlyMap<string, string | null>;

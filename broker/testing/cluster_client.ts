@@ -1,5 +1,5 @@
 /** A client of all nodes of a cluster in the test's own process: it finds leaders and coordinators. */
-import { OneAtATime } from "../../lib/one_at_a_time.ts";
+import { OneAtATime } from "../../lib/async/serial_queue.ts";
 import { ErrorCode, errorName, isRetriable } from "../../protocol/errors.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";

@@ -1,7 +1,7 @@
 /** Creates and revokes credentials on a running node, for tests. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { apiKeyConfig, type Role } from "../../config/api_keys.ts";
-import { atMost, systemClock } from "../../lib/clock.ts";
+import { atMost, systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";

@@ -1,5 +1,10 @@
 /** A log output that keeps its lines, for tests that look at them. */
-import type { LogFields, LogLevel, LogLevelControl, LogOutput } from "../../lib/log_output.ts";
+import type {
+  LogFields,
+  LogLevel,
+  LogLevelControl,
+  LogOutput,
+} from "../../lib/logging/log_output.ts";
 
 export interface RecordedLine {
   readonly level: "debug" | "info" | "warn" | "error";

@@ -1,5 +1,5 @@
 /** A node with a log directory on each of several disks in memory, which a test can break. */
-import { FileSystemError, MemoryFiles } from "../../lib/memory_files.ts";
+import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts";
 import { batchOf, produceBatch } from "./records.ts";

@@ -2,7 +2,7 @@
  * Measures work without a clock, by counting the elements that arrays, maps and sets process. While a meter
  * exists it replaces their methods in this isolate, so only one test may use it at a time.
  */
-import { Pacer, type Steps } from "../../lib/pacer.ts";
+import { Pacer, type Steps } from "../../lib/async/pacer.ts";
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 

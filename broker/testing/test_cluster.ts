@@ -1,6 +1,6 @@
 /** Several nodes in the test's own process, with disks and a network in memory. */
-import { MemoryFiles } from "../../lib/memory_files.ts";
-import type { Connect } from "../../lib/sockets.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import type { Connect } from "../../lib/net/sockets.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import type { Broker } from "../../server/broker.ts";
 import { startBroker } from "../../server/start_broker.ts";

@@ -5,7 +5,7 @@ import { isFlexible } from "../../protocol/codec/shape.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
 import { RequestHeader, ResponseHeader } from "../../protocol/headers.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
-import type { Socket } from "../../lib/sockets.ts";
+import type { Socket } from "../../lib/net/sockets.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 
 /** The node closed the connection instead of answering. */

@@ -13,7 +13,7 @@ import {
   EPOCH_BUMP_VERSION,
   type TopicPartitions,
 } from "../../coordinator/transaction/transaction_metadata.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {

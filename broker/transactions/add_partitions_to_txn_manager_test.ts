@@ -3,9 +3,9 @@ import {
   TRANSACTION_STATE_TOPIC,
   type TransactionCoordinator,
 } from "../../coordinator/transaction/transaction_coordinator.ts";
-import { assertEquals } from "../../lib/assert.ts";
-import { inLaterTurn } from "../../lib/clock.ts";
-import { silentLog } from "../../lib/log_output.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { inLaterTurn } from "../../lib/async/clock.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
 import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { AddPartitionsToTxn } from "../../protocol/messages/24_add_partitions_to_txn.ts";
 import {

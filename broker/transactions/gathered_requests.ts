@@ -2,7 +2,7 @@
  * What is asked of other brokers, gathered: one request is under way to each at a time, and what comes up
  * meanwhile goes together with the next one (`InterBrokerSendThread`).
  */
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { PeerGoneError } from "../../peers/peer_gone.ts";
 
 /** How many partitions one request names, unless a single thing that is asked has more. */

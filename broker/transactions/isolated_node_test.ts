@@ -2,7 +2,7 @@
  * A node that is isolated from its peers, but not from its clients, must send the clients to other nodes. It
  * may neither hold a request nor return an error on which a client retries without looking for another node.
  */
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";

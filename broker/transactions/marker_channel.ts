@@ -9,7 +9,7 @@ import type {
   MarkerResult,
   WriteMarker,
 } from "../../coordinator/transaction/transaction_markers.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import {
   countPartitions,
   EPOCH_BUMP_VERSION,

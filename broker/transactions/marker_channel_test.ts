@@ -4,9 +4,9 @@ import type {
   MarkerResult,
 } from "../../coordinator/transaction/transaction_markers.ts";
 import { partitionsByTopic } from "../../coordinator/transaction/transaction_metadata.ts";
-import { assertEquals } from "../../lib/assert.ts";
-import { inLaterTurn } from "../../lib/clock.ts";
-import { silentLog } from "../../lib/log_output.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { inLaterTurn } from "../../lib/async/clock.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { WriteTxnMarkers } from "../../protocol/messages/27_write_txn_markers.ts";
 import { MarkerChannel } from "./marker_channel.ts";

@@ -1,5 +1,5 @@
 /** A topic is deleted and created again while no coordinator serves the groups that consume it. */
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";

@@ -5,7 +5,7 @@
  *
  * TRANSACTION_RUNS and TRANSACTION_SEED make it try more, and other things.
  */
-import { assert, assertEquals, assertRejects } from "../../lib/assert.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { KILL_POINTS } from "../testing/simulation/kill_points.ts";
 import { type PreparedDisk, prepareDisk } from "../testing/simulation/prepared_disk.ts";
 import { OLD_ID, simulate } from "../testing/simulation/simulation.ts";

@@ -6,7 +6,7 @@
  * lets in nothing of an earlier one; without epochs of their own there is only one question.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { type Clock, pause } from "../../lib/clock.ts";
+import { type Clock, pause } from "../../lib/async/clock.ts";
 import { bumpsEpoch, type TransactionSupport } from "./add_partitions_to_txn_manager.ts";
 
 /** What one question has come to. */

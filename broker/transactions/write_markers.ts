@@ -13,8 +13,8 @@ import type {
   MarkerResult,
   WriteMarker,
 } from "../../coordinator/transaction/transaction_markers.ts";
-import type { Clock } from "../../lib/clock.ts";
-import type { Pacer, Steps } from "../../lib/pacer.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import type { LogManager } from "../../storage/log_manager.ts";

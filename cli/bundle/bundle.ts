@@ -1,5 +1,5 @@
 /** An archive of parts, each within a time and a size; what fails is noted, and the next one begins. */
-import { TAR_END, tarEntry } from "../../lib/tar.ts";
+import { TAR_END, tarEntry } from "../../lib/fs/tar.ts";
 
 /** How long one part may take, in milliseconds. */
 export const PART_MS_MAX = 10_000;

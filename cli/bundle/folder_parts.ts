@@ -1,6 +1,6 @@
 /** What lies in the data folders, by name and size, and the last lines of the log. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { type FileSystem, joinPath } from "../../lib/files.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import type { Part } from "./bundle.ts";
 import { metadataLines } from "./metadata_lines.ts";

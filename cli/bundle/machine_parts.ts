@@ -1,7 +1,7 @@
 /** The machine and the configuration: there whether the node answers or not. */
 import { cpus, loadavg, release, totalmem, uptime } from "node:os";
 import { BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
-import { readProcFile } from "../../lib/proc_file.ts";
+import { readProcFile } from "../../lib/os/proc_file.ts";
 import { VERSION } from "../../lib/version.ts";
 import { type GivenConfig, originText } from "../config_sources.ts";
 import type { Part } from "./bundle.ts";

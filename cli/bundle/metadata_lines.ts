@@ -1,7 +1,7 @@
 /** The metadata log as JSON, but for what lets somebody log in. */
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
-import { type FileSystem, joinPath } from "../../lib/files.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { toJson } from "../../protocol/codec/json.ts";
 import {
   decodeMetadataRecord,

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertStringIncludes } from "../../lib/assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { FakeBroker } from "../../peers/testing/fake_broker.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";

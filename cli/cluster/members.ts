@@ -1,6 +1,6 @@
 /** `cluster add-voter|remove-voter|unregister`: who belongs to the cluster and its metadata quorum. */
 import { type ClusterClient, parseAddress, requireNoError } from "../../client/cluster.ts";
-import { ArgumentError } from "../../lib/args.ts";
+import { ArgumentError } from "../../lib/text/args.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { UpdateFeatures } from "../../protocol/messages/57_update_features.ts";
 import { UnregisterBroker } from "../../protocol/messages/64_unregister_broker.ts";

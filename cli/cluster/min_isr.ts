@@ -1,7 +1,7 @@
 /** `cluster set-min-isr`, and what other commands print about `min.insync.replicas`. */
 import { type ClusterClient, ConnectionError } from "../../client/cluster.ts";
 import { applyMinIsr, type MinIsrChange, planMinIsr, readMinIsr } from "../../client/min_isr.ts";
-import { ArgumentError } from "../../lib/args.ts";
+import { ArgumentError } from "../../lib/text/args.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type Command, ExitCode, onlyArgument } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connect.ts";

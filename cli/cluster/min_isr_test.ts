@@ -1,7 +1,7 @@
 import { TestBroker } from "../../broker/testing/test_broker.ts";
 import { ClusterClient } from "../../client/cluster.ts";
 import { readMinIsr } from "../../client/min_isr.ts";
-import { assertEquals, assertStringIncludes } from "../../lib/assert.ts";
+import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
 import { lines, run } from "../testing/run.ts";
 import { readMinIsrOneTopics } from "./min_isr.ts";

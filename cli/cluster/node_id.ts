@@ -1,4 +1,4 @@
-import { ArgumentError } from "../../lib/args.ts";
+import { ArgumentError } from "../../lib/text/args.ts";
 
 /** Reads the id of a node. Throws `ArgumentError`. */
 export function nodeId(text: string): number {

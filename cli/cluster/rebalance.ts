@@ -1,7 +1,7 @@
 /** `cluster rebalance` and `cluster drain`: replicas and leaders go where they belong. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { applyMinIsr, planConfiguredMinIsr } from "../../client/min_isr.ts";
-import type { Arguments } from "../../lib/args.ts";
+import type { Arguments } from "../../lib/text/args.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type Command, ExitCode, InputError, noArguments, onlyArgument } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connect.ts";

@@ -1,9 +1,9 @@
 /** `cluster recover`: makes one controller the only voter after the majority has lost its disks. */
 import { MetadataRecovery } from "../../cluster/metadata_recovery.ts";
-import { ArgumentError } from "../../lib/args.ts";
-import { systemClock } from "../../lib/clock.ts";
-import { lockFile } from "../../lib/file_lock.ts";
-import { systemFiles } from "../../lib/files.ts";
+import { ArgumentError } from "../../lib/text/args.ts";
+import { systemClock } from "../../lib/async/clock.ts";
+import { lockFile } from "../../lib/fs/file_lock.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { MalformedFileError } from "../../storage/files_format.ts";
 import { DirectoryUnusableError, lockDirectory } from "../../storage/log_directory.ts";

@@ -1,6 +1,6 @@
 import { ClusterClient } from "../../client/cluster.ts";
 import { NodeSyncCheck } from "../../client/node_sync.ts";
-import { assertEquals, assertStringIncludes } from "../../lib/assert.ts";
+import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { FakeBroker } from "../../peers/testing/fake_broker.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";

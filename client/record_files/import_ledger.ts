@@ -2,7 +2,7 @@
  * Tracks which records of a file are in the topic, across the attempts of an import. Records are identified by their
  * ordinals, which stay the same if the user fixes a record in place or saves the file in another encoding.
  */
-import { crc32c } from "../../lib/crc32c.ts";
+import { crc32c } from "../../lib/crypto/crc32c.ts";
 import {
   type Anchor,
   type Checkpoint,

@@ -1,5 +1,5 @@
 /** The resume token of an import: a checkpoint as base64url text that is short enough for a URL. */
-import { crc32c } from "../../lib/crc32c.ts";
+import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { DecodeError, Reader } from "../../protocol/codec/reader.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
 

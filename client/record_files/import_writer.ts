@@ -2,8 +2,8 @@
  * Writes the records of an import in windows: one is in flight while the next one fills. A window starts only after
  * the previous one is complete, so memory is bounded and a failure leaves at most one window partly written.
  */
-import { atMost, type Clock, type Timer } from "../../lib/clock.ts";
-import type { Turns } from "../../lib/turns.ts";
+import { atMost, type Clock, type Timer } from "../../lib/async/clock.ts";
+import type { Turns } from "../../lib/async/event_loop_yield.ts";
 import { ErrorCode, type KafkaError } from "../../protocol/errors.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { BatchWriter } from "../batch_writer.ts";

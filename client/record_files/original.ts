@@ -3,7 +3,7 @@
  * decoded with a schema. The format is `TEXT_CRC.BYTES_CRC.BASE64`: one string, so that it fits in one CSV cell
  * and no spreadsheet mistakes it for a number or a formula.
  */
-import { crc32c } from "../../lib/crc32c.ts";
+import { crc32c } from "../../lib/crypto/crc32c.ts";
 
 /** Everything that a user can edit in a file to change a key, a value or a header name. */
 export interface ReadableContent {

@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { formatOriginal, OriginalError, parseOriginal } from "./original.ts";
 
 const bytes = Uint8Array.of(0, 0, 0, 0, 7, 2, 2, 8, 7);

@@ -1,5 +1,5 @@
 /** Reads a record file: CSV, JSON Lines, a JSON array or a sequence of JSON objects. See docs/record-files.md. */
-import { TextEncodingError } from "../../lib/text_encoding.ts";
+import { TextEncodingError } from "../../lib/text/text_encoding.ts";
 import { excerpt, ReadContext } from "./read_context.ts";
 import { DetectingReader } from "./read_format.ts";
 import { TextInput } from "./read_text.ts";

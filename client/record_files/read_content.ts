@@ -1,5 +1,5 @@
 /** Converts the text of a key, a value or a header to its bytes. All functions throw `RecordProblem`. */
-import { JsonSource, JsonSyntaxError } from "../../lib/json_source.ts";
+import { JsonSource, JsonSyntaxError } from "../../lib/text/json_source.ts";
 import { OriginalError, parseOriginal, type ReadableContent } from "./original.ts";
 import { excerpt, RecordProblem } from "./read_context.ts";
 import type { FileContent, FileRecord, SchemaContent } from "./types.ts";

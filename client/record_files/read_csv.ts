@@ -1,5 +1,5 @@
 /** Reads a CSV file whose layout is known: skips rows that are not data, and checks the shape of the others. */
-import { CsvParser, type CsvRow, CsvSyntaxError } from "../../lib/csv_parser.ts";
+import { CsvParser, type CsvRow, CsvSyntaxError } from "../../lib/text/csv_parser.ts";
 import { excerpt, type FormatReader, type ReadContext, RecordProblem } from "./read_context.ts";
 import {
   checkIsData,

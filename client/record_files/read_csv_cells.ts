@@ -1,5 +1,5 @@
 /** Removes the padding of CSV cells, and checks for rows and cells that may not be what the user intends. */
-import type { CsvRow } from "../../lib/csv_parser.ts";
+import type { CsvRow } from "../../lib/text/csv_parser.ts";
 import { REPLACEMENT_CHARACTER } from "./read_content.ts";
 import { excerpt, type ReadContext, RecordProblem } from "./read_context.ts";
 import { recordColumn } from "./read_csv_record.ts";

@@ -2,7 +2,7 @@
  * Checks the header of a table with arbitrary column names. A title, a header and a row of units are all text,
  * so only the numbers in the rows below can tell them apart.
  */
-import type { CsvRow } from "../../lib/csv_parser.ts";
+import type { CsvRow } from "../../lib/text/csv_parser.ts";
 import { excerpt, listed, type ReadContext } from "./read_context.ts";
 import { RecordFileError, type WarningItem } from "./types.ts";
 

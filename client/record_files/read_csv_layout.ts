@@ -1,5 +1,5 @@
 /** Finds the separator and the header row of a CSV file in a sample of its start. */
-import { CsvParser, type CsvRow, CsvSyntaxError } from "../../lib/csv_parser.ts";
+import { CsvParser, type CsvRow, CsvSyntaxError } from "../../lib/text/csv_parser.ts";
 import { excerpt, type ReadContext } from "./read_context.ts";
 import { namedColumns } from "./read_csv_header.ts";
 import { recordColumn } from "./read_csv_record.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertStringIncludes } from "../../lib/assert.ts";
+import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { assertPairs, assertRejected, assertStops, read } from "../testing/read_file.ts";
 import { formatOriginal } from "./original.ts";
 import { EXPORT_WRITERS } from "./write.ts";

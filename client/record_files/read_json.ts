@@ -1,5 +1,5 @@
 /** Reads JSON Lines, JSON arrays, sequences of JSON objects, and the bodies of the records API. */
-import type { JsonSource } from "../../lib/json_source.ts";
+import type { JsonSource } from "../../lib/text/json_source.ts";
 import { parseJson } from "./read_content.ts";
 import { excerpt, type FormatReader, type ReadContext, RecordProblem } from "./read_context.ts";
 import { warnIfStoredByColumn } from "./read_json_columns.ts";

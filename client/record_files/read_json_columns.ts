@@ -1,5 +1,5 @@
 /** Recognizes a whole table in one JSON object with a member per column, which is the default of pandas. */
-import type { JsonSource } from "../../lib/json_source.ts";
+import type { JsonSource } from "../../lib/text/json_source.ts";
 import { type ReadContext, RecordProblem } from "./read_context.ts";
 
 const FIX = 'Save one object per row (pandas: orient="records")';

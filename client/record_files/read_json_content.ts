@@ -1,5 +1,5 @@
 /** Reads a key, a value or a header of a JSON record. All functions throw `RecordProblem`. */
-import type { JsonSource } from "../../lib/json_source.ts";
+import type { JsonSource } from "../../lib/text/json_source.ts";
 import {
   base64Bytes,
   decodeContent,

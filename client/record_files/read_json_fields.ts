@@ -1,5 +1,5 @@
 /** Looks up the members of a JSON object by name, in any letter case. */
-import type { JsonSource } from "../../lib/json_source.ts";
+import type { JsonSource } from "../../lib/text/json_source.ts";
 import { excerpt, RecordProblem } from "./read_context.ts";
 
 /** No record has this many fields, so the rest of a larger object is not inspected. */

@@ -1,5 +1,5 @@
 /** Reads one JSON record as Takhin, kcat or rpk prints it, or as a user writes it. */
-import type { JsonSource } from "../../lib/json_source.ts";
+import type { JsonSource } from "../../lib/text/json_source.ts";
 import { fileContent, fileRecord, REPLACEMENT_CHARACTER } from "./read_content.ts";
 import { excerpt, type ReadContext, RecordProblem } from "./read_context.ts";
 import { rejectIfStoredByColumn, warnIfStoredByColumn } from "./read_json_columns.ts";

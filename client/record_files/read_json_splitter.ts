@@ -3,7 +3,7 @@
  * A broken line of JSON Lines becomes one fragment. In an array or an indented object, broken brackets or quotes
  * stop the read, because a nested object such as a header could be mistaken for the next record.
  */
-import { TextBuffer } from "../../lib/text_buffer.ts";
+import { TextBuffer } from "../../lib/text/text_buffer.ts";
 import { RecordFileError } from "./types.ts";
 
 const QUOTE = 0x22;

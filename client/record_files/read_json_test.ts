@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { assertPairs, assertRejected, assertStops, read } from "../testing/read_file.ts";
 import { JsonSplitter } from "./read_json_splitter.ts";
 import type { JsonDialect } from "./types.ts";

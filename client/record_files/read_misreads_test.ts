@@ -1,5 +1,5 @@
 /** Files that parse, but do not mean what they seem to. Each must be read correctly, rejected or warned about. */
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { assertPairs, assertRejected, assertStops, read } from "../testing/read_file.ts";
 import type { ReadOptions } from "./types.ts";
 

@@ -1,5 +1,5 @@
 /** Table mode: each CSV row or JSON object becomes the JSON value of one record. */
-import type { JsonSource } from "../../lib/json_source.ts";
+import type { JsonSource } from "../../lib/text/json_source.ts";
 import { parseJson, textBytes } from "./read_content.ts";
 import { excerpt, listed, type ReadContext, RecordProblem } from "./read_context.ts";
 import { literalBytes } from "./read_json_content.ts";

@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertRejects } from "../../lib/assert.ts";
-import { fc } from "../../lib/fast_check.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
 import { assertPairs, assertStops, chunksOf, read, readChunks } from "../testing/read_file.ts";
 import { readRecordFile } from "./read.ts";
 import type { ReadOptions } from "./types.ts";

@@ -1,6 +1,6 @@
 /** Decodes the bytes of a record file, in chunks of bounded size. */
 import { concatenate } from "../../lib/bytes.ts";
-import { encodingNamed, StreamDecoder } from "../../lib/text_encoding.ts";
+import { encodingNamed, StreamDecoder } from "../../lib/text/text_encoding.ts";
 import { GbkCheck, Utf8Check } from "./read_encoding_checks.ts";
 import { RawUtf8Decoder } from "./read_raw_utf8.ts";
 import { type ReadOptions, RecordFileError } from "./types.ts";

@@ -1,5 +1,5 @@
 /** Serializes records to the compact JSON of `consume --json`. Bytes that are not UTF-8 become base64. */
-import { parseExactJson } from "../../lib/exact_json.ts";
+import { parseExactJson } from "../../lib/text/exact_json.ts";
 import type { Record } from "../../protocol/records/read.ts";
 import { formatOriginal } from "./original.ts";
 

@@ -1,5 +1,5 @@
 /** A clock for tests of what is tried again. */
-import { type Clock, systemClock } from "../../lib/clock.ts";
+import { type Clock, systemClock } from "../../lib/async/clock.ts";
 
 /** The longest delay that is taken for a pause before a retry, in milliseconds. */
 const PAUSE_MS_MAX = 1000;

@@ -1,5 +1,5 @@
 /** Reads record files in tests, and presents the result as strings. */
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { readRecordFile } from "../record_files/read.ts";
 import {
   type FileContent,

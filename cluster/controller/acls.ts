@@ -1,5 +1,5 @@
 /** Making and deleting ACLs: CreateAcls (30) and DeleteAcls (31) as the controller decides them. */
-import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/pacer.ts";
+import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type {

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { CreateAclsRequest } from "../../protocol/messages/30_create_acls.ts";
 import { DeleteAclsRequest } from "../../protocol/messages/31_delete_acls.ts";

@@ -3,7 +3,7 @@
  * Whoever is fenced, stopping, or an earlier incarnation of a broker gets in by no leader's word
  * (KIP-841, KIP-903).
  */
-import { mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type {

@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { ElectLeadersRequest } from "../../protocol/messages/43_elect_leaders.ts";
 import {

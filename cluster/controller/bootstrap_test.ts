@@ -1,5 +1,5 @@
-import { assertEquals } from "../../lib/assert.ts";
-import { readTestArchive } from "../../lib/testdata.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { readTestArchive } from "../../lib/testing/testdata.ts";
 import {
   encodeMetadataRecord,
   type MetadataRecord,

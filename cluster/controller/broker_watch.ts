@@ -4,8 +4,8 @@
  * breaks and nobody listens at the broker's address any more, its process is gone, and it is fenced at once. One
  * that sends nothing at all and answers nothing hangs or is cut off, and is fenced soon.
  */
-import { type Clock, every, pause, type Timer } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import { type Clock, every, pause, type Timer } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { HeardLeader, LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";

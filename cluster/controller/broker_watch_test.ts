@@ -1,6 +1,6 @@
-import { assertEquals } from "../../lib/assert.ts";
-import { inLaterTurn, ManualClock } from "../../lib/clock.ts";
-import { silentLog } from "../../lib/log_output.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { inLaterTurn, ManualClock } from "../../lib/async/clock.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { HeardLeader } from "../../raft/raft_listener.ts";
 import { TestCluster } from "../testing/test_cluster.ts";

@@ -2,7 +2,7 @@
  * The life of brokers and controllers as the controller decides it: BrokerRegistration (62),
  * BrokerHeartbeat (63), UnregisterBroker (64), ControllerRegistration (70).
  */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { BrokerHeartbeatRequest } from "../../protocol/messages/63_broker_heartbeat.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { BrokerHeartbeatRequest } from "../../protocol/messages/63_broker_heartbeat.ts";

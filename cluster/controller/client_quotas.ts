@@ -1,6 +1,6 @@
 /** Altering client quotas: AlterClientQuotas (49) as the controller decides it (KIP-546). */
-import type { Steps } from "../../lib/pacer.ts";
-import { canonicalAddress } from "../../lib/ip_address.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
+import { canonicalAddress } from "../../lib/net/ip_address.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type {
   AlterClientQuotasRequest,

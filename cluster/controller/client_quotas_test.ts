@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { AlterClientQuotasRequest } from "../../protocol/messages/49_alter_client_quotas.ts";
 import { DescribeClientQuotasRequest } from "../../protocol/messages/48_describe_client_quotas.ts";

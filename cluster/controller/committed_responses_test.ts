@@ -1,7 +1,7 @@
 /** The controller responds only from state that is committed and was current when the request arrived. */
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { assertEquals } from "../../lib/assert.ts";
-import { silentLog } from "../../lib/log_output.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BrokerRegistrationRequest } from "../../protocol/messages/62_broker_registration.ts";

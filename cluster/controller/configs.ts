@@ -7,7 +7,7 @@ import { checkGroupConfigs } from "../../config/group_config.ts";
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { checkTopicConfigs, topicConfigKey } from "../../config/topic/topic_config.ts";
 import { listOf } from "../../config/parse.ts";
-import { mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { topicNameProblem } from "../../storage/topic_partition.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";

@@ -10,8 +10,8 @@
  * this node being the leader. Its response waits until both are confirmed (ADR 13).
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import { atOnce, mapInSteps, type Pacer, type Steps } from "../../lib/pacer.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { atOnce, mapInSteps, type Pacer, type Steps } from "../../lib/async/pacer.ts";
 import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {

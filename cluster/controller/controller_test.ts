@@ -1,9 +1,9 @@
-import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/assert.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { silentLog } from "../../lib/log_output.ts";
-import { MemoryFiles } from "../../lib/memory_files.ts";
-import type { Clock } from "../../lib/clock.ts";
-import { Pacer, type Steps } from "../../lib/pacer.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { Pacer, type Steps } from "../../lib/async/pacer.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {

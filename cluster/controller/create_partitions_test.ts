@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { CreatePartitionsRequest } from "../../protocol/messages/37_create_partitions.ts";
 import { directoryOf, requestOf, TestCluster } from "../testing/test_cluster.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/assert.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
 import { ConfigSource } from "../../config/broker_config.ts";
 import { isUuid } from "../../protocol/codec/uuid.ts";
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";

@@ -1,5 +1,5 @@
 /** Removing topics: DeleteTopics (20) as the controller decides it. */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import type {
   DeleteTopicsRequest,

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { type ErrorName, errorName } from "../../protocol/errors.ts";
 import { DeleteTopicsRequest } from "../../protocol/messages/20_delete_topics.ts";

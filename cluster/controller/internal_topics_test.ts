@@ -1,5 +1,5 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { CreateTopicsRequest } from "../../protocol/messages/19_create_topics.ts";
 import { CreatePartitionsRequest } from "../../protocol/messages/37_create_partitions.ts";

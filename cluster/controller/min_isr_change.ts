@@ -6,7 +6,7 @@
  * Kafka's, so the same batch clears the ELR and then restores it for partitions that still cannot commit.
  */
 import { numberOf } from "../../config/parse.ts";
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { isElrEnabled, partitionRecordVersion } from "../features.ts";
 import {

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { AlterPartitionRequest } from "../../protocol/messages/56_alter_partition.ts";
 import { candidatesOf, ConfigResourceType, NO_LEADER } from "../image/metadata_image.ts";

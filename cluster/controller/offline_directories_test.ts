@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { dataOf, idOf, TestCluster, type TestClusterOptions } from "../testing/test_cluster.ts";
 import { AssignReplicasToDirsRequest } from "../../protocol/messages/73_assign_replicas_to_dirs.ts";
 import { requestOf } from "../testing/test_cluster.ts";

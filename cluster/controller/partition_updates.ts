@@ -2,7 +2,7 @@
  * What a change of a broker's state means for the partitions: leaving in-sync sets, new leaders
  * (`generateLeaderAndIsrUpdates` in Kafka).
  */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import {
   areDirectoriesAssigned,

@@ -2,7 +2,7 @@
  * Leaders and replicas of partitions as the controller decides them: ElectLeaders (43),
  * AlterPartitionReassignments (45), ListPartitionReassignments (46).
  */
-import { mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { boundedTopicName } from "../../storage/topic_partition.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";

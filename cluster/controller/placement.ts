@@ -2,7 +2,7 @@
  * Where the replicas of new partitions go: leaders and replicas spread evenly, and no two replicas share a
  * rack while racks remain, nor a host while hosts remain.
  */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { BrokerImage, MetadataImage } from "../image/metadata_image.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { dataOf, TestCluster } from "../testing/test_cluster.ts";

@@ -1,5 +1,5 @@
 /** Reassignments that are replaced or canceled while they are in progress. */
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { type ErrorName, errorName } from "../../protocol/errors.ts";
 import {

@@ -3,7 +3,7 @@
  * replicas (`auto.leader.rebalance.enable`), and partitions without a leader get one out of sync where their
  * topic allows that (`unclean.leader.election.enable`).
  */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { NO_LEADER, type PartitionImage, type TopicImage } from "../image/metadata_image.ts";
 import { changePartition, type Election } from "../partition_change.ts";

@@ -1,7 +1,7 @@
 /** What the active controller does by itself from time to time, as long as it is the active one. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { type Clock, every, type Timer } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { RaftListener } from "../../raft/raft_listener.ts";
 import type { Controller } from "./controller.ts";
 import type { ControllerContext } from "./decision.ts";

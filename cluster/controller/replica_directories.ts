@@ -1,5 +1,5 @@
 /** AssignReplicasToDirs (73) as the controller decides it (KIP-858). */
-import { mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type {

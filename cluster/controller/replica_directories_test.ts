@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { errorName, KafkaError } from "../../protocol/errors.ts";
 import { AssignReplicasToDirsRequest } from "../../protocol/messages/73_assign_replicas_to_dirs.ts";
 import { directoryOf, idOf, requestOf, TestCluster } from "../testing/test_cluster.ts";

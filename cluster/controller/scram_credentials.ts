@@ -1,5 +1,5 @@
 /** Users and their passwords: AlterUserScramCredentials (51) as the controller decides it (KIP-554). */
-import { mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type {
   AlterUserScramCredentialsRequest,
   AlterUserScramCredentialsResponse,

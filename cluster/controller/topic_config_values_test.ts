@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { ConfigSource } from "../../config/broker_config.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";

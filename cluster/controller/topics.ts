@@ -2,7 +2,7 @@
  * Making topics and adding partitions: CreateTopics (19) and CreatePartitions (37) as the controller
  * decides them.
  */
-import { forEachInSteps, type Steps } from "../../lib/pacer.ts";
+import { forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";

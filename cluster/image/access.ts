@@ -2,7 +2,7 @@
  * The part of the image that says who may do what, and how much of it: ACLs, SCRAM credentials,
  * delegation tokens, client quotas.
  */
-import { type MapEdit, VersionedMap } from "../../lib/versioned_map.ts";
+import { type MapEdit, VersionedMap } from "../../lib/collections/versioned_map.ts";
 import type { MetadataRecord, MetadataRecordData } from "../../protocol/metadata_records/mod.ts";
 
 export type AccessControlEntry = MetadataRecordData<"AccessControlEntryRecord">;

@@ -1,4 +1,4 @@
-import { assertEquals, assertStrictEquals } from "../../lib/assert.ts";
+import { assertEquals, assertStrictEquals } from "../../lib/testing/assert.ts";
 import {
   decodeMetadataRecord,
   encodeMetadataRecord,

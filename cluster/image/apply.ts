@@ -4,8 +4,8 @@
 import { clientMetricsConfigKey } from "../../config/client_metrics_config.ts";
 import { groupConfigKey } from "../../config/group_config.ts";
 import { topicConfigKey } from "../../config/topic/topic_config.ts";
-import { atOnce, type Steps } from "../../lib/pacer.ts";
-import { type MapEdit, VersionedMap } from "../../lib/versioned_map.ts";
+import { atOnce, type Steps } from "../../lib/async/pacer.ts";
+import { type MapEdit, VersionedMap } from "../../lib/collections/versioned_map.ts";
 import type { MetadataRecord, MetadataRecordData } from "../../protocol/metadata_records/mod.ts";
 import { KRAFT_VERSION } from "../features.ts";
 import { AccessBuilder } from "./access.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertStrictEquals, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertStrictEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import {
   decodeMetadataRecord,

@@ -1,5 +1,5 @@
 /** What an image says of SCRAM credentials: DescribeUserScramCredentials (50, KIP-554). */
-import { forEachInSteps, mapInSteps, type Steps } from "../../lib/pacer.ts";
+import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type {
   DescribeUserScramCredentialsRequest,

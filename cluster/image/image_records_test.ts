@@ -1,4 +1,4 @@
-import { assertEquals, assertNotEquals } from "../../lib/assert.ts";
+import { assertEquals, assertNotEquals } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import {
   decodeMetadataRecord,

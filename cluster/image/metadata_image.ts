@@ -1,10 +1,10 @@
 /**
  * The cluster's metadata at one offset of the metadata log: what the records up to there come to.
  * Immutable; the next image shares with it whatever did not change, and costs no more for all that it
- * holds (`lib/versioned_map.ts`).
+ * holds (`lib/collections/versioned_map.ts`).
  */
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
-import { VersionedMap } from "../../lib/versioned_map.ts";
+import { VersionedMap } from "../../lib/collections/versioned_map.ts";
 import { type AccessImage, EMPTY_ACCESS_IMAGE } from "./access.ts";
 
 export const NO_LEADER = -1;

@@ -2,7 +2,7 @@
  * Whatever a controller decides, its records say it all: folding them anew, however they are cut
  * into runs, comes to the image that grew decision by decision.
  */
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { RandomCluster } from "../testing/random_cluster.ts";
 import { applyRecords } from "./apply.ts";

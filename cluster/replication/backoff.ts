@@ -1,5 +1,5 @@
 /** How long something rests that has failed: twice as long each time, until it succeeds. */
-import type { Clock, Timer } from "../../lib/clock.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
 
 /** The first rest, in milliseconds: after an election, brokers learn of it within so much of each other. */
 const FIRST_MS = 10;

@@ -2,8 +2,8 @@
  * Brings the proposals of all partitions that this node leads to the controller (AlterPartition, KIP-497): one
  * request at a time, with all that have come up by then (`AlterPartitionManager` in Kafka).
  */
-import type { Clock, Timer } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { ErrorCode, type ErrorName, errorName } from "../../protocol/errors.ts";
 import type {
   AlterPartitionRequest,

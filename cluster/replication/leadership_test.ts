@@ -1,5 +1,5 @@
 /** What a leader makes of what its followers say: who is in sync, and what is committed. */
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import type { PartitionImage } from "../image/metadata_image.ts";
 import { LAG_MS_MAX, TestHost } from "../testing/test_host.ts";
 import { Leadership } from "./leadership.ts";

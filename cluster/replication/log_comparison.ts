@@ -5,9 +5,9 @@
  * that has all of its records and more.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import type { Clock } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import { RareWarning } from "../../lib/rare_warning.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { OffsetForLeaderEpoch } from "../../protocol/messages/23_offset_for_leader_epoch.ts";

@@ -1,5 +1,5 @@
 /** Runs an action on all partitions of a node incrementally, yielding to the event loop. */
-import type { Pacer, Steps } from "../../lib/pacer.ts";
+import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import type { Partition } from "../partition.ts";
 
 type Action = (partition: Partition) => void;

@@ -1,6 +1,6 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { ManualClock } from "../../lib/clock.ts";
-import { Pacer } from "../../lib/pacer.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { Pacer } from "../../lib/async/pacer.ts";
 import type { Partition } from "../partition.ts";
 import { PartitionScans } from "./partition_scans.ts";
 

@@ -7,11 +7,11 @@
  * leader lets go of the first.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import type { Clock } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import { OneAtATime } from "../../lib/one_at_a_time.ts";
-import type { Pacer, Steps } from "../../lib/pacer.ts";
-import { RareWarning } from "../../lib/rare_warning.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { OneAtATime } from "../../lib/async/serial_queue.ts";
+import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";

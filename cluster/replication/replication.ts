@@ -3,7 +3,7 @@
  * of them ask of their node.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { every, type Timer } from "../../lib/clock.ts";
+import { every, type Timer } from "../../lib/async/clock.ts";
 import { PeerGoneError } from "../../peers/peer_gone.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { mayBeInSync, type MetadataImage, type PartitionImage } from "../image/metadata_image.ts";

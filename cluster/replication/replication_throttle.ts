@@ -3,7 +3,7 @@
  * that the topic names, as long as these are not in sync.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
 import type { Partition } from "../partition.ts";
 import { type QuotaSettings, ReplicationQuota } from "../replication_quota.ts";

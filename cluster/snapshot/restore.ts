@@ -5,9 +5,9 @@
  */
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
-import type { Clock } from "../../lib/clock.ts";
-import { type FileSystem, joinPath } from "../../lib/files.ts";
-import { silentLog } from "../../lib/log_output.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
 import type { Random } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { encodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";

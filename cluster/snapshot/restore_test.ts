@@ -4,9 +4,9 @@ import {
   assertRejects,
   assertStringIncludes,
   assertThrows,
-} from "../../lib/assert.ts";
-import { FileSystemError, MemoryFiles } from "../../lib/memory_files.ts";
-import { atOnce } from "../../lib/pacer.ts";
+} from "../../lib/testing/assert.ts";
+import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { atOnce } from "../../lib/async/pacer.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { readCleanShutdown, removeCleanShutdown } from "../../storage/files_format.ts";
 import { readMetaProperties } from "../../storage/meta_properties.ts";

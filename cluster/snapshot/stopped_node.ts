@@ -3,7 +3,7 @@
  * checkpoints say where logs begin and end; nobody changes anything meanwhile, since whoever asks
  * holds the locks of the folders.
  */
-import { type FileSystem, joinPath } from "../../lib/files.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import {
   LOG_START_CHECKPOINT,
   type OffsetsByPartition,

@@ -1,5 +1,5 @@
 /** Ways in which controllers have led clusters astray, done on purpose. */
-import { type Patch, replace } from "../../lib/patches.ts";
+import { type Patch, replace } from "../../lib/testing/patches.ts";
 import type { ControllerContext } from "../controller/decision.ts";
 import { TestCluster } from "./test_cluster.ts";
 

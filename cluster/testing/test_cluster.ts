@@ -3,8 +3,8 @@
  * and the records that they led to.
  */
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
-import { assertEquals } from "../../lib/assert.ts";
-import { atOnce } from "../../lib/pacer.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { atOnce } from "../../lib/async/pacer.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import { uuidText } from "../../protocol/codec/uuid.ts";

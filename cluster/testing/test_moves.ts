@@ -1,6 +1,6 @@
 /** A node with three log directories, between which the tests move the partition that it has. */
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { MemoryFiles } from "../../lib/memory_files.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { batchOfSize } from "../../storage/testing/batches.ts";

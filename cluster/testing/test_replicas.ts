@@ -3,9 +3,9 @@
  * controller that commits what the node tells it, and turns of the event loop that the test ends.
  */
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { assertThrows } from "../../lib/assert.ts";
-import { MemoryFiles } from "../../lib/memory_files.ts";
-import { Pacer } from "../../lib/pacer.ts";
+import { assertThrows } from "../../lib/testing/assert.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { Pacer } from "../../lib/async/pacer.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { textBatch } from "../../storage/testing/batches.ts";

@@ -1,5 +1,5 @@
 /** Keys that are Takhin's own; Kafka has none for what they say. */
-import { canonicalAddress } from "../../lib/ip_address.ts";
+import { canonicalAddress } from "../../lib/net/ip_address.ts";
 import { type ConfigKeys, int, list, string } from "../define.ts";
 import { maskFieldsProblem } from "../mask_fields.ts";
 import { listOf } from "../parse.ts";

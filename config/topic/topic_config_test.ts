@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs, ConfigSource } from "../broker_config.ts";
 import { ConfigError } from "../parse.ts";
 import {

@@ -4,7 +4,7 @@
  */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { GroupRecord } from "../../protocol/group_records/mod.ts";
 import type { DeleteGroupsResponse } from "../../protocol/messages/42_delete_groups.ts";

@@ -1,8 +1,8 @@
 import { applyRecords } from "../../cluster/image/apply.ts";
 import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
-import { assertEquals } from "../../lib/assert.ts";
-import { atOnce } from "../../lib/pacer.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { atOnce } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../protocol/group_records/mod.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";

@@ -5,8 +5,8 @@
  */
 import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { applyRecords } from "../../cluster/image/apply.ts";
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { fc } from "../../lib/fast_check.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { imageOf, topicImage } from "../testing/images.ts";
 import type { CoordinatorLog } from "./coordinator_log.ts";

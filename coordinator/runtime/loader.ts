@@ -2,7 +2,7 @@
  * Reads the log of a shard from its beginning and replays it, a piece at a time, so that the event
  * loop stays free between the pieces.
  */
-import { atOnce, type Steps } from "../../lib/pacer.ts";
+import { atOnce, type Steps } from "../../lib/async/pacer.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import {

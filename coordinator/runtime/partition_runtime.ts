@@ -9,7 +9,7 @@
  */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import type { ProducedBy } from "../../storage/producer_checks.ts";

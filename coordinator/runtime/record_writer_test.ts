@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertRejects } from "../../lib/assert.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";

@@ -1,8 +1,8 @@
 /** What a coordinator's runtime is given: the form of its records, its state machine, the world. */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import type { Clock } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import type { Pacer } from "../../lib/pacer.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { Pacer } from "../../lib/async/pacer.ts";
 import type { Random } from "../../lib/random.ts";
 import type { Reader } from "../../protocol/codec/reader.ts";
 import type { EncodedRecord, RecordSpans } from "../../protocol/coordinator_record.ts";

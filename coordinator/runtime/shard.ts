@@ -6,7 +6,7 @@
  */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Random } from "../../lib/random.ts";
 import type { KafkaError } from "../../protocol/errors.ts";
 import type { CoordinatorTimers } from "./timers.ts";

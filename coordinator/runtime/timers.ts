@@ -2,8 +2,8 @@
  * The timers of one shard, by key. What is due runs as a command of the shard, so that it sees and
  * changes the state like any other.
  */
-import type { Clock } from "../../lib/clock.ts";
-import { Deadline } from "../../lib/deadline.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { Deadline } from "../../lib/async/deadline.ts";
 import type { CoordinatorResult } from "./shard.ts";
 
 /** Something to be done later. */

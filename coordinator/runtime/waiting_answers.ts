@@ -1,5 +1,5 @@
 /** Answers that wait until everything they rest on is committed, in the order of the log. */
-import type { Clock, Timer } from "../../lib/clock.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 
 /** Told that it is committed (null), or why nobody can say so. */

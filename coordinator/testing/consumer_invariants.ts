@@ -1,5 +1,5 @@
 /** What holds for a consumer group at any time, whatever happened to it. */
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ConsumerGroup } from "../group/consumer/consumer_group.ts";
 import type { ConsumerMember } from "../group/consumer/member.ts";
 import type { Group } from "../group/group.ts";

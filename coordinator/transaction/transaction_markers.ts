@@ -2,8 +2,8 @@
  * Brings the decision of a transaction to its partitions (`TransactionMarkerChannelManager`): markers
  * are written until every partition has one or is gone, however long that takes.
  */
-import { type Clock, pause } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import { type Clock, pause } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { type ErrorName, errorName } from "../../protocol/errors.ts";
 import type { TransactionMarker } from "../runtime/shard.ts";
 import {

@@ -1,6 +1,6 @@
-import { assertEquals } from "../../lib/assert.ts";
-import { ManualClock } from "../../lib/clock.ts";
-import { silentLog } from "../../lib/log_output.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
 import { ErrorCode, type ErrorName } from "../../protocol/errors.ts";
 import { type AddressedMarker, MarkerSender } from "./transaction_markers.ts";
 import {

@@ -6,7 +6,7 @@
  * has the markers written and then runs `complete`. After a restart all that are decided are told
  * again: markers may be written twice, which ends nothing twice.
  */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { DescribeTransactionsResponse } from "../../protocol/messages/65_describe_transactions.ts";
 import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID } from "../../protocol/records/batch.ts";

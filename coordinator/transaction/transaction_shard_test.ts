@@ -1,5 +1,5 @@
-import { atOnce } from "../../lib/pacer.ts";
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
+import { atOnce } from "../../lib/async/pacer.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";

@@ -1,6 +1,6 @@
 /** An OpenSSL for the peer in a test: it presents weak certificates, and those of other keys. */
-import { type Libssl, libssl, LIBSSL_PATHS } from "../libssl.ts";
-import { systemLibrary } from "../system_library.ts";
+import { type Libssl, libssl, LIBSSL_PATHS } from "../tls/libssl.ts";
+import { systemLibrary } from "../os/system_library.ts";
 
 const get = { parameters: ["pointer"], result: "pointer" } as const;
 

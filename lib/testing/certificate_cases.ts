@@ -1,6 +1,6 @@
 /** Certificates that every TLS client and server must reject, and those that they must accept. */
 import { generateKeyPairSync } from "node:crypto";
-import { derEncode } from "../der.ts";
+import { derEncode } from "../crypto/der.ts";
 import {
   altNames,
   authority,

@@ -1,6 +1,6 @@
 /** Generates X.509 certificates for tests, including invalid ones that OpenSSL refuses to create. */
 import { createPublicKey, generateKeyPairSync, type KeyObject, sign } from "node:crypto";
-import { derEncode as der, derObjectId as oid, DerTag, toPem } from "../der.ts";
+import { derEncode as der, derObjectId as oid, DerTag, toPem } from "../crypto/der.ts";
 
 export interface TestCertificate {
   readonly name: Uint8Array;

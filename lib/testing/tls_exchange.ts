@@ -1,13 +1,18 @@
 /** Connects a TLS client and a TLS server over loopback, and reports what each side saw. */
-import { systemClock } from "../clock.ts";
-import { libssl } from "../libssl.ts";
-import { OpensslTls } from "../openssl_tls.ts";
-import { opensslTlsClient } from "../openssl_tls_client.ts";
-import { RuntimeTls } from "../runtime_tls.ts";
-import { runtimeTlsClient } from "../runtime_tls_client.ts";
-import type { Socket } from "../sockets.ts";
-import { TlsServer } from "../tls_server.ts";
-import type { SecuredSocket, TlsClientEngine, TlsEngine, TlsSettings } from "../tls_settings.ts";
+import { systemClock } from "../async/clock.ts";
+import { libssl } from "../tls/libssl.ts";
+import { OpensslTls } from "../tls/openssl_tls.ts";
+import { opensslTlsClient } from "../tls/openssl_tls_client.ts";
+import { RuntimeTls } from "../tls/runtime_tls.ts";
+import { runtimeTlsClient } from "../tls/runtime_tls_client.ts";
+import type { Socket } from "../net/sockets.ts";
+import { TlsServer } from "../tls/tls_server.ts";
+import type {
+  SecuredSocket,
+  TlsClientEngine,
+  TlsEngine,
+  TlsSettings,
+} from "../tls/tls_settings.ts";
 
 export interface Engine {
   readonly name: string;

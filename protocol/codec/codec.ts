@@ -2,7 +2,7 @@
  * Encoding and decoding of declared messages: compiled lazily per version, interpreted where the
  * runtime forbids code generation.
  */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import type { Decoded, Draft, Fields, Message } from "../schema/schema.ts";
 import {
   compileDecoder,

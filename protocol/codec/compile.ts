@@ -5,7 +5,7 @@
  * monomorphic at their place, which the JIT inlines, and makes each struct as one object literal
  * with all fields in schema order, so that it keeps one hidden class whatever the version.
  */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import type { Field, Message, Struct } from "../schema/schema.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";

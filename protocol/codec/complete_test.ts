@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { CreateTopicsRequest } from "../messages/19_create_topics.ts";
 import { AlterPartitionRequest } from "../messages/56_alter_partition.ts";
 import { BrokerHeartbeatRequest } from "../messages/63_broker_heartbeat.ts";

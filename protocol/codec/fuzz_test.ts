@@ -2,8 +2,8 @@
  * Random, truncated and length-lying input to every decoder ends in a `DecodeError`, and neither
  * takes long nor allocates much more than the input.
  */
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { readTestText } from "../../lib/testdata.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { readTestText } from "../../lib/testing/testdata.ts";
 import { ALL_MESSAGES, messageByName } from "../all_messages.ts";
 import { BatchView, CorruptBatchError } from "../records/batch.ts";
 import { buildBatch } from "../records/builder.ts";

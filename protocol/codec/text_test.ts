@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { textFromUtf8, utf8FromText } from "./text.ts";
 import { Reader } from "./reader.ts";
 import { Writer } from "./writer.ts";

@@ -5,7 +5,7 @@
  * and notes a slot, and whoever sends the message puts the source's bytes there. So a Fetch
  * answer's records go from the log straight to their place on the wire.
  */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import type { RawTaggedField, RecordsSource } from "../schema/schema.ts";
 import { utf8FromText } from "./text.ts";
 import { uuidToBytes } from "./uuid.ts";

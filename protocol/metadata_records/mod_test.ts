@@ -1,5 +1,5 @@
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
-import { readTestArchive } from "../../lib/testdata.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { readTestArchive } from "../../lib/testing/testdata.ts";
 import { DecodeError } from "../codec/reader.ts";
 import { batchesOf, readRecords } from "../records/read.ts";
 import {

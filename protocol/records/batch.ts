@@ -4,7 +4,7 @@
  * Layout (KIP-98, Kafka's "Record Batch"): base offset and partition leader epoch lie outside the
  * checksum, so a leader sets both in place; everything from the attributes on is covered by it.
  */
-import { crc32c } from "../../lib/crc32c.ts";
+import { crc32c } from "../../lib/crypto/crc32c.ts";
 
 export const BATCH_HEADER_BYTES = 61;
 /** Base offset and length: what stands before the length counts. */

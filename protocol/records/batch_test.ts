@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import {
   BATCH_HEADER_BYTES,
   BatchView,

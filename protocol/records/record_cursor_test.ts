@@ -1,5 +1,5 @@
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
-import { fc } from "../../lib/fast_check.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
 import { Writer } from "../codec/writer.ts";
 import { buildBatch } from "./builder.ts";
 import { BATCH_HEADER_BYTES } from "./batch.ts";

@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertThrows } from "../../lib/assert.ts";
-import { fc } from "../../lib/fast_check.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
 import {
   BATCH_HEADER_BYTES,
   BatchView,

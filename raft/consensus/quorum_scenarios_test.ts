@@ -1,6 +1,6 @@
 /** Ways in which quorums have stood still, each with the fault that leads to it. */
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
-import { type Patch, patchAccessor, patchMethod } from "../../lib/patches.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { type Patch, patchAccessor, patchMethod } from "../../lib/testing/patches.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { Leadership } from "./leadership.ts";
 import { Quorum } from "./quorum.ts";

@@ -1,4 +1,4 @@
-import { assert } from "../../lib/assert.ts";
+import { assert } from "../../lib/testing/assert.ts";
 import { runHistory } from "./testing/histories.ts";
 import type { PlantedFault } from "./testing/simulated_quorum.ts";
 

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import type { QuorumEffect, QuorumEvent } from "./effects.ts";
 import type { FetchRequest, PeerRequest, ReplicaKey } from "./messages.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import type { KnownLeader, PeerRequest, ReplicaKey } from "./messages.ts";
 import { hasSay, type Listening } from "./strangers.ts";
 

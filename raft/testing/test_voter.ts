@@ -1,7 +1,7 @@
 /** The only voter of a metadata quorum, on a disk in memory, with a record of what it tells. */
-import { type Clock, ManualClock } from "../../lib/clock.ts";
-import { type LogOutput, silentLog } from "../../lib/log_output.ts";
-import { MemoryFiles } from "../../lib/memory_files.ts";
+import { type Clock, ManualClock } from "../../lib/async/clock.ts";
+import { type LogOutput, silentLog } from "../../lib/logging/log_output.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { batchesOf } from "../../protocol/records/read.ts";

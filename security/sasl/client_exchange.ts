@@ -1,7 +1,7 @@
 /** The client's side of a login: how a node or a command logs in at another node. */
 import type { Random } from "../../lib/random.ts";
-import { GssapiInitiator } from "../../lib/gssapi_initiator.ts";
-import { GssapiError } from "../../lib/gssapi_library.ts";
+import { GssapiInitiator } from "../../lib/crypto/gssapi_initiator.ts";
+import { GssapiError } from "../../lib/crypto/gssapi_library.ts";
 import { isSamePrincipal } from "../kerberos_names.ts";
 import { LoginRefusedError, NOTHING } from "./exchange.ts";
 import { bearerMessage } from "./oauthbearer.ts";

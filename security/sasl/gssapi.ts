@@ -1,5 +1,5 @@
 /** The server's side of GSSAPI (RFC 4752): Kerberos proves who the client is. No further layer is offered. */
-import { GssapiAcceptor, GssapiError } from "../../lib/gssapi.ts";
+import { GssapiAcceptor, GssapiError } from "../../lib/crypto/gssapi.ts";
 import { isSamePrincipal } from "../kerberos_names.ts";
 import { userNamed } from "../principal.ts";
 import { LoginRefusedError, NOTHING, type SaslExchange, type SaslReply } from "./exchange.ts";

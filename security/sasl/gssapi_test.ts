@@ -1,5 +1,5 @@
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
-import { hasGssapi } from "../../lib/gssapi.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { hasGssapi } from "../../lib/crypto/gssapi.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { clientExchange } from "./client_exchange.ts";
 import { LoginRefusedError, NOTHING } from "./exchange.ts";

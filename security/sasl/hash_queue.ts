@@ -1,6 +1,6 @@
 /** Bounds the CPU time that unauthenticated clients can cause by password hashing. */
-import { type Clock, pause } from "../../lib/clock.ts";
-import { OneAtATime } from "../../lib/one_at_a_time.ts";
+import { type Clock, pause } from "../../lib/async/clock.ts";
+import { OneAtATime } from "../../lib/async/serial_queue.ts";
 
 const QUEUED_MAX = 1_000;
 

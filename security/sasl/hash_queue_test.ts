@@ -1,5 +1,5 @@
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
-import { ManualClock, pause } from "../../lib/clock.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { ManualClock, pause } from "../../lib/async/clock.ts";
 import { HashQueue, TooManyLoginsError } from "./hash_queue.ts";
 
 Deno.test("hash queue: hashing takes half of the time at most, and the queue is bounded", async () => {

@@ -1,6 +1,6 @@
 /** The Kerberos settings of a listener: the node's key, and the mapping from principals to users. */
 import type { ListenerConfig } from "../../config/listener_config.ts";
-import { defaultRealm, hasGssapi, useKeytab } from "../../lib/gssapi.ts";
+import { defaultRealm, hasGssapi, useKeytab } from "../../lib/crypto/gssapi.ts";
 import { kerberosMapper } from "../kerberos_names.ts";
 import type { LoginMechanism } from "../login.ts";
 import { gssapiExchange } from "./gssapi.ts";

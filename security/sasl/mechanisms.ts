@@ -2,7 +2,7 @@
 import { BROKER_CONFIGS, type BrokerConfigName } from "../../config/broker/mod.ts";
 import type { ListenerConfig } from "../../config/listener_config.ts";
 import { SERVER_HANDLERS } from "../../config/sasl_classes.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Random } from "../../lib/random.ts";
 import type { LoginMechanism } from "../login.ts";
 import type { SaslExchange } from "./exchange.ts";

@@ -1,5 +1,5 @@
 /** Where a client gets the tokens from with which it logs in by OAUTHBEARER. */
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import { basicAuthorization, type Endpoint } from "./oauth/endpoint.ts";
 
 export interface ClientCredentialsGrant {

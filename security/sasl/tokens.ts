@@ -1,6 +1,6 @@
 /** What an OAUTHBEARER token must say before its bearer is let in. */
-import type { Clock } from "../../lib/clock.ts";
-import { type Claims, readJwtHeader, verifyJwt } from "../../lib/jwt.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { type Claims, readJwtHeader, verifyJwt } from "../../lib/crypto/jwt.ts";
 import { userNamed } from "../principal.ts";
 import type { Proven } from "./exchange.ts";
 import type { JwksCache } from "./oauth/jwks_cache.ts";

@@ -1,5 +1,5 @@
 /** Mechanisms with the users alice and mallory, and clients that log in with them: for tests. */
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import { type Random, SeededRandom } from "../../lib/random.ts";
 import type { Login, LoginMechanism } from "../login.ts";
 import { userNamed } from "../principal.ts";

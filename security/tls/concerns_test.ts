@@ -1,5 +1,5 @@
-import { assertEquals } from "../../lib/assert.ts";
-import { readTestText } from "../../lib/testdata.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { readTestText } from "../../lib/testing/testdata.ts";
 import { concernsAbout } from "./concerns.ts";
 
 const text = await readTestText("tls/server.pem");

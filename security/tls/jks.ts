@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { plainBytes, sameBytes } from "../../lib/bytes.ts";
-import { derValues } from "../../lib/der.ts";
+import { derValues } from "../../lib/crypto/der.ts";
 
 interface JksKey {
   /** Returns the key as PKCS #8. Throws `SyntaxError` for an incorrect password. */

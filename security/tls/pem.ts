@@ -1,11 +1,11 @@
 /** Keys and certificates in PEM, whatever surrounds them and however their lines are broken. */
 import { createPrivateKey } from "node:crypto";
-import { derValues, toPem } from "../../lib/der.ts";
+import { derValues, toPem } from "../../lib/crypto/der.ts";
 import {
   decryptPrivateKey,
   PasswordError,
   UnsupportedAlgorithmError,
-} from "../../lib/password_encryption.ts";
+} from "../../lib/crypto/password_encryption.ts";
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:[^-]|-(?!----))+)-----END \1-----/g;
 

@@ -1,9 +1,9 @@
 /** What a listener's `ssl.` keys come to, with the files that they name. */
 import type { BrokerConfigName, BrokerTextName } from "../../config/broker/mod.ts";
 import type { ListenerConfig } from "../../config/listener_config.ts";
-import type { FileSystem } from "../../lib/files.ts";
-import { CIPHER_SUITES } from "../../lib/tls_ciphers.ts";
-import type { TlsClientSettings, TlsPolicy, TlsSettings } from "../../lib/tls_settings.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
+import { CIPHER_SUITES } from "../../lib/tls/tls_ciphers.ts";
+import type { TlsClientSettings, TlsPolicy, TlsSettings } from "../../lib/tls/tls_settings.ts";
 import {
   identityFromPem,
   readIdentity,

@@ -1,11 +1,11 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
-import { systemFiles } from "../../lib/files.ts";
-import { testdataPath } from "../../lib/testdata.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
+import { testdataPath } from "../../lib/testing/testdata.ts";
 import { ENGINES, exchange, sendingPassword } from "../../lib/testing/tls_exchange.ts";
-import { secureAsClient } from "../../lib/tls_client.ts";
+import { secureAsClient } from "../../lib/tls/tls_client.ts";
 import { readClientTls, readTlsSettings } from "./settings.ts";
 
 type Configs = Record<string, string>;

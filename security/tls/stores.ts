@@ -3,10 +3,10 @@
  * the format, because keytool writes PKCS12 into `.jks` files and Java reads either as the other.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { toPem } from "../../lib/der.ts";
-import { decryptPrivateKey, PasswordError } from "../../lib/password_encryption.ts";
-import { isPkcs12, type Pkcs12Content, readPkcs12 } from "../../lib/pkcs12.ts";
-import { isSignedBy, parseCertificate } from "../../lib/tls_certificate.ts";
+import { toPem } from "../../lib/crypto/der.ts";
+import { decryptPrivateKey, PasswordError } from "../../lib/crypto/password_encryption.ts";
+import { isPkcs12, type Pkcs12Content, readPkcs12 } from "../../lib/crypto/pkcs12.ts";
+import { isSignedBy, parseCertificate } from "../../lib/tls/tls_certificate.ts";
 import { isJks, readJks } from "./jks.ts";
 import { pemCertificates, pemPrivateKey, usableKey } from "./pem.ts";
 

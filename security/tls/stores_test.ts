@@ -1,5 +1,5 @@
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
-import { readTestBytes, readTestText } from "../../lib/testdata.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { readTestBytes, readTestText } from "../../lib/testing/testdata.ts";
 import {
   identityFromPem,
   readIdentity,

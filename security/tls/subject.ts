@@ -1,5 +1,5 @@
 /** The name in a certificate as Java writes it (RFC 2253): what ACLs and mapping rules are made for. */
-import { DerTag, type DerValue, derValues, objectId } from "../../lib/der.ts";
+import { DerTag, type DerValue, derValues, objectId } from "../../lib/crypto/der.ts";
 
 /** Parts of names that have a short name; others are told by their object identifiers. */
 const KEYWORDS: Readonly<Record<string, string>> = {

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertRejects } from "../../lib/assert.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";
 import { SECURED } from "../../broker/testing/secured_broker.ts";

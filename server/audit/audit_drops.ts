@@ -1,6 +1,6 @@
 /** Counts audit events that could not be written, and logs every one of them in some total. */
-import type { Clock, Timer } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 
 const PERIOD_MS = 60_000;
 

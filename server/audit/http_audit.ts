@@ -1,6 +1,6 @@
 /** Audits what an HTTP or gRPC client does, or is denied, outside the handlers of Kafka's APIs. */
-import { truncate } from "../../lib/log_limits.ts";
-import type { LogFields } from "../../lib/log_output.ts";
+import { truncate } from "../../lib/logging/log_limits.ts";
+import type { LogFields } from "../../lib/logging/log_output.ts";
 import { type Principal, principalText } from "../../security/principal.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
 import { NAME_BYTES_MAX } from "../../broker/audit/change_event.ts";

@@ -4,7 +4,7 @@
  */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Address } from "../../client/cluster.ts";
-import { hostPort } from "../../lib/ip_address.ts";
+import { hostPort } from "../../lib/net/ip_address.ts";
 import { ConnectionError } from "../../peers/connection.ts";
 import type { PeerConnection } from "../../peers/peer_connections.ts";
 

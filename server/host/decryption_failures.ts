@@ -4,7 +4,7 @@
  */
 import { ENCRYPTION } from "../../cluster/controller/topic_encryption.ts";
 import { ConfigResourceType, configsOf } from "../../cluster/image/metadata_image.ts";
-import { javaAddress } from "../../lib/ip_address.ts";
+import { javaAddress } from "../../lib/net/ip_address.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";

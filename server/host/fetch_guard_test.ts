@@ -1,5 +1,5 @@
 import { fetchBatches } from "../../client/fetch.ts";
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { ANONYMOUS } from "../../security/principal.ts";

@@ -2,7 +2,7 @@
  * A client's connection to the node in whose process it is: requests take the same way as those that come
  * over the network, so the same checks, quotas, rights and numbers apply.
  */
-import { type Clock, pause } from "../../lib/clock.ts";
+import { type Clock, pause } from "../../lib/async/clock.ts";
 import { ConnectionError } from "../../peers/connection.ts";
 import { decodeFrame, encodeFrame } from "../../peers/frames.ts";
 import type { PeerConnection } from "../../peers/peer_connections.ts";

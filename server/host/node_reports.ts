@@ -1,8 +1,8 @@
 /** What only the processes of nodes know of them, for those who may look at the cluster. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { TopicImage } from "../../cluster/image/metadata_image.ts";
-import { atMost } from "../../lib/clock.ts";
-import { javaAddress } from "../../lib/ip_address.ts";
+import { atMost } from "../../lib/async/clock.ts";
+import { javaAddress } from "../../lib/net/ip_address.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { AclOperation, CLUSTER_NAME, ResourceType } from "../../security/acl.ts";
 import {

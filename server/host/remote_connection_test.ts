@@ -1,6 +1,6 @@
 /** Somebody who asks one node by HTTP for what another one has. */
 import { requireNoError } from "../../client/cluster.ts";
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";

@@ -1,5 +1,5 @@
 import type { ClusterClient } from "../../client/cluster.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import {
   DescribeConfigs,

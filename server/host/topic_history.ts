@@ -1,6 +1,6 @@
 /** What was changed of a topic, as far back as the metadata log goes. */
 import { ConfigResourceType, type TopicImage } from "../../cluster/image/metadata_image.ts";
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import { decodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { readRecords } from "../../protocol/records/read.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";

@@ -2,8 +2,8 @@
  * Limits on the size and duration of HTTP request bodies. A body is read and counted only when a handler asks for it,
  * which is after authentication, and only the bytes that have arrived count.
  */
-import { BodyAbortedError } from "../../lib/body_aborted.ts";
-import type { Clock, Timer } from "../../lib/clock.ts";
+import { BodyAbortedError } from "../../lib/net/body_aborted.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
 
 /** For the bodies of all requests in flight together. */
 const BYTES_IN_FLIGHT_MAX = 256 * 1024 * 1024;

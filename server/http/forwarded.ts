@@ -2,7 +2,7 @@
  * What a trusted proxy reports about a request, in `Forwarded` (RFC 7239) or `X-Forwarded-*`. A proxy sets some of
  * these headers and passes on the others, so each header may also come from the client (ADR 17).
  */
-import { canonicalAddress } from "../../lib/ip_address.ts";
+import { canonicalAddress } from "../../lib/net/ip_address.ts";
 
 /** A field is null if it is not reported. */
 interface Report {

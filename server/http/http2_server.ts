@@ -8,9 +8,9 @@ import type {
   Http2ServerResponse,
 } from "node:http2";
 import type { AddressInfo } from "node:net";
-import type { Clock } from "../../lib/clock.ts";
-import { hostPort } from "../../lib/ip_address.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { hostPort } from "../../lib/net/ip_address.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { listenError } from "../../broker/network/server.ts";
 import type { Surface } from "../service_host.ts";
 import type { Http2Mount, Http2Mounted } from "../host/http_service.ts";

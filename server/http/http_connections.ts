@@ -2,10 +2,10 @@
  * The connections of an HTTP address. The runtime's server can neither limit them, nor renew its keys, nor ask
  * for certificates: so it listens for this process alone, and each connection is passed on to it from here.
  */
-import { type Clock, every, pause, type Timer } from "../../lib/clock.ts";
-import { withoutMapping } from "../../lib/ip_address.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import { RareWarning } from "../../lib/rare_warning.ts";
+import { type Clock, every, pause, type Timer } from "../../lib/async/clock.ts";
+import { withoutMapping } from "../../lib/net/ip_address.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
 import { BurstLimiter } from "../../broker/network/burst_limiter.ts";
 import { Client } from "../../broker/network/client.ts";

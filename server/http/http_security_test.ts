@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { systemFiles } from "../../lib/files.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";

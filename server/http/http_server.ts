@@ -5,9 +5,9 @@
  * this node as one of its names, or by an address: others may have been pointed at this machine by their owner
  * (DNS rebinding). And it must not come from a page that is not the node's own (`cors.ts`).
  */
-import type { Clock } from "../../lib/clock.ts";
-import { hostPort } from "../../lib/ip_address.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { hostPort } from "../../lib/net/ip_address.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { listenError } from "../../broker/network/server.ts";
 import { Bodies, type BodyRefusal } from "./bodies.ts";
 import { foreignPage, preflight, sharingHeaders } from "./cors.ts";

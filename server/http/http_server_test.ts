@@ -1,5 +1,5 @@
-import { assertEquals, assertMatch, assertThrows } from "../../lib/assert.ts";
-import { systemClock } from "../../lib/clock.ts";
+import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
+import { systemClock } from "../../lib/async/clock.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { ListenError } from "../../broker/network/server.ts";

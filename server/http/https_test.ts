@@ -1,5 +1,5 @@
-import { assertEquals, assertMatch, assertRejects } from "../../lib/assert.ts";
-import { readTestText, testdataPath } from "../../lib/testdata.ts";
+import { assertEquals, assertMatch, assertRejects } from "../../lib/testing/assert.ts";
+import { readTestText, testdataPath } from "../../lib/testing/testdata.ts";
 import { principalText } from "../../security/principal.ts";
 import type { Mount } from "../service_host.ts";
 import { type Configs, TestBroker } from "../../broker/testing/test_broker.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { OpenedOnce } from "./lazy_resource.ts";
 
 Deno.test("opened once: all who ask get the same one, and it is closed with the last of them", async () => {

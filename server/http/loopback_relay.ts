@@ -1,5 +1,5 @@
 /** Passes what comes in over one connection on to another within this machine, and back. */
-import { atMost, type Clock } from "../../lib/clock.ts";
+import { atMost, type Clock } from "../../lib/async/clock.ts";
 import { BYTES_PER_TURN, type ReadBudget } from "./read_budget.ts";
 
 /** What is read at once of an idle connection, and of a busy one, in bytes. */

@@ -1,5 +1,5 @@
 /** Hands HTTP requests to what is mounted: the console, the schema registry, the REST proxy. */
-import { atMost, type Clock } from "../../lib/clock.ts";
+import { atMost, type Clock } from "../../lib/async/clock.ts";
 import type { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { Surface } from "../service_host.ts";
 import type { Mount, Mounted } from "../host/http_service.ts";

@@ -1,5 +1,5 @@
-import { assertEquals, assertMatch } from "../../lib/assert.ts";
-import { inLaterTurn } from "../../lib/clock.ts";
+import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { inLaterTurn } from "../../lib/async/clock.ts";
 import type { Mount } from "../service_host.ts";
 import { TestBroker } from "../../broker/testing/test_broker.ts";
 

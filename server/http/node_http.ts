@@ -1,9 +1,9 @@
 /** The HTTP addresses of a node: one for everything, and one each for metrics and health on request. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { addressOf } from "../../config/parse.ts";
-import type { Clock } from "../../lib/clock.ts";
-import { hostPort } from "../../lib/ip_address.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { hostPort } from "../../lib/net/ip_address.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Random } from "../../lib/random.ts";
 import type { NodeView } from "../monitoring/node_view.ts";
 import { TrafficHistory } from "../monitoring/traffic_history.ts";

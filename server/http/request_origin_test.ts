@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { placeOf, Proxies } from "./request_origin.ts";
 
 const PROXY = { host: "10.1.0.1", port: 1, isEncrypted: false, principal: null };

@@ -3,8 +3,8 @@
  * node was last started with, such as `node-1.properties`. The next start finds ports and cluster there.
  */
 import { listOf } from "../../config/parse.ts";
-import { type FileSystem, joinPath } from "../../lib/files.ts";
-import { formatProperties, parseProperties } from "../../lib/properties.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { formatProperties, parseProperties } from "../../lib/text/properties.ts";
 import { readMetaProperties } from "../../storage/meta_properties.ts";
 import { type NodeConfigs, nodeFolder, portOf } from "./node_configs.ts";
 

@@ -2,8 +2,8 @@
 import { listenerSpecs } from "../../broker/network/listeners.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import type { FileSystem } from "../../lib/files.ts";
-import { hostPort } from "../../lib/ip_address.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
+import { hostPort } from "../../lib/net/ip_address.ts";
 import type { Random } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { isOfSingleNode, knownCluster } from "./cluster_directory.ts";

@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { systemFiles } from "../../lib/files.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { writeMetaProperties } from "../../storage/meta_properties.ts";
 import { writeConfigs } from "./cluster_directory.ts";

@@ -1,6 +1,6 @@
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { assertEquals, assertStringIncludes, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertStringIncludes, assertThrows } from "../../lib/testing/assert.ts";
 import { internalListeners, replacedSettings } from "./internal_listeners.ts";
 import type { Configs } from "./node_configs.ts";
 

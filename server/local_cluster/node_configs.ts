@@ -6,7 +6,7 @@ import { basename } from "node:path";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import type { BrokerConfigName } from "../../config/broker/mod.ts";
 import { ConfigError, listOf } from "../../config/parse.ts";
-import { joinPath, parentPath } from "../../lib/files.ts";
+import { joinPath, parentPath } from "../../lib/fs/files.ts";
 import {
   CONTROLLER_LISTENER,
   internalListeners,

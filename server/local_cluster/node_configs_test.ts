@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { type Configs, nodeConfigs, votersOf } from "./node_configs.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { ATTEMPTS_MAX, Restarts } from "./restarts.ts";
 
 Deno.test("restarts: each comes later than the one before, and there is a last one", () => {

@@ -1,7 +1,7 @@
 /** Several nodes in one process, for tests of programs that are to live through the loss of one. */
 import type { Broker } from "../broker.ts";
-import { systemFiles } from "../../lib/files.ts";
-import { type LogLevelControl, type LogOutput, silentLog } from "../../lib/log_output.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
+import { type LogLevelControl, type LogOutput, silentLog } from "../../lib/logging/log_output.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { type ClusterPlan, planCluster } from "./cluster_plan.ts";
 import { isFree } from "./free_ports.ts";

@@ -1,6 +1,6 @@
 /** Keeps the nodes of one machine running: starts them, starts those again that died, stops them in order. */
-import type { Clock, Timer } from "../../lib/clock.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { ChildListener, ChildNode, Launch, NodeEnd } from "./child_node.ts";
 import { Restarts } from "./restarts.ts";
 

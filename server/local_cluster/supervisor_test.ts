@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertRejects } from "../../lib/assert.ts";
-import { ManualClock } from "../../lib/clock.ts";
-import { silentLog } from "../../lib/log_output.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
 import type { ChildListener, NodeEnd } from "./child_node.ts";
 import { ATTEMPTS_MAX } from "./restarts.ts";
 import { ClusterFailedError, Supervisor } from "./supervisor.ts";

@@ -1,5 +1,5 @@
 /** Who is connected, what they write and read, and what they tell about themselves (KIP-714). */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import type { NodeView } from "./node_view.ts";
 import { TOPICS_MAX } from "../../broker/network/client_activity.ts";
 import type { KeptName } from "../../broker/telemetry/kept_numbers.ts";

@@ -1,9 +1,9 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
-import { pause, systemClock } from "../../lib/clock.ts";
+import { pause, systemClock } from "../../lib/async/clock.ts";
 import { batchOf, produceBatch } from "../../broker/testing/records.ts";
 import { Scraped } from "../../broker/testing/scraped.ts";
 import { TestCluster } from "../../broker/testing/test_cluster.ts";

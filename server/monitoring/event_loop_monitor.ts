@@ -1,6 +1,6 @@
 /** How busy the event loop is: the share of time that it rests, and how late timers come. */
-import { type Clock, every, type Timer } from "../../lib/clock.ts";
-import { threadMs } from "../../lib/process_use.ts";
+import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import { threadMs } from "../../lib/os/process_usage.ts";
 import { Durations } from "../../metrics/durations.ts";
 import { Numbers } from "../../metrics/numbers.ts";
 

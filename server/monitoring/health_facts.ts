@@ -1,6 +1,6 @@
 /** How a node is, in numbers. */
 import { isActive, NO_LEADER } from "../../cluster/image/metadata_image.ts";
-import { isDiskFailure } from "../../lib/files.ts";
+import { isDiskFailure } from "../../lib/fs/files.ts";
 import { VERSION } from "../../lib/version.ts";
 import type { LogDirectory } from "../../storage/log_directory.ts";
 import { countLedPartitions } from "./leader_partitions.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch, assertRejects } from "../../lib/assert.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "../../lib/testing/assert.ts";
 import type { BrokerImage } from "../../cluster/image/metadata_image.ts";
 import type { NodeView } from "./node_view.ts";
 import { ListenError } from "../../broker/network/server.ts";

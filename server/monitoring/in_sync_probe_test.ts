@@ -1,7 +1,7 @@
 import type { PartitionImage } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
-import { assertEquals, assertMatch } from "../../lib/assert.ts";
-import { atOnce, type Steps } from "../../lib/pacer.ts";
+import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { atOnce, type Steps } from "../../lib/async/pacer.ts";
 import type { NodeView } from "./node_view.ts";
 import { createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
 import { InSyncProbe } from "./in_sync_probe.ts";

@@ -1,6 +1,6 @@
 /** How the partitions are that a node leads. */
 import type { ReplicaManager } from "../../cluster/replica_manager.ts";
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 
 export interface LedPartitions {
   readonly led: number;

@@ -5,7 +5,7 @@ import {
   NO_LEADER,
   type PartitionImage,
 } from "../../cluster/image/metadata_image.ts";
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import type { CommittedBatch, LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 
 /** What has come to the metadata log since the last time that somebody asked. */

@@ -1,5 +1,5 @@
 /** The parts of a node that are looked at when somebody asks how it is. */
-import type { FileSystem } from "../../lib/files.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import type { Server } from "../../broker/network/server.ts";
 import type { NodeSecurity } from "../node_security.ts";

@@ -1,6 +1,6 @@
 /** Where partitions end of which this node has no replica, as their leaders tell: groups may read them all the same. */
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
-import { atMost } from "../../lib/clock.ts";
+import { atMost } from "../../lib/async/clock.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";

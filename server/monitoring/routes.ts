@@ -1,5 +1,5 @@
 /** What a node answers by HTTP: metrics, and how it is. */
-import type { Pacer } from "../../lib/pacer.ts";
+import type { Pacer } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CONTENT_TYPES, type TextFormat } from "../../metrics/metrics_text.ts";
 import type { NodeView } from "./node_view.ts";

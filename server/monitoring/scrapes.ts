@@ -1,6 +1,6 @@
 /** Puts together what `/metrics` answers: family after family, in the order of their worth. */
-import { OneAtATime } from "../../lib/one_at_a_time.ts";
-import type { Pacer, Steps } from "../../lib/pacer.ts";
+import { OneAtATime } from "../../lib/async/serial_queue.ts";
+import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { type Family, labels, rows } from "../../metrics/family.ts";
 import { MetricsText, type TextFormat } from "../../metrics/metrics_text.ts";
 import { SeriesRoom } from "../../metrics/series_room.ts";

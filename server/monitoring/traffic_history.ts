@@ -1,5 +1,5 @@
 /** What went through a node in the last hour, for charts: a look at what is counted anyway, now and then. */
-import { type Clock, every, type Timer } from "../../lib/clock.ts";
+import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
 import type { NodeCounts } from "../../broker/metrics/node_counters.ts";
 
 export const SAMPLE_MS = 10_000;

@@ -1,4 +1,4 @@
-import { assertEquals, assertStringIncludes } from "../../lib/assert.ts";
+import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { ProxyNode } from "./testing/proxy_node.ts";
 
 const JSON_V2 = "application/vnd.kafka.json.v2+json";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { ProxyNode } from "./testing/proxy_node.ts";
 
 Deno.test("proxy: the node's body limits apply to all requests except record streams", async () => {

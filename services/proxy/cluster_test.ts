@@ -1,6 +1,6 @@
 import type { Asker } from "../../server/service_host.ts";
 import { TestCluster } from "../../broker/testing/test_cluster.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { RestProxy } from "./proxy.ts";
 
 const V2 = "application/vnd.kafka.v2+json";

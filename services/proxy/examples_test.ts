@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { ProxyNode } from "./testing/proxy_node.ts";
 
 const DOCUMENT = Deno.readTextFileSync(new URL("../../docs/rest-proxy.md", import.meta.url));

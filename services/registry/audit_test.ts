@@ -1,5 +1,5 @@
 import { TestBroker } from "../../broker/testing/test_broker.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { REGISTRY } from "./mount.ts";
 
 Deno.test("registry: changes are audited once with the caller, and without the schema", async () => {

@@ -1,6 +1,6 @@
 import { produceBatch, RECORD_TIME_MS } from "../../broker/testing/records.ts";
 import { createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
-import { assertEquals, assertStringIncludes } from "../../lib/assert.ts";
+import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { BatchView } from "../../protocol/records/batch.ts";

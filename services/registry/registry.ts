@@ -1,7 +1,7 @@
 /** A schema registry: what `_schemas` holds, and changes of it that any node may make. */
 import type { Surface } from "../../server/service_host.ts";
 import { mayPass } from "../../client/cluster.ts";
-import { OneAtATime } from "../../lib/one_at_a_time.ts";
+import { OneAtATime } from "../../lib/async/serial_queue.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { auditChanges, type ChangeAudit } from "./audit.ts";
 import { RegistryError, schemaTooLarge, storeFailed, timedOut } from "./core/errors.ts";

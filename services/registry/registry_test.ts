@@ -1,6 +1,6 @@
 import { describeTopics, TestBroker } from "../../broker/testing/test_broker.ts";
 import { TestCluster } from "../../broker/testing/test_cluster.ts";
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { RegistryError } from "./core/errors.ts";

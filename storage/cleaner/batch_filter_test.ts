@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { type BatchView, BatchView as View, setInt64 } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { DEFAULT_LEVELS } from "../../protocol/records/compression/compression.ts";

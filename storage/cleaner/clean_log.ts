@@ -6,8 +6,8 @@
  *
  * It blocks, reads and writes: it belongs into a thread of its own. Memory is bounded by the settings.
  */
-import type { Clock } from "../../lib/clock.ts";
-import type { FileSystem } from "../../lib/files.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
 import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
 import { type CompressionId, decompress } from "../../protocol/records/compression/compression.ts";

@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertThrows } from "../../lib/assert.ts";
-import { JobAbortedError } from "../../lib/jobs.ts";
-import { MemoryFiles } from "../../lib/memory_files.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { JobAbortedError } from "../../lib/async/jobs.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 import { readTransactionIndex } from "../transaction_index.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../log_config.ts";
 import {
   type CleanableLog,

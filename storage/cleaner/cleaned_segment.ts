@@ -1,5 +1,5 @@
 /** The segment that compaction writes: log, indexes and aborted transactions as `.cleaned` files. */
-import type { FileSystem } from "../../lib/files.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { OpenFiles } from "../open_files.ts";
 import { CLEANED_SUFFIX, Segment } from "../segment.ts";

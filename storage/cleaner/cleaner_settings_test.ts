@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { cleanerSettingsOf } from "./cleaner_settings.ts";
 

@@ -2,7 +2,7 @@
  * What the event loop hands to whoever compacts a log, and what comes back: plain values, which go
  * from one thread to another.
  */
-import type { JobRunner, RunningJob } from "../../lib/jobs.ts";
+import type { JobRunner, RunningJob } from "../../lib/async/jobs.ts";
 import type { CompressionLevels } from "../../protocol/records/compression/compression.ts";
 import type { EncryptionKeys } from "../encryption/encryption_keys.ts";
 import type { KnownProducer } from "./batch_filter.ts";

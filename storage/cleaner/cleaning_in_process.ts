@@ -1,5 +1,5 @@
 /** Cleaning in the thread that asks for it, for tests and disks in memory. */
-import { JobsInProcess, type Work } from "../../lib/jobs.ts";
+import { JobsInProcess, type Work } from "../../lib/async/jobs.ts";
 import { type CleaningWorld, cleanLog } from "./clean_log.ts";
 import type { CleaningJob, CleaningResult } from "./cleaning.ts";
 

@@ -1,5 +1,5 @@
 /** Cleaning in a worker, off the event loop. */
-import { JobsInWorker } from "../../lib/worker_jobs.ts";
+import { JobsInWorker } from "../../lib/async/worker_jobs.ts";
 import type { CleaningJob, CleaningResult } from "./cleaning.ts";
 
 export class CleaningInWorker extends JobsInWorker<CleaningJob, readonly number[], CleaningResult> {

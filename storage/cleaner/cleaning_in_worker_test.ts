@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertRejects } from "../../lib/assert.ts";
-import { systemFiles } from "../../lib/files.ts";
-import { JobAbortedError, JobFailedError } from "../../lib/jobs.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
+import { JobAbortedError, JobFailedError } from "../../lib/async/jobs.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 import { keyIdOf } from "../encryption/sealed_batch.ts";
 import { TEST_CIPHER } from "../testing/test_cipher.ts";

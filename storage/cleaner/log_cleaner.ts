@@ -5,11 +5,11 @@
  * How far a log is compacted stands in its directory's `cleaner-offset-checkpoint`. A log whose
  * records are damaged is left alone until the node is started anew, or the partition is.
  */
-import type { Clock, Timer } from "../../lib/clock.ts";
-import { isDiskFailure, isOutOfDescriptors } from "../../lib/files.ts";
-import { JobAbortedError } from "../../lib/jobs.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
-import type { Pacer, Steps } from "../../lib/pacer.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
+import { isDiskFailure, isOutOfDescriptors } from "../../lib/fs/files.ts";
+import { JobAbortedError } from "../../lib/async/jobs.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import type { DirectoryCheckpoints } from "../directory_checkpoints.ts";
 import type { BatchCipher } from "../encryption/batch_cipher.ts";
 import { type EncryptionKeys, NO_KEYS } from "../encryption/encryption_keys.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { TestManager } from "../testing/test_manager.ts";
 import { COMPACTED, fill, pass, started, texts } from "../testing/cleaned_node.ts";
 

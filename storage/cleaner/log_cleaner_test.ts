@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { FileSystemError } from "../../lib/memory_files.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { FileSystemError } from "../../lib/testing/memory_files.ts";
 import { keyedBatch } from "../testing/cleaning.ts";
 import {
   CLEANER_BACKOFF_MS,

@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertGreater } from "../../lib/assert.ts";
-import { fc } from "../../lib/fast_check.ts";
+import { assert, assertEquals, assertGreater } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { KeyHash } from "./key_hash.ts";
 import { ENTRY_BYTES, OffsetMap } from "./offset_map.ts";

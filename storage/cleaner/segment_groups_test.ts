@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { GROUP_SEGMENTS_MAX, type GroupedSegment, groupSegments } from "./segment_groups.ts";
 
 const segment = (baseOffset: number, size: number, indexBytes = 8, timeIndexBytes = 12) => ({

@@ -1,6 +1,6 @@
 /** Reading the batches of closed segments, checked, throttled, and no further than it is wanted. */
-import { type FileSystem } from "../../lib/files.ts";
-import { JobAbortedError } from "../../lib/jobs.ts";
+import { type FileSystem } from "../../lib/fs/files.ts";
+import { JobAbortedError } from "../../lib/async/jobs.ts";
 import {
   BATCH_HEADER_BYTES,
   BatchView,

@@ -1,5 +1,5 @@
 /** `log.cleaner.io.max.bytes.per.second`: pauses that keep reading and writing to a rate on average. */
-import type { Clock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 
 /** How often the rate is looked at, in milliseconds; Kafka's value. */
 const CHECK_MS = 300;

@@ -12,7 +12,7 @@ import {
   AEAD_TAG_BYTES,
   type AeadInput,
   fastestAead,
-} from "../../lib/aead.ts";
+} from "../../lib/crypto/aead.ts";
 import { type Random, systemRandom } from "../../lib/random.ts";
 import { BATCH_HEADER_BYTES, BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 import { type EncryptionKeys, NO_KEYS } from "./encryption_keys.ts";

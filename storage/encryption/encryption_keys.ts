@@ -1,5 +1,5 @@
 /** The keys that records are encrypted with, by their ids, as they stand in a file or in the configuration. */
-import { AEAD_KEY_BYTES } from "../../lib/aead.ts";
+import { AEAD_KEY_BYTES } from "../../lib/crypto/aead.ts";
 
 /** Longest id, in characters: it stands in each batch. */
 const ID_LENGTH_MAX = 64;

@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { parseEncryptionKeys } from "./encryption_keys.ts";
 
 const KEY = new Uint8Array(32).fill(7).toBase64();

@@ -7,7 +7,7 @@
  * and then the encrypted records with their tag (16). Markers of transactions and batches that compaction has
  * emptied have the bit, and nothing of this.
  */
-import { type Aead, AEAD_TAG_BYTES } from "../../lib/aead.ts";
+import { type Aead, AEAD_TAG_BYTES } from "../../lib/crypto/aead.ts";
 import {
   BATCH_HEADER_BYTES,
   type BatchView,

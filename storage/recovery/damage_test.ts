@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch, assertThrows } from "../../lib/assert.ts";
+import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { batchOfSize } from "../testing/batches.ts";
 import {

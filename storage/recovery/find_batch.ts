@@ -5,7 +5,7 @@
  * plausible header stands, the checksum is right, and what follows is the end or a header again. So a
  * batch that is the value of a record is not taken for one of the log's.
  */
-import { crc32c } from "../../lib/crc32c.ts";
+import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { BATCH_HEADER_BYTES, BatchView, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import type { BatchBytes } from "../segment_scan.ts";
 import type { BatchFault } from "./batch_check.ts";

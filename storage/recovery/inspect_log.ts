@@ -1,5 +1,5 @@
 /** Looking through all of a partition's folder for what is damaged, without changing anything. */
-import { type FileSystem, joinPath } from "../../lib/files.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import {
   type EpochEntry,
   LEADER_EPOCH_CHECKPOINT,

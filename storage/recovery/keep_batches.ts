@@ -2,7 +2,7 @@
  * Writing a segment anew without what is no whole batch of it. It takes the place of the old one as a
  * compacted segment does, so that a kill leaves the one or the other.
  */
-import type { FileSystem } from "../../lib/files.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
 import { CleanedSegment } from "../cleaner/cleaned_segment.ts";
 import { DEFAULT_LOG_CONFIG } from "../log_config.ts";
 import { CLEANED_SUFFIX, segmentPaths, SWAP_SUFFIX } from "../segment.ts";

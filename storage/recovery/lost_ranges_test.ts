@@ -1,5 +1,5 @@
-import { assert, assertEquals, assertMatch } from "../../lib/assert.ts";
-import { fc } from "../../lib/fast_check.ts";
+import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { batchOfSize, producerBatch, TEST_TIME_MS } from "../testing/batches.ts";

@@ -8,8 +8,8 @@
  * It blocks and reads much: it belongs into a thread of its own. It can be ended, and killed, at any
  * time; the next one finds what this one found.
  */
-import type { FileSystem } from "../../lib/files.ts";
-import { JobAbortedError, type JobContext } from "../../lib/jobs.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
+import { JobAbortedError, type JobContext } from "../../lib/async/jobs.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import type { EpochEntry } from "../files_format.ts";
 import { LeaderEpochs } from "../leader_epochs.ts";

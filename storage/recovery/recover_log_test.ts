@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/assert.ts";
-import { JobAbortedError } from "../../lib/jobs.ts";
-import { MemoryFiles } from "../../lib/memory_files.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
+import { JobAbortedError } from "../../lib/async/jobs.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { MalformedFileError } from "../files_format.ts";
 import { batchOfSize, producerBatch } from "../testing/batches.ts";
 import {

@@ -2,9 +2,9 @@
  * Recovers all logs of a node that need it, when it starts: each log directory with its own workers
  * (`num.recovery.threads.per.data.dir`), directories side by side, the largest logs first.
  */
-import { type Clock, every } from "../../lib/clock.ts";
-import { JobAbortedError } from "../../lib/jobs.ts";
-import type { LogOutput } from "../../lib/log_output.ts";
+import { type Clock, every } from "../../lib/async/clock.ts";
+import { JobAbortedError } from "../../lib/async/jobs.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Recovery, RecoveryJob, RecoveryResult, RecoveryRunner } from "./recovery.ts";
 
 /** How often is said how much is left, in milliseconds. */

@@ -1,7 +1,7 @@
-import { assert, assertEquals, assertRejects } from "../../lib/assert.ts";
-import { ManualClock } from "../../lib/clock.ts";
-import { JobAbortedError, JobFailedError } from "../../lib/jobs.ts";
-import type { LogFields } from "../../lib/log_output.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { JobAbortedError, JobFailedError } from "../../lib/async/jobs.ts";
+import type { LogFields } from "../../lib/logging/log_output.ts";
 import { IN_PROCESS_BYTES_MAX, LogRecoveries } from "./recover_logs.ts";
 import type { RecoveryJob, RecoveryResult, RecoveryRunner } from "./recovery.ts";
 

@@ -1,5 +1,5 @@
 /** The producers' state of a log, brought from its newest snapshot to the log's end. */
-import type { Steps } from "../../lib/pacer.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 import type { ProducerState } from "../producer_state.ts";
 import type { Segment } from "../segment.ts";
 import { scanBatches } from "../segment_scan.ts";

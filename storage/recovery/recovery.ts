@@ -2,7 +2,7 @@
  * What the event loop hands to whoever recovers a log, and what comes back: plain values, which go from
  * one thread to another.
  */
-import type { JobRunner, RunningJob } from "../../lib/jobs.ts";
+import type { JobRunner, RunningJob } from "../../lib/async/jobs.ts";
 import type { RecalledBatches } from "../producer_entry.ts";
 import type { TopicPartition } from "../topic_partition.ts";
 import type { LogDamage, ReadableEnd } from "./damage.ts";

@@ -1,6 +1,6 @@
 /** Recovery in the thread that asks for it: for little work, tests and disks in memory. */
-import type { FileSystem } from "../../lib/files.ts";
-import { JobsInProcess, type Work } from "../../lib/jobs.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
+import { JobsInProcess, type Work } from "../../lib/async/jobs.ts";
 import { recoverLog } from "./recover_log.ts";
 import type { RecoveryJob, RecoveryResult } from "./recovery.ts";
 

@@ -1,5 +1,5 @@
 /** Recovery in a worker, off the event loop. */
-import { JobsInWorker } from "../../lib/worker_jobs.ts";
+import { JobsInWorker } from "../../lib/async/worker_jobs.ts";
 import type { RecoveryJob, RecoveryResult } from "./recovery.ts";
 
 export class RecoveryInWorker extends JobsInWorker<RecoveryJob, number, RecoveryResult> {

@@ -1,5 +1,5 @@
-import { assertEquals, assertRejects } from "../../lib/assert.ts";
-import { JobAbortedError, JobFailedError } from "../../lib/jobs.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { JobAbortedError, JobFailedError } from "../../lib/async/jobs.ts";
 import { PartitionLog } from "../log.ts";
 import { tryLoadLog } from "../log_loader.ts";
 import { batchOfSize } from "../testing/batches.ts";

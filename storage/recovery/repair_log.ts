@@ -3,8 +3,8 @@
  * whole stay, with their offsets: a log may have gaps, as compaction leaves them. Bytes that are given
  * up are kept beside the log, under names that neither Kafka nor Takhin looks at.
  */
-import type { Clock } from "../../lib/clock.ts";
-import { type FileHandle, type FileSystem, joinPath } from "../../lib/files.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { type FileHandle, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { LEADER_EPOCH_CHECKPOINT, writeLeaderEpochs } from "../files_format.ts";
 import { DEFAULT_LOG_CONFIG } from "../log_config.ts";
 import { OpenFiles } from "../open_files.ts";

@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertThrows } from "../../lib/assert.ts";
-import { fc } from "../../lib/fast_check.ts";
-import type { MemoryFiles } from "../../lib/memory_files.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
+import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { isLeftover } from "../swap_recovery.ts";

@@ -1,5 +1,5 @@
 /** Giving a file a second name, or copying it where its file system cannot. */
-import { errorCodeOf, type FileSystem } from "../../lib/files.ts";
+import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
 
 /** How much is copied at once, in bytes. */
 const COPY_BYTES = 1024 * 1024;

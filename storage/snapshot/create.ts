@@ -6,7 +6,7 @@
  * is committed, which it answers in one turn. What is held is cut there. Where something came in
  * between, the next round asks again; what is held already stays.
  */
-import { type FileSystem, joinPath } from "../../lib/files.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { type CutFiles, cutPartition, DamagedPartitionError } from "./cut_partition.ts";
 import { type SnapshotManifest, type SnapshotTopic, writeManifest } from "./manifest.ts";

@@ -1,5 +1,10 @@
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../lib/assert.ts";
-import { FileSystemError } from "../../lib/memory_files.ts";
+import {
+  assert,
+  assertEquals,
+  assertRejects,
+  assertStringIncludes,
+} from "../../lib/testing/assert.ts";
+import { FileSystemError } from "../../lib/testing/memory_files.ts";
 import { keyedBatch } from "../testing/cleaning.ts";
 import { refuseLinks, SNAPSHOT_FOLDER, takeSnapshot } from "../testing/snapshots.ts";
 import { TEST_DIRECTORY, TEST_TOPIC_ID } from "../testing/test_log.ts";

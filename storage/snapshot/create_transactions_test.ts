@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { keyedBatch, markerBatch } from "../testing/cleaning.ts";
 import { SNAPSHOT_FOLDER } from "../testing/snapshots.ts";
 import { TEST_DIRECTORY } from "../testing/test_log.ts";

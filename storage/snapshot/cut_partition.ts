@@ -1,5 +1,5 @@
 /** What is held of a partition, cut to the offsets that a snapshot takes and listed for its manifest. */
-import type { FileSystem } from "../../lib/files.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
 import { readTransactionIndex, transactionIndexBytes } from "../transaction_index.ts";
 import { batchesInFile } from "../batches_in_file.ts";
 import { copyBytes, syncFile } from "./copy_file.ts";

@@ -2,7 +2,7 @@
  * Looking at a partition's folder while a broker may be at work in it: segments are rolled, deleted,
  * replaced by compacted ones, and the partition may be deleted or made anew.
  */
-import { errorCodeOf, type FileSystem, joinPath } from "../../lib/files.ts";
+import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { readPartitionMetadata } from "../files_format.ts";
 import { LOG_SUFFIX, SWAP_SUFFIX } from "../segment.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";

@@ -1,6 +1,6 @@
 /** Reading a segment of a snapshot from end to end: its checksum, its records, and what is wrong. */
-import { crc32cAppend } from "../../lib/crc32c.ts";
-import type { FileHandle, FileSystem } from "../../lib/files.ts";
+import { crc32cAppend } from "../../lib/crypto/crc32c.ts";
+import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
 import { checkBatches, describeFault } from "../recovery/batch_check.ts";
 import type { BatchBytes } from "../segment_scan.ts";
 

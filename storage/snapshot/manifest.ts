@@ -5,7 +5,7 @@
  * Beside it lies a folder for each partition, `TOPIC-N`, with the partition's segments (`.log`) and
  * their aborted transactions (`.txnindex`). Everything else that a log has is made from these.
  */
-import { type FileSystem, joinPath } from "../../lib/files.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MalformedFileError } from "../files_format.ts";
 import { topicNameProblem } from "../topic_partition.ts";
 

@@ -7,7 +7,7 @@
  * one, so an older state of a segment never goes together with a newer state of one behind it: what
  * came behind later is only taken where no offset is missing in it, which compaction has not touched.
  */
-import { errorCodeOf, type FileSystem, joinPath } from "../../lib/files.ts";
+import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
 import { batchesInFile } from "../batches_in_file.ts";
 import { copyBytes, tryLink } from "./copy_file.ts";

@@ -3,9 +3,9 @@
  * appends, rolls, compacts until tombstones are gone, and deletes what is old. Whatever comes of the
  * snapshot is held against everything that was ever written.
  */
-import { assert, assertEquals } from "../../lib/assert.ts";
-import { fc } from "../../lib/fast_check.ts";
-import { FileSystemError } from "../../lib/memory_files.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
+import { FileSystemError } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { CompactedLog, keyedBatch, textOf } from "../testing/cleaning.ts";
 import { LogSource, SNAPSHOT_FOLDER, snapshotRecords, takeSnapshot } from "../testing/snapshots.ts";

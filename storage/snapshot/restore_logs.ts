@@ -7,8 +7,8 @@
  * that another one follows. The last one with records is copied all the same, since a log that is to
  * agree with another may be cut at its end.
  */
-import type { Clock } from "../../lib/clock.ts";
-import { type FileSystem, joinPath } from "../../lib/files.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
 import {
   CLEANER_CHECKPOINT,

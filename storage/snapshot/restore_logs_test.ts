@@ -1,5 +1,5 @@
-import { assertEquals, assertThrows } from "../../lib/assert.ts";
-import { FileSystemError, MemoryFiles } from "../../lib/memory_files.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { readOffsetCheckpoint } from "../files_format.ts";

@@ -2,7 +2,7 @@
  * Checking a snapshot: every file is there with its length and checksum, every batch has its own,
  * offsets ascend and lie within the partition's bounds, and there are as many records as there were.
  */
-import { type FileSystem, joinPath } from "../../lib/files.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MalformedFileError } from "../files_format.ts";
 import { LOG_SUFFIX } from "../segment.ts";
 import { readTransactionIndex } from "../transaction_index.ts";

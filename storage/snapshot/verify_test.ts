@@ -1,5 +1,5 @@
-import { assertEquals, assertStringIncludes, assertThrows } from "../../lib/assert.ts";
-import type { MemoryFiles } from "../../lib/memory_files.ts";
+import { assertEquals, assertStringIncludes, assertThrows } from "../../lib/testing/assert.ts";
+import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { MalformedFileError } from "../files_format.ts";
 import { CompactedLog } from "../testing/cleaning.ts";
 import { LogSource, SNAPSHOT_FOLDER, takeSnapshot } from "../testing/snapshots.ts";

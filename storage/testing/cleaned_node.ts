@@ -1,5 +1,5 @@
 /** A node whose logs are compacted, and what a test does to them. */
-import { inLaterTurn } from "../../lib/clock.ts";
+import { inLaterTurn } from "../../lib/async/clock.ts";
 import type { PartitionLog } from "../log.ts";
 import type { LogConfig } from "../log_config.ts";
 import { keyedBatch, textsIn } from "./cleaning.ts";

@@ -1,6 +1,6 @@
 /** Cleaning by hand: batches through a filter, and a log on a disk in memory that is compacted. */
-import { assert } from "../../lib/assert.ts";
-import { MemoryFiles } from "../../lib/memory_files.ts";
+import { assert } from "../../lib/testing/assert.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { controlRecordKey, ControlType } from "../../protocol/control_records/mod.ts";
 import { batchesOf, readRecords, type Record } from "../../protocol/records/read.ts";

@@ -1,6 +1,6 @@
 /** A log that is written while a snapshot of it is taken. */
-import { assertEquals } from "../../lib/assert.ts";
-import { type MemoryFiles } from "../../lib/memory_files.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { type MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 import { CompactedLog, textOf } from "./cleaning.ts";
 import {

@@ -1,5 +1,5 @@
 /** Logs whose files a test changes as a crash, or a bad disk, does. */
-import { assert, assertEquals, assertThrows } from "../../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { PartitionLog } from "../log.ts";
 import { type LoadOptions, tryLoadLog } from "../log_loader.ts";
 import { DamagedLogError, type LogDamage } from "../recovery/damage.ts";

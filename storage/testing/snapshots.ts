@@ -1,6 +1,6 @@
 /** Snapshots of a log on a disk in memory, which goes on living while they are taken. */
-import { type FileSystem, joinPath } from "../../lib/files.ts";
-import { FileSystemError, type MemoryFiles } from "../../lib/memory_files.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { FileSystemError, type MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { readRecords, type Record } from "../../protocol/records/read.ts";
 import { batchesInFile } from "../batches_in_file.ts";

@@ -1,6 +1,6 @@
 /** A partition's log on a disk in memory, with a clock that the test moves. */
-import { ManualClock } from "../../lib/clock.ts";
-import { MemoryFiles } from "../../lib/memory_files.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { batchesOf, readRecords, type Record } from "../../protocol/records/read.ts";
 import type { PartitionLog } from "../log.ts";

@@ -1,8 +1,12 @@
 /** A node's logs on a disk in memory, with a clock and turns of the event loop that the test ends. */
-import { ManualClock } from "../../lib/clock.ts";
-import { parentPath } from "../../lib/files.ts";
-import type { LogFields } from "../../lib/log_output.ts";
-import { type DiskOperation, FileSystemError, MemoryFiles } from "../../lib/memory_files.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { parentPath } from "../../lib/fs/files.ts";
+import type { LogFields } from "../../lib/logging/log_output.ts";
+import {
+  type DiskOperation,
+  FileSystemError,
+  MemoryFiles,
+} from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import type { CleanerSettings } from "../cleaner/cleaner_settings.ts";
 import type { CleaningRunner } from "../cleaner/cleaning.ts";

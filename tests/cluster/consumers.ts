@@ -1,6 +1,6 @@
 /** Those who read while a cluster is hurt: a consumer group, and a transactional copy of the topic. */
 import type { ClusterClient } from "../../client/cluster.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Random } from "../../lib/random.ts";
 import { readCommitted } from "../support/committed_records.ts";
 import type { ReadRecord } from "../support/records.ts";

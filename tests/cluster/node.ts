@@ -2,8 +2,8 @@
  * A node of the cluster that is tested: Takhin's, or Apache Kafka's where `CLUSTER_AGAINST=kafka` is set.
  * What Apache Kafka fails is wrong with the test. It needs `deno task compat --install`.
  */
-import { assertEquals } from "../../lib/assert.ts";
-import { formatProperties } from "../../lib/properties.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { formatProperties } from "../../lib/text/properties.ts";
 import type { Configs } from "../../server/local_cluster/node_configs.ts";
 import { javaCommand } from "../compat/nodes.ts";
 import { mustRun } from "../compat/processes.ts";

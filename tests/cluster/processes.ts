@@ -1,6 +1,6 @@
 /** The nodes of a cluster as processes of their own, to be killed, stopped and started one by one. */
 import { ClusterClient } from "../../client/cluster.ts";
-import { systemFiles } from "../../lib/files.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import type { Configs } from "../../server/local_cluster/node_configs.ts";

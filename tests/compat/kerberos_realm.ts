@@ -1,5 +1,5 @@
 /** A Kerberos realm in a folder, with MIT's key distribution center on a port of this machine. */
-import { joinPath } from "../../lib/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import { freePort, HOST } from "./nodes.ts";
 import { mustRun } from "./processes.ts";
 import { RunningProgram } from "./running_program.ts";

@@ -2,8 +2,8 @@
  * The two brokers as processes of their own, started with the same configuration: Takhin by the
  * command that its users have, and Apache Kafka 4.3.1.
  */
-import { formatProperties } from "../../lib/properties.ts";
-import { joinPath } from "../../lib/files.ts";
+import { formatProperties } from "../../lib/text/properties.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { ReservedPorts } from "../../server/local_cluster/free_ports.ts";

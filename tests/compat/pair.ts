@@ -1,5 +1,5 @@
 /** Two brokers beside each other, fresh, with the same configuration but for folders and ports. */
-import { joinPath } from "../../lib/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import { makeSite, type RunningNode, startKafka } from "./nodes.ts";
 import { dataFolder, emptyFolder } from "./paths.ts";
 import { startSubject } from "./subject.ts";

@@ -1,5 +1,5 @@
 /** Where things lie: the project, and what this task installs and leaves, all below `.cache/compat`. */
-import { joinPath } from "../../lib/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 
 const here = decodeURIComponent(new URL(".", import.meta.url).pathname);
 

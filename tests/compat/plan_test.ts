@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import type { Lane } from "./parts.ts";
 import { chooseFull, concerned, duration } from "./plan.ts";
 import { rotated } from "./rotation.ts";
@@ -17,7 +17,7 @@ const PARTS = {
 };
 
 Deno.test("plan: a part is concerned where a file has changed that it protects", () => {
-  assertEquals(concerned(PARTS, ["storage/log.ts", "lib/files.ts"]), ["folders", "crash"]);
+  assertEquals(concerned(PARTS, ["storage/log.ts", "lib/fs/files.ts"]), ["folders", "crash"]);
   assertEquals(concerned(PARTS, []), []);
 });
 

@@ -1,6 +1,6 @@
 /** A node gets another certificate while it runs. */
 import { connect } from "node:tls";
-import { testdataPath } from "../../lib/testdata.ts";
+import { testdataPath } from "../../lib/testing/testdata.ts";
 import { eventually } from "./eventually.ts";
 import { HOST } from "./nodes.ts";
 

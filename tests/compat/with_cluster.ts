@@ -11,7 +11,7 @@
  * librdkafka's with `metadata.broker.list=$BOOTSTRAP_SERVERS` in `test.conf`. These count on
  * `group.initial.rebalance.delay.ms=3000`, which is Kafka's default.
  */
-import { systemFiles } from "../../lib/files.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import { type ClusterNode, startNode } from "../cluster/node.ts";

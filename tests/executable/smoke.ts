@@ -4,7 +4,7 @@
  *
  *     TEST_PROGRAM=/absolute/path/to/takhin deno task test tests/executable/smoke.ts
  */
-import { assert, assertEquals, assertGreater, assertLess } from "../../lib/assert.ts";
+import { assert, assertEquals, assertGreater, assertLess } from "../../lib/testing/assert.ts";
 import { NodeProcess } from "../support/node_process.ts";
 import { pause } from "../support/pause.ts";
 import { runProgram } from "../support/program.ts";

@@ -1,5 +1,5 @@
 /** Masks and search filters see Avro logical types and top-level bytes as the console shows them. */
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { registryOf } from "../../services/registry/serdes.ts";
 import { HttpNode } from "./http_node.ts";
 import { assertNoSecret, SECRET } from "./secret.ts";

@@ -1,6 +1,6 @@
 /** Changes and denials that the console and the REST proxy decide without a Kafka API handler are audited. */
 import { SECURED } from "../../broker/testing/secured_broker.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { AddPartitionsToTxn } from "../../protocol/messages/24_add_partitions_to_txn.ts";

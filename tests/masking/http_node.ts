@@ -4,7 +4,7 @@ import { type Configs, createTopic, TestBroker } from "../../broker/testing/test
 import { Producer } from "../../client/producer.ts";
 import { apiKeyConfig, ROLES } from "../../config/api_keys.ts";
 import { CONSOLE } from "../../services/console/mount.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";

@@ -1,6 +1,6 @@
 /** A read that cannot succeed fails with an HTTP status and its real cause, before any body is sent. */
 import { SECURED } from "../../broker/testing/secured_broker.ts";
-import { assertEquals, assertMatch } from "../../lib/assert.ts";
+import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
 import { AclOperation, ResourceType } from "../../security/acl.ts";

@@ -12,7 +12,7 @@ import { RecordService } from "../../services/console/grpc/generated/takhin/cons
 import { addServices } from "../../services/console/grpc/services.ts";
 import { openConsole } from "../../services/console/http/app.ts";
 import { OPERATIONS } from "../../services/console/http/routes/mod.ts";
-import { assert, assertEquals, assertMatch } from "../../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { RestProxy } from "../../services/proxy/proxy.ts";
 import { openRegistryApp } from "../../services/registry/http/app.ts";
 import { HttpNode, type Reply } from "./http_node.ts";

@@ -1,5 +1,5 @@
 /** Masks match the fields of Avro, Protobuf and JSON Schema records, however the JSON renders them. */
-import { assertEquals, assertMatch } from "../../lib/assert.ts";
+import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { concatenate } from "../../lib/bytes.ts";
 import type { SchemaType } from "../../services/registry/schemas/parsed_schema.ts";
 import { registryOf } from "../../services/registry/serdes.ts";

@@ -1,5 +1,5 @@
 /** The value that masking tests plant in records, and a check for it in any encoding. */
-import { assert } from "../../lib/assert.ts";
+import { assert } from "../../lib/testing/assert.ts";
 
 export const SECRET = "4111-planted-secret-1111";
 

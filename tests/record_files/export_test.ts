@@ -7,7 +7,7 @@ import {
   assertMatch,
   assertRejects,
   assertStringIncludes,
-} from "../../lib/assert.ts";
+} from "../../lib/testing/assert.ts";
 import { DeleteRecords } from "../../protocol/messages/21_delete_records.ts";
 import { encode, EVENTS, PAYMENT, withPrefix } from "./samples.ts";
 import { Site } from "./site.ts";

@@ -1,6 +1,6 @@
 /** Each way to export, followed by each way to import, on a running node. */
-import { assertEquals } from "../../lib/assert.ts";
-import { fc } from "../../lib/fast_check.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import { encode, fingerprint, records, SCHEMAS } from "./samples.ts";
 import { Site, until } from "./site.ts";

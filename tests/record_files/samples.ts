@@ -1,6 +1,6 @@
 /** Generators of records that are hard to export: every schema type, framing and header shape. */
 import { concatenate } from "../../lib/bytes.ts";
-import { fc } from "../../lib/fast_check.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { SchemaType } from "../../services/registry/schemas/parsed_schema.ts";
 import { headerOfGuid } from "../../services/registry/schemas/payload.ts";

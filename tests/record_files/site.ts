@@ -13,7 +13,7 @@ import { Produce } from "../../protocol/messages/00_produce.ts";
 import { buildBatch, type RecordInput } from "../../protocol/records/builder.ts";
 import type { Record } from "../../protocol/records/read.ts";
 import { type RegisteredSchema, registryOf } from "../../services/registry/serdes.ts";
-import { pause, systemClock } from "../../lib/clock.ts";
+import { pause, systemClock } from "../../lib/async/clock.ts";
 import type { SampleSchema } from "./samples.ts";
 
 const POLL_MS = 10;

@@ -15,7 +15,7 @@ import {
   RecordService,
 } from "../../services/console/grpc/generated/takhin/console/v1/console_pb.ts";
 import { CONSOLE } from "../../services/console/mount.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { PROXY } from "../../services/proxy/mount.ts";
 

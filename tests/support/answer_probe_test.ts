@@ -1,4 +1,4 @@
-import { assert, assertRejects } from "../../lib/assert.ts";
+import { assert, assertRejects } from "../../lib/testing/assert.ts";
 import { AnswerProbe } from "./answer_probe.ts";
 import { NodeProcess } from "./node_process.ts";
 import { TemporaryFolder } from "./temporary_folder.ts";

@@ -1,5 +1,5 @@
 /** Follows a section of docs/cluster.md on real processes, replacing only hosts, ports and paths. */
-import { assert, assertEquals } from "../../lib/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { ReservedPorts } from "../../server/local_cluster/free_ports.ts";
 import { NodeProcess } from "./node_process.ts";

@@ -3,8 +3,8 @@
  * the offsets of each partition and isolation level on a line, and then its records.
  */
 import type { ClusterClient } from "../../client/cluster.ts";
-import { assertEquals } from "../../lib/assert.ts";
-import { readTestArchive, readTestText } from "../../lib/testdata.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { readTestArchive, readTestText } from "../../lib/testing/testdata.ts";
 import {
   listOffsetAt,
   READ_COMMITTED,

@@ -11,9 +11,9 @@ import {
   logLevel,
 } from "kafkajs";
 import { asBuffer } from "../../lib/bytes.ts";
-import { lz4Compress } from "../../lib/lz4.ts";
-import { snappyCompress } from "../../lib/snappy.ts";
-import { zstdCompress } from "../../lib/zstd.ts";
+import { lz4Compress } from "../../lib/compression/lz4.ts";
+import { snappyCompress } from "../../lib/compression/snappy.ts";
+import { zstdCompress } from "../../lib/compression/zstd.ts";
 import {
   Compression,
   type CompressionId,

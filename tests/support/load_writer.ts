@@ -1,7 +1,7 @@
 /** An idempotent producer that writes one partition for as long as its connection lasts. */
 import { ClientConnection } from "../../peers/connection.ts";
 import { requireNoError } from "../../client/cluster.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Random } from "../../lib/random.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";

@@ -1,7 +1,7 @@
 /** Records in a form in which tests compare them: what whoever reads a partition can see. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { fetchRecords } from "../../client/reader.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Record } from "../../protocol/records/read.ts";
 
 /** A record with bytes as base64. */

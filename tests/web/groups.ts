@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { kafkaJs } from "../support/kafkajs.ts";
 import type { Stage } from "./stage.ts";
 import {

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { accessibilityProblems, type Page } from "./browser.ts";
 import { createTopic, type Scenarios, sees, write } from "./steps.ts";
 

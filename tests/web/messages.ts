@@ -1,5 +1,5 @@
 import type { Records } from "../../services/console/api/records.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import {
   api,
   button,

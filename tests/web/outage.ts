@@ -1,5 +1,5 @@
 /** Pages during an outage. The responses are edited in the browser; tests/outage_test.ts checks the real ones. */
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { api, button, createTopic, type Scenarios, sees, write } from "./steps.ts";
 
 const AVAILABILITY = { hasController: true, unavailableBrokers: [3], unavailablePartitionCount: 1 };

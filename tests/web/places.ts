@@ -1,5 +1,5 @@
 /** The console where it is not alone with its reader: behind a proxy, with keys, without its node. */
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { runProgram } from "../support/program.ts";
 import type { Stage } from "./stage.ts";
 import { api, button, createTopic, type Scenarios, sees, seesNoMore, write } from "./steps.ts";

@@ -1,7 +1,7 @@
 /** The produce dialog and the record pane. Written bytes are verified over the Kafka protocol. */
 import { fetchBatches } from "../../client/fetch.ts";
 import { storedBatches } from "../../services/console/records/stored_records.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { accessibilityProblems, type Locator, type Page } from "./browser.ts";
 import type { Stage } from "./stage.ts";
 import {

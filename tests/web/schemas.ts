@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { button, choose, inDialog, type Scenarios, sees } from "./steps.ts";
 
 const FIRST = { type: "record", name: "Order", fields: [{ name: "id", type: "long" }] };

@@ -1,6 +1,6 @@
 /** Records that go out of topics, into them, and back to where they came from. */
 import type { Records } from "../../services/console/api/records.ts";
-import { assertEquals } from "../../lib/assert.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Locator, Page } from "./browser.ts";
 import type { Stage } from "./stage.ts";
 import {

@@ -3,7 +3,7 @@
  * to the partition. A record that leaves late because the one before it was held up counts from when
  * it was due: so nothing is left out of what users wait for (coordinated omission).
  */
-import { Histogram } from "../../../lib/histogram.ts";
+import { Histogram } from "../../histogram.ts";
 import type { Percentiles } from "./spec.ts";
 
 const US_PER_MS = 1000;

@@ -1,5 +1,5 @@
 /** Records at a fixed rate into one partition, and a consumer that waits for them. */
-import { Histogram } from "../../../lib/histogram.ts";
+import { Histogram } from "../../histogram.ts";
 import { Writer } from "../../../protocol/codec/writer.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { DueTimes } from "./due_times.ts";

@@ -1,7 +1,7 @@
 /** Topics that come into being when somebody asks for them: by Metadata (3), by a coordinator. */
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../../config/internal_topics.ts";
-import type { LogOutput } from "../../../lib/log_output.ts";
+import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import {
   CreateTopics,

@@ -1,5 +1,5 @@
 import { BrokerConfig } from "../../../config/broker_config.ts";
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { AutoTopics } from "./auto_topic_creation.ts";
 import type { ControllerChannel } from "../../dispatch/controller_channel.ts";

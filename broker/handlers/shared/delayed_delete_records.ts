@@ -3,7 +3,7 @@
  * hear of it with their next fetch, and say so with the one after that.
  */
 import type { Partition, PartitionWatcher } from "../../../cluster/partition.ts";
-import type { Clock, Timer } from "../../../lib/clock.ts";
+import type { Clock, Timer } from "../../../lib/async/clock.ts";
 
 /** A partition whose records before an offset were deleted here. */
 export interface Deletion {

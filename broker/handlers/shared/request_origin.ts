@@ -1,5 +1,5 @@
 /** Who asks, as groups know their members: client id and host. */
-import { javaAddress } from "../../../lib/ip_address.ts";
+import { javaAddress } from "../../../lib/net/ip_address.ts";
 import type { RequestOrigin, TopicAccess } from "../../../coordinator/group/group.ts";
 import { AclOperation, ResourceType } from "../../../security/acl.ts";
 import type { Rights } from "../../../security/authorizer.ts";

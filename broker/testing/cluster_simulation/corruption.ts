@@ -1,5 +1,5 @@
 /** Corrupts the files of one replica while its node is down. */
-import type { MemoryFiles } from "../../../lib/memory_files.ts";
+import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
 import {
   readCleanShutdown,

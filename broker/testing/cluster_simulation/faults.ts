@@ -11,7 +11,7 @@ import { Partition } from "../../../cluster/partition.ts";
 import { ConsumerGroup } from "../../../coordinator/group/consumer/consumer_group.ts";
 import { TransactionShard } from "../../../coordinator/transaction/transaction_shard.ts";
 import { BrokerLifecycle } from "../../lifecycle/lifecycle.ts";
-import { type Patch, patchMethod, replace } from "../../../lib/patches.ts";
+import { type Patch, patchMethod, replace } from "../../../lib/testing/patches.ts";
 import { RaftNode } from "../../../raft/raft_node.ts";
 import { PartitionLog } from "../../../storage/log.ts";
 import { LogManager } from "../../../storage/log_manager.ts";

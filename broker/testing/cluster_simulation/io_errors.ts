@@ -1,5 +1,5 @@
 /** Selects the disk operations that fail during an I/O fault. */
-import { type DiskOperation, FileSystemError } from "../../../lib/memory_files.ts";
+import { type DiskOperation, FileSystemError } from "../../../lib/testing/memory_files.ts";
 import type { World } from "../simulation/world.ts";
 
 export type DiskFailure = (operation: DiskOperation, path: string) => Error | null;

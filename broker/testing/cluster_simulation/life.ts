@@ -2,7 +2,7 @@
  * The time of one process: it drifts against that of others, stands still while the process hangs, and ends
  * with it. Nothing that a process waits for comes once it is dead.
  */
-import type { Clock, Timer } from "../../../lib/clock.ts";
+import type { Clock, Timer } from "../../../lib/async/clock.ts";
 
 export class Life implements Clock {
   isAlive = true;

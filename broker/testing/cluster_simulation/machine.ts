@@ -1,6 +1,10 @@
 /** A machine with a whole node on it: its disk stays, its processes come and go. */
-import { JobAbortedError } from "../../../lib/jobs.ts";
-import { type DiskOperation, FileSystemError, MemoryFiles } from "../../../lib/memory_files.ts";
+import { JobAbortedError } from "../../../lib/async/jobs.ts";
+import {
+  type DiskOperation,
+  FileSystemError,
+  MemoryFiles,
+} from "../../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../../lib/random.ts";
 import type { Broker } from "../../../server/broker.ts";
 import { startBroker } from "../../../server/start_broker.ts";

@@ -2,7 +2,7 @@
  * A network between machines: each connection delivers in its order, with delays of its own. Links are cut,
  * one way or both; what was sent meanwhile arrives later, as with TCP. Connections break, or only hang.
  */
-import type { Connect, Listen, ListeningSocket, Socket } from "../../../lib/sockets.ts";
+import type { Connect, Listen, ListeningSocket, Socket } from "../../../lib/net/sockets.ts";
 import type { World } from "../simulation/world.ts";
 import type { Life } from "./life.ts";
 

@@ -1,5 +1,5 @@
 /** The disks that all runs begin with: of a cluster that was stopped in order, and has the topics. */
-import { MemoryFiles } from "../../../lib/memory_files.ts";
+import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { drive, World } from "../simulation/world.ts";

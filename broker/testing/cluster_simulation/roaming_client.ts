@@ -1,5 +1,5 @@
 /** A client of the whole cluster: it finds who leads what, and asks again where that changes. */
-import { atMost } from "../../../lib/clock.ts";
+import { atMost } from "../../../lib/async/clock.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";

@@ -2,8 +2,8 @@
  * Makes log loading take virtual time. A simulated node has a few small logs and would load them within
  * one event loop iteration, while a real node needs seconds and receives metadata changes meanwhile.
  */
-import { type Clock, pause } from "../../../lib/clock.ts";
-import { patchMethod } from "../../../lib/patches.ts";
+import { type Clock, pause } from "../../../lib/async/clock.ts";
+import { patchMethod } from "../../../lib/testing/patches.ts";
 import { LogManager } from "../../../storage/log_manager.ts";
 
 /** The time spent on other logs before and after the simulated ones, in milliseconds. */

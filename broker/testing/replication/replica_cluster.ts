@@ -5,8 +5,8 @@
 import { alterPartition } from "../../../cluster/controller/alter_partition.ts";
 import type { Decide } from "../../../cluster/controller/decision.ts";
 import { requestOf, TestCluster } from "../../../cluster/testing/test_cluster.ts";
-import { ManualClock } from "../../../lib/clock.ts";
-import { MemoryFiles } from "../../../lib/memory_files.ts";
+import { ManualClock } from "../../../lib/async/clock.ts";
+import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import type { Random } from "../../../lib/random.ts";
 import { PeerGoneError } from "../../../peers/peer_gone.ts";
 import { KafkaError } from "../../../protocol/errors.ts";

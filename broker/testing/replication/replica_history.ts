@@ -2,8 +2,8 @@
  * A random history of three nodes that replicate a partition: processes are killed, links cut, metadata comes late,
  * disks are lost. Nothing that was acknowledged may be lost, doubled or out of order.
  */
-import { assert, assertEquals } from "../../../lib/assert.ts";
-import { MemoryFiles } from "../../../lib/memory_files.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../../lib/random.ts";
 import { valuesIn } from "../../../storage/testing/test_log.ts";
 import { ReplicaChecker } from "./replica_checker.ts";

@@ -8,7 +8,7 @@ import { Leadership } from "../../../cluster/replication/leadership.ts";
 import { ReplicaFetcher } from "../../../cluster/replication/replica_fetcher.ts";
 import { Replication } from "../../../cluster/replication/replication.ts";
 import { forgetsWhoLives } from "../../../cluster/testing/controller_faults.ts";
-import { type Patch, patchAccessor, patchMethod } from "../../../lib/patches.ts";
+import { type Patch, patchAccessor, patchMethod } from "../../../lib/testing/patches.ts";
 import { LeaderEpochs } from "../../../storage/leader_epochs.ts";
 import { ProducerState } from "../../../storage/producer_state.ts";
 

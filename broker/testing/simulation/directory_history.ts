@@ -2,8 +2,8 @@
  * A random history of three nodes with two log directories each. Replicas move between directories and nodes
  * while a producer and a transactional pipeline write. Each round fails one disk, so no record may be lost.
  */
-import { assertEquals } from "../../../lib/assert.ts";
-import { FileSystemError } from "../../../lib/memory_files.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { FileSystemError } from "../../../lib/testing/memory_files.ts";
 import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica_log_dirs.ts";
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import { Copier } from "../cluster_simulation/copier.ts";

@@ -3,8 +3,8 @@
  * the record of each state and before anything that follows from it, and between the markers of one
  * transaction.
  */
-import type { FileHandle } from "../../../lib/files.ts";
-import type { DiskOperation, MemoryFiles } from "../../../lib/memory_files.ts";
+import type { FileHandle } from "../../../lib/fs/files.ts";
+import type { DiskOperation, MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../coordinator/transaction/transaction_coordinator.ts";
 import {
   isPrepared,

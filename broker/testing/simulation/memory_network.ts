@@ -1,5 +1,5 @@
 /** A network in memory: what is sent arrives at once and in order, until somebody closes or cuts it. */
-import type { ListeningSocket, Socket } from "../../../lib/sockets.ts";
+import type { ListeningSocket, Socket } from "../../../lib/net/sockets.ts";
 
 const ADDRESS = { transport: "tcp", hostname: "10.0.0.1" } as const;
 

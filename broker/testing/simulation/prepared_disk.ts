@@ -5,8 +5,8 @@ import {
   PRODUCER_EPOCH_MAX,
 } from "../../../coordinator/transaction/transaction_metadata.ts";
 import { transactionFormat } from "../../../coordinator/transaction/transaction_record.ts";
-import { hashOf } from "../../../lib/java_hash.ts";
-import { MemoryFiles } from "../../../lib/memory_files.ts";
+import { hashOf } from "../../../lib/crypto/java_hash.ts";
+import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";

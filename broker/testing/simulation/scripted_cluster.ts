@@ -1,6 +1,6 @@
 /** Three whole nodes on virtual time, for tests that inject one specific sequence of faults. */
 import type { Partition } from "../../../cluster/partition.ts";
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";

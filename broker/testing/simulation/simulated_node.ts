@@ -2,7 +2,7 @@
  * A whole node on a disk and a network in memory. It is killed at points that are chosen before, in the
  * midst of its work, and sometimes stopped in order; then it starts again on what it has left.
  */
-import { MemoryFiles } from "../../../lib/memory_files.ts";
+import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../../lib/random.ts";
 import type { Broker } from "../../../server/broker.ts";
 import { startBroker } from "../../../server/start_broker.ts";

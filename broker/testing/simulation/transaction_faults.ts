@@ -14,7 +14,7 @@ import {
   TransactionShard,
   type TransactionShardOptions,
 } from "../../../coordinator/transaction/transaction_shard.ts";
-import { type Patch, patchMethod, replace } from "../../../lib/patches.ts";
+import { type Patch, patchMethod, replace } from "../../../lib/testing/patches.ts";
 import { ProducerState } from "../../../storage/producer_state.ts";
 import { TransactionIndex } from "../../../storage/transaction_index.ts";
 

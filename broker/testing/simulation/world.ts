@@ -1,5 +1,5 @@
 /** What everything in a simulation shares: time, chance, what was counted, and what happened last. */
-import { inLaterTurn, ManualClock } from "../../../lib/clock.ts";
+import { inLaterTurn, ManualClock } from "../../../lib/async/clock.ts";
 import { SeededRandom } from "../../../lib/random.ts";
 
 /** How often each thing happened. */

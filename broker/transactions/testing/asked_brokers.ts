@@ -1,5 +1,5 @@
 /** Other brokers as far as they are asked: each question waits until the test answers it. */
-import { inLaterTurn } from "../../../lib/clock.ts";
+import { inLaterTurn } from "../../../lib/async/clock.ts";
 import { PeerGoneError } from "../../../peers/peer_gone.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
 

@@ -1,6 +1,6 @@
 /** Classic groups at random work, and the proof that it shows their faults. */
-import { assert } from "../../../lib/assert.ts";
-import { fc } from "../../../lib/fast_check.ts";
+import { assert } from "../../../lib/testing/assert.ts";
+import { fc } from "../../../lib/testing/fast_check.ts";
 import { holds } from "./testing/arbitrary_steps.ts";
 import { PLANTED_FAULTS } from "./testing/planted_faults.ts";
 

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch, assertThrows } from "../../../lib/assert.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "../../../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { INITIAL_DELAY_MS, TestClassicGroups, text } from "./testing/test_classic_groups.ts";
 

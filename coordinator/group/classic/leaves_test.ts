@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../../lib/assert.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { SESSION_MS, TestClassicGroups } from "./testing/test_classic_groups.ts";
 

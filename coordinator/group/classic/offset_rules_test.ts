@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { encodeBytes } from "../../../protocol/codec/codec.ts";
 import { ConsumerProtocolSubscription } from "../../../protocol/data/consumer_protocol_subscription.ts";
 import { KafkaError } from "../../../protocol/errors.ts";

@@ -1,5 +1,5 @@
 /** Which protocols the members of a group know, and which one they choose. */
-import { javaHash } from "../../../lib/java_hash.ts";
+import { javaHash } from "../../../lib/crypto/java_hash.ts";
 import type { ClassicMember, MemberProtocol } from "./classic_member.ts";
 
 /** A protocol that a member names twice counts once. */

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "../../../lib/assert.ts";
+import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import {
   commit,

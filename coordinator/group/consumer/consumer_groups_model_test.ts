@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../../../lib/assert.ts";
-import { fc } from "../../../lib/fast_check.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { fc } from "../../../lib/testing/fast_check.ts";
 import { checkComplete, ConsumerInvariants, stateOf } from "../../testing/consumer_invariants.ts";
 import { CONSUMER_FAULTS, type ConsumerFault } from "../../testing/consumer_faults.ts";
 import { type Delivery, ModelConsumer, type Wants } from "../../testing/model_consumer.ts";

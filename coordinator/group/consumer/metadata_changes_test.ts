@@ -1,4 +1,4 @@
-import { assertEquals, assertNotEquals } from "../../../lib/assert.ts";
+import { assertEquals, assertNotEquals } from "../../../lib/testing/assert.ts";
 import { groupRecords } from "../../../protocol/group_records/mod.ts";
 import { assignedIn, GROUP_ID, TestConsumerGroups } from "../../testing/test_consumer_groups.ts";
 

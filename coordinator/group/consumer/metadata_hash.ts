@@ -12,7 +12,7 @@ import type {
   MetadataImage,
   TopicImage,
 } from "../../../cluster/image/metadata_image.ts";
-import { xxh3Hash64 } from "../../../lib/xxh3.ts";
+import { xxh3Hash64 } from "../../../lib/crypto/xxh3.ts";
 import { uuidToBytes } from "../../../protocol/codec/uuid.ts";
 
 const HASH_VERSION = 0;

@@ -1,5 +1,5 @@
 import { EMPTY_IMAGE, type MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import { assertEquals, assertNotEquals } from "../../../lib/assert.ts";
+import { assertEquals, assertNotEquals } from "../../../lib/testing/assert.ts";
 import { imageOf, topicImage } from "../../testing/images.ts";
 import { MetadataHasher, topicHash } from "./metadata_hash.ts";
 

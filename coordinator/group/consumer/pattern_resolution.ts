@@ -3,7 +3,7 @@
  * heartbeat that asks for it, but afterwards and a piece at a time, so that neither many topics nor
  * slow patterns hold up others.
  */
-import { compilePattern, type Pattern, PatternError } from "../../../lib/re2.ts";
+import { compilePattern, type Pattern, PatternError } from "../../../lib/text/re2.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { CoordinatorResult, ShardContext } from "../../runtime/shard.ts";
 import type { ResolvedPattern } from "./subscriptions.ts";

@@ -1,5 +1,5 @@
 /** Subscriptions to regular expressions (KIP-848): when they are matched, and what follows from it. */
-import { compilePattern, PatternError } from "../../../lib/re2.ts";
+import { compilePattern, PatternError } from "../../../lib/text/re2.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/68_consumer_group_heartbeat.ts";

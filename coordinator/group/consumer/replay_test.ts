@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
 import { assignedIn, GROUP_ID, TestConsumerGroups } from "../../testing/test_consumer_groups.ts";
 import { MemberState } from "./member.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import { assignedIn, TestConsumerGroups } from "../../testing/test_consumer_groups.ts";
 

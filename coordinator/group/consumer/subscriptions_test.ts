@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { type ConsumerMember, newMember } from "./member.ts";
 import { type ResolvedPattern, Subscriptions, type SubscriptionType } from "./subscriptions.ts";
 

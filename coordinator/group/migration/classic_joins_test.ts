@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertNotEquals } from "../../../lib/assert.ts";
+import { assert, assertEquals, assertNotEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { ClassicClient } from "../../testing/classic_client.ts";
 import { GROUP_ID } from "../../testing/test_consumer_groups.ts";

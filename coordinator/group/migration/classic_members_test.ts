@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../../lib/assert.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { assignedTopics, ClassicClient } from "../../testing/classic_client.ts";
 import type { TestConsumerGroups } from "../../testing/test_consumer_groups.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import { assignedTopics, ClassicClient } from "../../testing/classic_client.ts";

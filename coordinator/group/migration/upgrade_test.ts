@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { assignmentBytes, ClassicClient } from "../../testing/classic_client.ts";
 import { assignedIn, GROUP_ID } from "../../testing/test_consumer_groups.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { requestOf } from "../../../cluster/testing/test_cluster.ts";
 import { encodeBytes } from "../../../protocol/codec/codec.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";

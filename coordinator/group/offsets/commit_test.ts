@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";

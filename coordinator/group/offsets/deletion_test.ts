@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { GROUP, lines, TestOffsets } from "./testing/test_offsets.ts";
 

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { encodeBytes } from "../../../protocol/codec/codec.ts";
 import { ConsumerProtocolSubscription } from "../../../protocol/data/consumer_protocol_subscription.ts";
 import { ClassicGroup, type GroupBeginning } from "../classic/classic_group.ts";

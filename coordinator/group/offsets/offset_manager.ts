@@ -5,7 +5,7 @@
  * Requests come with their topics resolved (`topics.ts`). Offsets that belong to a transaction
  * (TxnOffsetCommit, 28) are pending until it ends.
  */
-import type { Steps } from "../../../lib/pacer.ts";
+import type { Steps } from "../../../lib/async/pacer.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type {

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { groupRecords } from "../../../protocol/group_records/mod.ts";

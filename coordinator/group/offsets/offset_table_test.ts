@@ -1,5 +1,5 @@
-import { assertEquals } from "../../../lib/assert.ts";
-import { fc } from "../../../lib/fast_check.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { fc } from "../../../lib/testing/fast_check.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import type { CommittedOffset } from "./committed_offset.ts";
 import { NumberedNames } from "./numbered_names.ts";

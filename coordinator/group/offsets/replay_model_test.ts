@@ -1,6 +1,6 @@
 /** Offsets at random work: what is replayed from the log is what was there before. */
-import { assertEquals } from "../../../lib/assert.ts";
-import { fc } from "../../../lib/fast_check.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { fc } from "../../../lib/testing/fast_check.ts";
 import { type LogEntry, replayed, RETENTION_MS, TestOffsets } from "./testing/test_offsets.ts";
 
 const ID_OF_TOPIC = {

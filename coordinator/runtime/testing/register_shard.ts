@@ -1,10 +1,10 @@
 /** The smallest state machine: names with numbers, for tests of the runtime. */
 import type { ImageChanges } from "../../../cluster/image/apply.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import { type Clock, ManualClock } from "../../../lib/clock.ts";
-import { Pacer, STEP_MS_MAX } from "../../../lib/pacer.ts";
+import { type Clock, ManualClock } from "../../../lib/async/clock.ts";
+import { Pacer, STEP_MS_MAX } from "../../../lib/async/pacer.ts";
 import { SeededRandom } from "../../../lib/random.ts";
-import type { LogOutput } from "../../../lib/log_output.ts";
+import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { UnknownCoordinatorRecordError } from "../../../protocol/coordinator_record.ts";
 import type { KafkaError } from "../../../protocol/errors.ts";
 import {

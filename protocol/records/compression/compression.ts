@@ -1,12 +1,12 @@
 /**
  * The codecs of record batches: Kafka's ids and names, compression, bounded decompression.
  */
-import { gunzip, gzip, GZIP_DEFAULT_LEVEL } from "../../../lib/gzip.ts";
+import { gunzip, gzip, GZIP_DEFAULT_LEVEL } from "../../../lib/compression/gzip.ts";
 import { DecompressError } from "./error.ts";
 import { lz4CompressFrame, lz4DecompressFrame, requireIndependentBlocks } from "./lz4_frames.ts";
 import { snappyCompressXerial, snappyDecompress } from "./snappy_xerial.ts";
 import { zstdDecompressFrames, zstdDecompressFramesAsync } from "./zstd_frames.ts";
-import { zstdCompress } from "../../../lib/zstd.ts";
+import { zstdCompress } from "../../../lib/compression/zstd.ts";
 
 export { DecompressError };
 

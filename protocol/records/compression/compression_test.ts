@@ -1,8 +1,8 @@
-import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/assert.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
 import { concatenate } from "../../../lib/bytes.ts";
-import { fc } from "../../../lib/fast_check.ts";
-import { snappyCompress } from "../../../lib/snappy.ts";
-import { zstdCompressAsync } from "../../../lib/zstd.ts";
+import { fc } from "../../../lib/testing/fast_check.ts";
+import { snappyCompress } from "../../../lib/compression/snappy.ts";
+import { zstdCompressAsync } from "../../../lib/compression/zstd.ts";
 import {
   compress,
   Compression,

@@ -2,9 +2,9 @@
  * What Kafka's clients for Java read must be taken, and what they cannot read must be refused: they
  * would never get beyond it. Each case was tried with Apache Kafka 4.3.1 and its consumer.
  */
-import { assertEquals, assertThrows } from "../../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { concatenate } from "../../../lib/bytes.ts";
-import { snappyCompress } from "../../../lib/snappy.ts";
+import { snappyCompress } from "../../../lib/compression/snappy.ts";
 import {
   compress,
   Compression,

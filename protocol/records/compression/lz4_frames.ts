@@ -8,7 +8,7 @@
  * blocks' sequences are added up exactly.
  */
 import { concatenate } from "../../../lib/bytes.ts";
-import { lz4Compress, lz4Decompress } from "../../../lib/lz4.ts";
+import { lz4Compress, lz4Decompress } from "../../../lib/compression/lz4.ts";
 import { DecompressError, refuseLength } from "./error.ts";
 
 const MAGIC = 0x184d2204;

@@ -4,7 +4,7 @@
  * raw snappy data. Streams may follow each other, each with its own header.
  */
 import { concatenate } from "../../../lib/bytes.ts";
-import { snappyCompress, snappyLength, snappyUncompress } from "../../../lib/snappy.ts";
+import { snappyCompress, snappyLength, snappyUncompress } from "../../../lib/compression/snappy.ts";
 import { DecompressError, refuseLength } from "./error.ts";
 
 const MAGIC = new Uint8Array([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]);

@@ -5,7 +5,7 @@
  * error, so frames are walked block by block first: that finds where each ends, and that it does.
  */
 import { concatenate } from "../../../lib/bytes.ts";
-import { zstdDecompress, zstdDecompressAsync } from "../../../lib/zstd.ts";
+import { zstdDecompress, zstdDecompressAsync } from "../../../lib/compression/zstd.ts";
 import { DecompressError, refuseLength } from "./error.ts";
 
 const MAGIC = 0xfd2fb528;

@@ -1,5 +1,5 @@
 /** Each listener's current token validator. If it is reconfigured, open sessions must pass the new one. */
-import type { Clock } from "../../../lib/clock.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
 import type { Proven, RevocationCheck } from "../exchange.ts";
 import type { CheckToken } from "../tokens.ts";
 import { JwksUnavailableError } from "./jwks_cache.ts";

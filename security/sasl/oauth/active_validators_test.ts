@@ -1,9 +1,9 @@
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import { ListenerConfig } from "../../../config/listener_config.ts";
-import { assertEquals } from "../../../lib/assert.ts";
-import { ManualClock } from "../../../lib/clock.ts";
-import { systemFiles } from "../../../lib/files.ts";
-import { silentLog } from "../../../lib/log_output.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { ManualClock } from "../../../lib/async/clock.ts";
+import { systemFiles } from "../../../lib/fs/files.ts";
+import { silentLog } from "../../../lib/logging/log_output.ts";
 import { SeededRandom } from "../../../lib/random.ts";
 import { scramUsers } from "../../testing/logins.ts";
 import { userNamed } from "../../principal.ts";

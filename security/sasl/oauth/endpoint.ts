@@ -4,9 +4,9 @@ import { BrokerConfig, checkBrokerConfigs } from "../../../config/broker_config.
 import { ListenerConfig } from "../../../config/listener_config.ts";
 import { ConfigError } from "../../../config/parse.ts";
 import { requireHonored } from "../../../config/security_rules.ts";
-import type { FileSystem } from "../../../lib/files.ts";
-import { type HttpRequest, httpRequest } from "../../../lib/http_client.ts";
-import type { TlsClientSettings } from "../../../lib/tls_client.ts";
+import type { FileSystem } from "../../../lib/fs/files.ts";
+import { type HttpRequest, httpRequest } from "../../../lib/net/http_client.ts";
+import type { TlsClientSettings } from "../../../lib/tls/tls_client.ts";
 import { readClientTls } from "../../tls/settings.ts";
 import type { OAuthOptions } from "./options.ts";
 

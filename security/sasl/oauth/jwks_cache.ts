@@ -2,9 +2,9 @@
  * The current keys of one JWKS. It has no timer of its own: authentications and revocation checks trigger
  * reloads, one at a time and with a minimum pause, so unauthenticated clients cannot flood the provider.
  */
-import type { Clock } from "../../../lib/clock.ts";
-import type { JwtHeader, VerificationKey } from "../../../lib/jwt.ts";
-import type { LogOutput } from "../../../lib/log_output.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
+import type { JwtHeader, VerificationKey } from "../../../lib/crypto/jwt.ts";
+import type { LogOutput } from "../../../lib/logging/log_output.ts";
 
 /** Revocation checks run for every open session, so they never reload more often than this. */
 const REVOCATION_REFRESH_MS_MIN = 400;

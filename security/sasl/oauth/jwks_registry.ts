@@ -1,7 +1,7 @@
 /** A node's JWKS caches. They outlive the mechanisms, which are rebuilt on every configuration change. */
-import type { Clock } from "../../../lib/clock.ts";
-import { type KeyUse, parseJwks, type VerificationKey } from "../../../lib/jwt.ts";
-import type { LogOutput } from "../../../lib/log_output.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
+import { type KeyUse, parseJwks, type VerificationKey } from "../../../lib/crypto/jwt.ts";
+import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { JwksCache, type RefreshPolicy } from "./jwks_cache.ts";
 import type { OAuthOptions } from "./options.ts";

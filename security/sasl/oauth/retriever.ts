@@ -1,8 +1,8 @@
 /** Selects and configures how a client obtains its OAUTHBEARER token. */
 import type { ListenerConfig } from "../../../config/listener_config.ts";
 import { STRIMZI_LOGIN, TOKEN_ENDPOINT_LOGINS } from "../../../config/sasl_classes.ts";
-import type { Clock } from "../../../lib/clock.ts";
-import type { FileSystem } from "../../../lib/files.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
+import type { FileSystem } from "../../../lib/fs/files.ts";
 import { fetchToken, unsecuredToken } from "../token_source.ts";
 import { DEFAULT_TIMEOUT_MS, Endpoint, parseEndpointUrl, readDocument } from "./endpoint.ts";
 import {

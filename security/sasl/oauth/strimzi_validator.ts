@@ -1,6 +1,6 @@
 /** Strimzi's `oauth.*` options for validating tokens against a JWKS. */
-import type { FileSystem } from "../../../lib/files.ts";
-import type { Claims } from "../../../lib/jwt.ts";
+import type { FileSystem } from "../../../lib/fs/files.ts";
+import type { Claims } from "../../../lib/crypto/jwt.ts";
 import { claimAt, requireAudience, requireIssuer, TokenError } from "../tokens.ts";
 import { basicAuthorization, Endpoint, readDocument } from "./endpoint.ts";
 import type { JwksSettings } from "./jwks_registry.ts";

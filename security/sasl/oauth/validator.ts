@@ -5,9 +5,9 @@ import {
   STRIMZI_VALIDATOR,
   UNSECURED_VALIDATOR,
 } from "../../../config/sasl_classes.ts";
-import type { Clock } from "../../../lib/clock.ts";
-import type { FileSystem } from "../../../lib/files.ts";
-import type { Claims } from "../../../lib/jwt.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
+import type { FileSystem } from "../../../lib/fs/files.ts";
+import type { Claims } from "../../../lib/crypto/jwt.ts";
 import {
   type CheckToken,
   requireAudience,

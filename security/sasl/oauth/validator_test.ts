@@ -1,11 +1,11 @@
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import { ListenerConfig } from "../../../config/listener_config.ts";
 import { STRIMZI_VALIDATOR } from "../../../config/sasl_classes.ts";
-import { assertEquals, assertRejects } from "../../../lib/assert.ts";
-import { ManualClock } from "../../../lib/clock.ts";
-import { systemFiles } from "../../../lib/files.ts";
-import { silentLog } from "../../../lib/log_output.ts";
-import { testdataPath } from "../../../lib/testdata.ts";
+import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { ManualClock } from "../../../lib/async/clock.ts";
+import { systemFiles } from "../../../lib/fs/files.ts";
+import { silentLog } from "../../../lib/logging/log_output.ts";
+import { testdataPath } from "../../../lib/testing/testdata.ts";
 import { IdentityProvider, jwksOf, SigningKey } from "../../testing/identity_provider.ts";
 import { type CheckToken } from "../tokens.ts";
 import { DOCUMENT_BYTES_MAX } from "./endpoint.ts";

@@ -4,7 +4,7 @@
  */
 import { apiKeyConfig } from "../../../config/api_keys.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
-import type { Clock, Timer } from "../../../lib/clock.ts";
+import type { Clock, Timer } from "../../../lib/async/clock.ts";
 import type { Random } from "../../../lib/random.ts";
 import { ApiKeyError, holderOf, type KeyHolder } from "../../../security/api_keys.ts";
 import type { DirectLogins } from "../../../security/direct_logins.ts";

@@ -1,5 +1,5 @@
 import { apiKeyConfig } from "../../../config/api_keys.ts";
-import { assertEquals, assertMatch } from "../../../lib/assert.ts";
+import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import { makeApiKey } from "../../../security/api_keys.ts";

@@ -3,8 +3,8 @@
  * failure delays the next. Users take turns, and unknown names have a queue of their own, so a client that guesses
  * cannot fill the queue of a valid user behind the same address.
  */
-import { type Clock, pause } from "../../../lib/clock.ts";
-import { OneAtATime } from "../../../lib/one_at_a_time.ts";
+import { type Clock, pause } from "../../../lib/async/clock.ts";
+import { OneAtATime } from "../../../lib/async/serial_queue.ts";
 import { TooManyLoginsError } from "../../../security/sasl/hash_queue.ts";
 
 /** Of one address: attempts for one user name, and attempts for all unknown names. */

@@ -1,5 +1,5 @@
-import { assertEquals } from "../../../lib/assert.ts";
-import { ManualClock } from "../../../lib/clock.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { ManualClock } from "../../../lib/async/clock.ts";
 import { SeededRandom } from "../../../lib/random.ts";
 import { userNamed } from "../../../security/principal.ts";
 import { settle } from "../../../broker/testing/test_connection.ts";

@@ -1,5 +1,5 @@
 /** Who may read the node's own routes, metrics and health, and who may see names in them. */
-import { javaAddress } from "../../../lib/ip_address.ts";
+import { javaAddress } from "../../../lib/net/ip_address.ts";
 import { AclOperation, CLUSTER_NAME, ResourceType } from "../../../security/acl.ts";
 import type { Authorizer } from "../../../security/authorizer.ts";
 import type { Admission } from "./authenticator.ts";

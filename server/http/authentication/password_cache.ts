@@ -1,6 +1,6 @@
 /** Recent successful password checks, so that a client's further requests need neither a hash nor a queue. */
 import { createHmac, timingSafeEqual } from "node:crypto";
-import type { Clock } from "../../../lib/clock.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
 import type { Random } from "../../../lib/random.ts";
 import type { Proven } from "../../../security/sasl/exchange.ts";
 

@@ -1,5 +1,5 @@
 /** Who has logged in with a browser by name and password: the browser keeps an id in place of these. */
-import type { Clock } from "../../../lib/clock.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
 import type { Random } from "../../../lib/random.ts";
 import type { Principal } from "../../../security/principal.ts";
 import { validityCheck } from "../../../security/revocations.ts";

@@ -8,7 +8,7 @@ import {
   type MetadataImage,
 } from "../../../cluster/image/metadata_image.ts";
 import { apiKeyNameOf } from "../../../config/api_keys.ts";
-import type { Pacer, Steps } from "../../../lib/pacer.ts";
+import type { Pacer, Steps } from "../../../lib/async/pacer.ts";
 import { decodeMetadataRecord } from "../../../protocol/metadata_records/mod.ts";
 import { readRecords } from "../../../protocol/records/read.ts";
 import type { RaftNode } from "../../../raft/raft_node.ts";

@@ -1,6 +1,6 @@
 /** The cluster as its controllers see it, the metadata quorum, and the partitions of this node. */
 import { isActive, type MetadataImage, NO_LEADER } from "../../../cluster/image/metadata_image.ts";
-import type { Steps } from "../../../lib/pacer.ts";
+import type { Steps } from "../../../lib/async/pacer.ts";
 import { type Family, labels, rows, single } from "../../../metrics/family.ts";
 import { countLedPartitions } from "../leader_partitions.ts";
 import type { NodeView } from "../node_view.ts";

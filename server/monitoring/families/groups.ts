@@ -1,6 +1,6 @@
 /** Consumer groups: how many there are, and how far they are (as kafka_exporter names it). */
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
-import type { Steps } from "../../../lib/pacer.ts";
+import type { Steps } from "../../../lib/async/pacer.ts";
 import { type Family, indexed, labels, rows, single } from "../../../metrics/family.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { findRemote, GroupLags, logsByTopic, NO_LAG, readLags } from "../consumer_lag.ts";

@@ -1,7 +1,7 @@
 /** The node itself: its state, event loop, memory, disks and process. */
-import { isDiskFailure } from "../../../lib/files.ts";
-import type { Steps } from "../../../lib/pacer.ts";
-import { processUse } from "../../../lib/process_use.ts";
+import { isDiskFailure } from "../../../lib/fs/files.ts";
+import type { Steps } from "../../../lib/async/pacer.ts";
+import { processUse } from "../../../lib/os/process_usage.ts";
 import { VERSION } from "../../../lib/version.ts";
 import { type Family, labels, rows, single } from "../../../metrics/family.ts";
 import type { LogDirectory } from "../../../storage/log_directory.ts";

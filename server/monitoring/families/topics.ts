@@ -1,7 +1,7 @@
 /** What goes through topics (`BrokerTopicMetrics` in Kafka), and how many partitions they have. */
 import type { TopicImage } from "../../../cluster/image/metadata_image.ts";
 import { NO_LEADER } from "../../../cluster/image/metadata_image.ts";
-import type { Steps } from "../../../lib/pacer.ts";
+import type { Steps } from "../../../lib/async/pacer.ts";
 import { type Family, labels, rows, single } from "../../../metrics/family.ts";
 import type { TopicTraffic, TrafficKind } from "../../../metrics/topic_traffic.ts";
 import type { NodeView } from "../node_view.ts";

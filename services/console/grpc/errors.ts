@@ -1,6 +1,6 @@
 /** Errors of the REST API as gRPC tells them. */
 import { Code, ConnectError } from "@connectrpc/connect";
-import type { LogOutput } from "../../../lib/log_output.ts";
+import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { problemOf } from "../http/problem.ts";
 
 const CODES: Readonly<Record<number, Code>> = {

@@ -5,8 +5,8 @@ import {
   createGrpcWebTransport,
 } from "@connectrpc/connect-node";
 import { TestBroker } from "../../../broker/testing/test_broker.ts";
-import { assert, assertEquals, assertRejects } from "../../../lib/assert.ts";
-import { readTestText, testdataPath } from "../../../lib/testdata.ts";
+import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { readTestText, testdataPath } from "../../../lib/testing/testdata.ts";
 import { CONSOLE } from "../mount.ts";
 import {
   ConfigService,

@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch } from "../../../lib/assert.ts";
+import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { ConsoleNode } from "./testing/console_node.ts";
 
 Deno.test("api: says who asks, what there is, and why something is refused", async () => {

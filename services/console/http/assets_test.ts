@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch } from "../../../lib/assert.ts";
+import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { Assets } from "./assets.ts";
 
 /** Assets of a folder with these files. */

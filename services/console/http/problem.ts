@@ -2,8 +2,8 @@
 import type { z } from "zod";
 import { ReadDeniedError } from "../../../server/service_host.ts";
 import { ConnectionError } from "../../../client/cluster.ts";
-import { BodyAbortedError } from "../../../lib/body_aborted.ts";
-import type { LogOutput } from "../../../lib/log_output.ts";
+import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
+import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { type ErrorName, isRetriable, KafkaError } from "../../../protocol/errors.ts";
 import type { ApiError } from "../api/common.ts";
 import { ConditionError } from "../search/conditions.ts";

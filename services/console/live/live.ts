@@ -1,6 +1,6 @@
 /** The WebSockets of live pages: who is connected, and what he is told of. */
 import type { Asker, Surface } from "../../../server/service_host.ts";
-import { every, type Timer } from "../../../lib/clock.ts";
+import { every, type Timer } from "../../../lib/async/clock.ts";
 import type { KafkaError } from "../../../protocol/errors.ts";
 import { LiveRequest, type Subscribe } from "../api/live.ts";
 import { type Channel, type ChannelContext, whileReadable } from "./channel.ts";

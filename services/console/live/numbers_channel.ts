@@ -1,6 +1,6 @@
 /** Numbers that change: looked at again and again, and told where they are others than before. */
 import { mayPass } from "../../../client/cluster.ts";
-import type { Timer } from "../../../lib/clock.ts";
+import type { Timer } from "../../../lib/async/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { errorBody, problemOf } from "../http/problem.ts";
 import type { Channel, ChannelContext } from "./channel.ts";

@@ -1,5 +1,5 @@
 /** The sending side of a WebSocket: it is never given more than it can hold. */
-import { type Clock, pause } from "../../../lib/clock.ts";
+import { type Clock, pause } from "../../../lib/async/clock.ts";
 import type { LiveMessage } from "../api/live.ts";
 
 /** What may wait to be sent, in bytes. */

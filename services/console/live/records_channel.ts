@@ -7,7 +7,7 @@ import { RecordTail, type TailPiece } from "../records/record_tail.ts";
 import type { RecordView } from "../records/record_view.ts";
 import { partitionsOf, startOffsets } from "../records/starts.ts";
 import { storedBatches } from "../records/stored_records.ts";
-import { Turns } from "../../../lib/turns.ts";
+import { Turns } from "../../../lib/async/event_loop_yield.ts";
 import { maskingClientOf, masksOf, viewOf } from "../records/view_of.ts";
 import { Matcher } from "../search/matcher.ts";
 import { stateOf } from "../state/cluster_state.ts";

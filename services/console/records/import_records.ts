@@ -13,9 +13,9 @@ import {
 } from "../../../client/record_files/import_types.ts";
 import { readRecordFile } from "../../../client/record_files/read.ts";
 import { type ReadOptions, RecordFileError } from "../../../client/record_files/types.ts";
-import { BodyAbortedError } from "../../../lib/body_aborted.ts";
-import { charsetOf, encodingNamed, TextEncodingError } from "../../../lib/text_encoding.ts";
-import { Turns } from "../../../lib/turns.ts";
+import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
+import { charsetOf, encodingNamed, TextEncodingError } from "../../../lib/text/text_encoding.ts";
+import { Turns } from "../../../lib/async/event_loop_yield.ts";
 import { RegistryError } from "../../registry/core/errors.ts";
 import type { FileProblem, ImportQuery, ImportReport } from "../api/transfers.ts";
 import { Problem } from "../http/problem.ts";

@@ -3,7 +3,7 @@
  * can still match below a value is carried along as the steps that it has left.
  */
 import type { Mask } from "../../../config/mask_fields.ts";
-import { isContainer, type JsonPath } from "../../../lib/json_path.ts";
+import { isContainer, type JsonPath } from "../../../lib/text/json_path.ts";
 import { type JsonShape, PLAIN_MEMBER } from "../../registry/schemas/json_shape.ts";
 import { countKeys, jsonOf, startsLikeJson } from "./json_text.ts";
 

@@ -1,5 +1,5 @@
 /** Record data as JSON text. */
-import { parseExactJson } from "../../../lib/exact_json.ts";
+import { parseExactJson } from "../../../lib/text/exact_json.ts";
 
 /** JSON is looked into up to this length, in bytes: parsing takes time for all others, too. */
 const JSON_BYTES_MAX = 1024 * 1024;

@@ -6,7 +6,7 @@
 import { type ClusterClient, mayPass } from "../../../client/cluster.ts";
 import type { FetchedBatches } from "../../../client/fetch.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/reader.ts";
-import { type Clock, pause, type Timer } from "../../../lib/clock.ts";
+import { type Clock, pause, type Timer } from "../../../lib/async/clock.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import { fetchStored } from "./fetch_stored.ts";
 

@@ -1,6 +1,6 @@
 import { parseMask } from "../../../config/mask_fields.ts";
-import { assert, assertEquals, assertThrows } from "../../../lib/assert.ts";
-import { PathError } from "../../../lib/json_path.ts";
+import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
+import { PathError } from "../../../lib/text/json_path.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
 import { Compression } from "../../../protocol/records/compression/compression.ts";

@@ -17,7 +17,7 @@ import type { Masks } from "./masks.ts";
 import { headerJson, type RecordView } from "./record_view.ts";
 import { partitionsOf } from "./starts.ts";
 import { storedBatches, type StoredRecord } from "./stored_records.ts";
-import type { Turns } from "../../../lib/turns.ts";
+import type { Turns } from "../../../lib/async/event_loop_yield.ts";
 
 /** Of one request. */
 const RECORDS_MAX = 10_000;

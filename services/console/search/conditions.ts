@@ -1,13 +1,13 @@
 /** Conditions on fields of JSON, as people write them: `$.order.id == 9007199254740993`. */
-import { compareDecimals } from "../../../lib/decimals.ts";
-import { parseExactJson } from "../../../lib/exact_json.ts";
+import { compareDecimals } from "../../../lib/text/decimals.ts";
+import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import {
   isExactNumber,
   type JsonPath,
   PathError,
   readPath,
   visitPath,
-} from "../../../lib/json_path.ts";
+} from "../../../lib/text/json_path.ts";
 
 const OPERATORS = ["==", "!=", "<=", ">=", "<", ">", "contains", "exists"] as const;
 type Operator = typeof OPERATORS[number];

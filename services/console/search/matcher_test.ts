@@ -1,5 +1,5 @@
 import { parseMask } from "../../../config/mask_fields.ts";
-import { assertEquals, assertThrows } from "../../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { Masks } from "../records/masks.ts";

@@ -2,7 +2,7 @@
 import type { Asker, Surface } from "../../../server/service_host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { ExportFormat } from "../../../client/record_files/write.ts";
-import { pause } from "../../../lib/clock.ts";
+import { pause } from "../../../lib/async/clock.ts";
 import { maskingClientOf } from "../records/view_of.ts";
 import type { SearchPiece } from "./partition_scan.ts";
 import { type PlannedSearch, sizesOf, specOf } from "./plan_search.ts";

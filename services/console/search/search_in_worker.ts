@@ -1,7 +1,7 @@
 /** Looks through pieces in a worker, off the event loop; it ends when nobody has searched for a while. */
-import type { Clock, Timer } from "../../../lib/clock.ts";
-import { OneAtATime } from "../../../lib/one_at_a_time.ts";
-import { JobsInWorker } from "../../../lib/worker_jobs.ts";
+import type { Clock, Timer } from "../../../lib/async/clock.ts";
+import { OneAtATime } from "../../../lib/async/serial_queue.ts";
+import { JobsInWorker } from "../../../lib/async/worker_jobs.ts";
 import type { Piece, PieceResult } from "./piece.ts";
 
 /** How long the worker waits for more, in milliseconds. */

@@ -1,6 +1,6 @@
 /** One search: goes on in pieces until it has found enough or has searched enough, and then waits to be told. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import type { Clock } from "../../../lib/clock.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
 import type { Unreadable } from "../api/records.ts";
 import type { Search } from "../api/searches.ts";
 import type { Found } from "./piece.ts";

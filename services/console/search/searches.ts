@@ -1,6 +1,6 @@
 /** The searches of a node: two at work at a time, the others wait their turn. */
 import type { Asker, Surface } from "../../../server/service_host.ts";
-import { every, type Timer } from "../../../lib/clock.ts";
+import { every, type Timer } from "../../../lib/async/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { MATCHES_LIMIT, type SearchRequest } from "../api/searches.ts";
 import { toldProblem } from "../http/problem.ts";

@@ -1,7 +1,7 @@
 import { createTopic } from "../../../broker/testing/test_broker.ts";
 import { Producer } from "../../../client/producer.ts";
-import { assert, assertEquals } from "../../../lib/assert.ts";
-import { pause, systemClock } from "../../../lib/clock.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { pause, systemClock } from "../../../lib/async/clock.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { registryOf } from "../../registry/serdes.ts";
 import { Search, type SearchRequest } from "../api/searches.ts";

@@ -2,7 +2,7 @@
 import type { Asker, Surface } from "../../../server/service_host.ts";
 import { ascending } from "../../../client/availability.ts";
 import { requireNoError } from "../../../client/cluster.ts";
-import type { Steps } from "../../../lib/pacer.ts";
+import type { Steps } from "../../../lib/async/pacer.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
 import type { Availability } from "../api/cluster.ts";

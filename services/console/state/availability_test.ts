@@ -1,7 +1,7 @@
 import { TestCluster } from "../../../broker/testing/test_cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
-import { assertEquals } from "../../../lib/assert.ts";
-import { pause } from "../../../lib/clock.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { pause } from "../../../lib/async/clock.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { availabilityOf } from "./availability.ts";
 

@@ -2,8 +2,8 @@
 import { ifAvailable } from "../../../client/availability.ts";
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type ClusterClient, type Node } from "../../../client/cluster.ts";
-import { type Clock, pause } from "../../../lib/clock.ts";
-import type { Pacer } from "../../../lib/pacer.ts";
+import { type Clock, pause } from "../../../lib/async/clock.ts";
+import type { Pacer } from "../../../lib/async/pacer.ts";
 import { isRetriable } from "../../../protocol/errors.ts";
 
 /**

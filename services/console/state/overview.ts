@@ -2,8 +2,8 @@
 import { type Asker, isInternalTopic, type Surface } from "../../../server/service_host.ts";
 import { ifAvailable } from "../../../client/availability.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
-import { atMost } from "../../../lib/clock.ts";
-import type { Steps } from "../../../lib/pacer.ts";
+import { atMost } from "../../../lib/async/clock.ts";
+import type { Steps } from "../../../lib/async/pacer.ts";
 import { VERSION } from "../../../lib/version.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";

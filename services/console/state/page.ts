@@ -1,5 +1,5 @@
 /** One page of a long list: what comes next in its order, without sorting all of it. */
-import type { Steps } from "../../../lib/pacer.ts";
+import type { Steps } from "../../../lib/async/pacer.ts";
 import type { SortOrder } from "../api/common.ts";
 import { Problem } from "../http/problem.ts";
 

@@ -1,5 +1,5 @@
 /** What takes a while to find out, kept for a time that grows with what it costs. */
-import { atMost, type Clock, type Timer } from "../../../lib/clock.ts";
+import { atMost, type Clock, type Timer } from "../../../lib/async/clock.ts";
 
 /** What is kept is so many times as old as finding it out took, before that is done again. */
 const AGE_PER_COST = 400;

@@ -1,5 +1,5 @@
 /** Numbers that lists show again and again, and how they change from one time to the next. */
-import type { Clock } from "../../../lib/clock.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
 import type { Trend } from "../api/groups.ts";
 
 /** Of how many things the numbers are remembered. */

@@ -1,7 +1,7 @@
 /** Reads the body of a request, up to a bound, and JSON in it. */
 import { concatenate } from "../../../lib/bytes.ts";
-import { parseExactJson } from "../../../lib/exact_json.ts";
-import { withBody } from "../../../lib/hidden_body.ts";
+import { parseExactJson } from "../../../lib/text/exact_json.ts";
+import { withBody } from "../../../lib/net/get_request_body.ts";
 import { badBody, HttpError } from "./errors.ts";
 
 /** A body that is read as a whole, in bytes. Streams of records have a bound for each record. */

@@ -1,6 +1,6 @@
 /** What the REST proxy answers where something fails: a status, a code that clients know, and a sentence. */
 import { mayPass } from "../../../client/cluster.ts";
-import { BodyAbortedError } from "../../../lib/body_aborted.ts";
+import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 
 /** The status and the code of a request that is understood, but says something that cannot be. */

@@ -2,7 +2,7 @@
  * Reads JSON bodies as Confluent's proxy does: a text may be written as a number and the reverse, null is as
  * good as nothing, and a field that there is not is refused.
  */
-import { numberOf } from "../../../lib/exact_json.ts";
+import { numberOf } from "../../../lib/text/exact_json.ts";
 import { badBody, unknownField } from "./errors.ts";
 
 export type Json = Readonly<Record<string, unknown>>;

@@ -1,5 +1,5 @@
 /** Writes JSON in pieces: a list of thousands must neither hold up everything else nor be in memory at once. */
-import type { Pacer } from "../../../lib/pacer.ts";
+import type { Pacer } from "../../../lib/async/pacer.ts";
 
 /** So many items of a list are written in one go. */
 const ITEMS_AT_ONCE = 64;

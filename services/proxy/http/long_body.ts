@@ -1,5 +1,5 @@
 /** Parses a body whose list is long, in steps. */
-import type { Steps } from "../../../lib/pacer.ts";
+import type { Steps } from "../../../lib/async/pacer.ts";
 import { decodeBody, parseBody } from "./body.ts";
 import { JsonSpans } from "./json_spans.ts";
 

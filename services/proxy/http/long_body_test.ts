@@ -1,5 +1,5 @@
-import { assertEquals, assertThrows } from "../../../lib/assert.ts";
-import { atOnce } from "../../../lib/pacer.ts";
+import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
+import { atOnce } from "../../../lib/async/pacer.ts";
 import { HttpError } from "./errors.ts";
 import { parseLongBody } from "./long_body.ts";
 

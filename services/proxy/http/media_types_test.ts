@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { answerType, bodyType, charsetOf } from "./media_types.ts";
 
 const OFFERED = ["application/a+json", "application/b+json"];

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch } from "../../../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 
 Deno.test("the OpenAPI document has every operation, under a name of its own", async () => {

@@ -1,5 +1,5 @@
 import { produceBatch, RECORD_TIME_MS } from "../../../broker/testing/records.ts";
-import { assertEquals, assertStringIncludes } from "../../../lib/assert.ts";
+import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
 import { registryOf } from "../../registry/serdes.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";

@@ -1,7 +1,7 @@
 /** Keys and values that are written and read by schemas of the registry. */
 import type { Call } from "../http/call.ts";
 import { badRequest, HttpError, unprocessable } from "../http/errors.ts";
-import { parseExactJson } from "../../../lib/exact_json.ts";
+import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import type { Asker, Surface } from "../../../server/service_host.ts";
 import type { Record as KafkaRecord } from "../../../protocol/records/read.ts";
 import type {

@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch } from "../../../lib/assert.ts";
+import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 
 const AVRO = "application/vnd.kafka.avro.v2+json";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { TextBytes } from "./text_bytes.ts";
 
 Deno.test("texts become UTF-8, and none is overwritten by those after it", () => {

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { Services } from "../services.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 import { TopicWriter } from "./topic_writer.ts";

@@ -1,5 +1,5 @@
 /** Holds answers against the proxy's OpenAPI document. */
-import { assert } from "../../../lib/assert.ts";
+import { assert } from "../../../lib/testing/assert.ts";
 import type { Answer } from "./proxy_node.ts";
 
 // deno-lint-ignore no-explicit-any -- JSON whose form is what is tested.

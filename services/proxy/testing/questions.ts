@@ -1,5 +1,5 @@
 /** Tables of questions to the proxy, one a line, with what Confluent's answers. */
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { Documented } from "./documented.ts";
 import type { Ask, ProxyNode } from "./proxy_node.ts";
 

@@ -1,5 +1,5 @@
 /** Confluent's REST proxy answers these with the same status, code and contents. */
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { askAll, type Question } from "../testing/questions.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 

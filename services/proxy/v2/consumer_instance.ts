@@ -11,7 +11,7 @@ import {
   type Surface,
 } from "../../../server/service_host.ts";
 import { appliesToTopic, type Mask, masksForRole } from "../../../config/mask_fields.ts";
-import { OneAtATime } from "../../../lib/one_at_a_time.ts";
+import { OneAtATime } from "../../../lib/async/serial_queue.ts";
 import type { Format } from "./media_types.ts";
 
 /** How often what was read is committed, where the client leaves that to the proxy, in milliseconds. */

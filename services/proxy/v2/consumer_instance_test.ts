@@ -1,5 +1,5 @@
 import type { Asker } from "../../../server/service_host.ts";
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 import { ConsumerInstance } from "./consumer_instance.ts";
 import { settingsFrom } from "./consumer_settings.ts";

@@ -1,6 +1,6 @@
 /** The consumers that live on this node: each belongs to who made it, and goes when nobody asks for it. */
 import { type Asker, includes, type Surface } from "../../../server/service_host.ts";
-import { every, type Timer } from "../../../lib/clock.ts";
+import { every, type Timer } from "../../../lib/async/clock.ts";
 import { HttpError } from "../http/errors.ts";
 import { ConsumerInstance, type InstanceSettings } from "./consumer_instance.ts";
 

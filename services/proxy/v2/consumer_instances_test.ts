@@ -1,7 +1,7 @@
 import type { Asker } from "../../../server/service_host.ts";
 import { TestBroker } from "../../../broker/testing/test_broker.ts";
-import { assertEquals, assertThrows } from "../../../lib/assert.ts";
-import { ManualClock } from "../../../lib/clock.ts";
+import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
+import { ManualClock } from "../../../lib/async/clock.ts";
 import { HttpError } from "../http/errors.ts";
 import { ConsumerInstances } from "./consumer_instances.ts";
 import { settingsFrom } from "./consumer_settings.ts";

@@ -2,7 +2,7 @@
 import { type Assigned, SubscriptionError } from "../../../client/group_member.ts";
 import { partitionName } from "../../../client/group_offsets.ts";
 import type { StartPosition } from "../../../client/reader.ts";
-import { compilePattern, PatternError } from "../../../lib/re2.ts";
+import { compilePattern, PatternError } from "../../../lib/text/re2.ts";
 import type { Operation, Route } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import {

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch } from "../../../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { type Ask, ProxyNode } from "../testing/proxy_node.ts";
 
 const V2 = "application/vnd.kafka.v2+json";

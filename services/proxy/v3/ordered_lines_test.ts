@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { OrderedLines } from "./ordered_lines.ts";
 
 Deno.test("lines leave in their order, each as soon as those before it are there", async () => {

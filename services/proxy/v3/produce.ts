@@ -11,7 +11,7 @@ import { Fields } from "../http/fields.ts";
 import { JsonSpans } from "../http/json_spans.ts";
 import { charsetOf, JSON_TYPE } from "../http/media_types.ts";
 import type { Services } from "../services.ts";
-import { Turns } from "../../../lib/turns.ts";
+import { Turns } from "../../../lib/async/event_loop_yield.ts";
 import { OrderedLines } from "./ordered_lines.ts";
 import { RECORD_FIELDS, recordFrom } from "./record_fields.ts";
 import { RecordProducer } from "./record_producer.ts";

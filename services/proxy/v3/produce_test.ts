@@ -1,6 +1,6 @@
 import type { Asker } from "../../../server/service_host.ts";
 import { fetchRecords } from "../../../client/reader.ts";
-import { assertEquals, assertMatch } from "../../../lib/assert.ts";
+import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { Call } from "../http/call.ts";
 import { Services } from "../services.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../../lib/assert.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { type Ask, ProxyNode } from "../testing/proxy_node.ts";
 
 const RIGHTS = {

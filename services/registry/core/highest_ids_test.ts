@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { parseAvroSchema } from "../schemas/avro/avro_schema.ts";
 import { setMode } from "./configuring.ts";
 import { deleteSubject, deleteVersion } from "./deleting.ts";

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { guidOf } from "./guid.ts";
 import { type Change, decodeChange, encodeChange, type SchemaVersion } from "./records.ts";
 import { RegistryState } from "./state.ts";

@@ -1,7 +1,7 @@
 /** The registry's HTTP interface, as Confluent's registry has it. */
 import { Hono } from "hono";
 import type { Mounted, Surface } from "../../../server/service_host.ts";
-import { BodyAbortedError } from "../../../lib/body_aborted.ts";
+import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { VERSION } from "../../../lib/version.ts";
 import { RegistryError } from "../core/errors.ts";
 import { sharedRegistry } from "../registry.ts";

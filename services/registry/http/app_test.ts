@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { TestBroker } from "../../../broker/testing/test_broker.ts";
-import { assertEquals, assertStringIncludes } from "../../../lib/assert.ts";
+import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { REGISTRY } from "../mount.ts";
 
 const TYPE = "application/vnd.schemaregistry.v1+json";

@@ -1,6 +1,6 @@
 /** What clients send, checked. Unknown fields are passed over, null is as good as nothing. */
 import { z } from "zod";
-import { charsetOf, decodeText, TextEncodingError } from "../../../lib/text_encoding.ts";
+import { charsetOf, decodeText, TextEncodingError } from "../../../lib/text/text_encoding.ts";
 import { invalidLevel, invalidMode, RegistryError } from "../core/errors.ts";
 import { checkRuleSet, normalMetadata, normalRuleSet, type RuleSet } from "../core/metadata.ts";
 import type { SchemaRequest, TagChange } from "../core/registering.ts";

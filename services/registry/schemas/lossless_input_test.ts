@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { parseAvroSchema } from "./avro/avro_schema.ts";
 import { parseJsonSchema } from "./json/mod.ts";
 import { SchemaDataError } from "./parsed_schema.ts";

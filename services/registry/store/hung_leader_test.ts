@@ -6,10 +6,10 @@ import {
   ScriptedCluster,
 } from "../../../broker/testing/simulation/scripted_cluster.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
-import { assert, assertEquals } from "../../../lib/assert.ts";
-import { afterSockets } from "../../../lib/clock.ts";
-import { silentLog } from "../../../lib/log_output.ts";
-import { Pacer } from "../../../lib/pacer.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { afterSockets } from "../../../lib/async/clock.ts";
+import { silentLog } from "../../../lib/logging/log_output.ts";
+import { Pacer } from "../../../lib/async/pacer.ts";
 import { Registration } from "../core/registering.ts";
 import { Registry, sharedRegistry } from "../registry.ts";
 import { parserOf, withParsers } from "../schemas/parsers.ts";

@@ -1,5 +1,5 @@
 /** Things that compaction could do wrong, done on purpose, by what the model must then see. */
-import type { MemoryFiles } from "../../../lib/memory_files.ts";
+import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import type { CleaningJob, CleaningResult, CleaningRunner } from "../../cleaner/cleaning.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
 import type { Fault } from "./modelled_node.ts";

@@ -1,5 +1,5 @@
 /** The files of closed segments: what their indexes say is what their batches are. */
-import { assert, assertEquals } from "../../../lib/assert.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { getInt64 } from "../../../protocol/records/batch.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
 import type { Segment } from "../../segment.ts";

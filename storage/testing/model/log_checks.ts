@@ -1,5 +1,5 @@
 /** What always holds of a log: its records beside those of the model, and its state beside itself. */
-import { assert, assertEquals } from "../../../lib/assert.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { batchesOf, readRecords, type Record } from "../../../protocol/records/read.ts";
 import type { PartitionLog } from "../../log.ts";
 import { TEST_CIPHER } from "../test_cipher.ts";
@@ -8,7 +8,7 @@ import { checkSegmentFiles } from "./index_checks.ts";
 import type { LogView } from "./log_view.ts";
 import type { ModelLog, ModelRecord } from "./model_log.ts";
 import { checkProducers } from "./producer_checks.ts";
-import type { MemoryFiles } from "../../../lib/memory_files.ts";
+import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 
 /** Of so many records one is looked up, each time another one. */
 const LOOKED_UP = 5;

@@ -1,7 +1,7 @@
 /** Things that a log could do wrong, done on purpose, by what the model must then see. */
-import type { FileHandle } from "../../../lib/files.ts";
-import type { MemoryFiles } from "../../../lib/memory_files.ts";
-import { patchAccessor, patchMethod, replace } from "../../../lib/patches.ts";
+import type { FileHandle } from "../../../lib/fs/files.ts";
+import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
+import { patchAccessor, patchMethod, replace } from "../../../lib/testing/patches.ts";
 import { DeviceProgress, type SyncScope } from "../../device_progress.ts";
 import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../../files_format.ts";
 import { LeaderEpochs } from "../../leader_epochs.ts";

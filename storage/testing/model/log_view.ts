@@ -1,5 +1,5 @@
 /** All that a log shows of itself to readers, batch by batch, and where its segments begin. */
-import { assert, assertEquals } from "../../../lib/assert.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { batchesOf, readRecords, type Record } from "../../../protocol/records/read.ts";
 import type { PartitionLog } from "../../log.ts";

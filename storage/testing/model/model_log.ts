@@ -2,7 +2,7 @@
  * The plainest thing that says what a log must hold: every record that was ever appended and not cut,
  * by offset, with what may be missing of it and why. It knows nothing of segments, files or indexes.
  */
-import { assert } from "../../../lib/assert.ts";
+import { assert } from "../../../lib/testing/assert.ts";
 
 /** How long tombstones outlive compaction, in all logs of the model, in milliseconds. */
 export const DELETE_RETENTION_MS = 10_000;

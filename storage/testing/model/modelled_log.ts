@@ -1,7 +1,7 @@
 /** One log of a node beside its model: what cuts and shortens it, and what a crash may leave of it. */
-import { assert, assertEquals, assertThrows } from "../../../lib/assert.ts";
-import type { ManualClock } from "../../../lib/clock.ts";
-import type { MemoryFiles } from "../../../lib/memory_files.ts";
+import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
+import type { ManualClock } from "../../../lib/async/clock.ts";
+import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { PartitionLog } from "../../log.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../log_config.ts";

@@ -2,10 +2,10 @@
  * A node with some logs beside their models. Steps are done to both, and compared; the node is
  * restarted, killed, or loses its power, between steps and in the midst of them.
  */
-import { assert, assertEquals } from "../../../lib/assert.ts";
-import { inLaterTurn, ManualClock } from "../../../lib/clock.ts";
-import { MemoryFiles } from "../../../lib/memory_files.ts";
-import type { Patch } from "../../../lib/patches.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { inLaterTurn, ManualClock } from "../../../lib/async/clock.ts";
+import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
+import type { Patch } from "../../../lib/testing/patches.ts";
 import type { CleaningRunner } from "../../cleaner/cleaning.ts";
 import { ENTRY_BYTES } from "../../cleaner/offset_map.ts";
 import type { LogConfig } from "../../log_config.ts";

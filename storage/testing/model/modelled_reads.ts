@@ -1,5 +1,5 @@
 /** What readers get of a log of the model. */
-import { assert, assertEquals } from "../../../lib/assert.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { bytesOf } from "../test_log.ts";
 import { checkFindByTime } from "./log_checks.ts";
 import type { ModelledLog } from "./modelled_log.ts";

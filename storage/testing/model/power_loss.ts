@@ -1,5 +1,5 @@
 /** What a power loss leaves of the logs on a disk, holes between what was written included. */
-import type { MemoryFiles } from "../../../lib/memory_files.ts";
+import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../../lib/random.ts";
 
 const PAGE_BYTES = 4096;

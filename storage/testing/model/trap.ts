@@ -1,5 +1,5 @@
 /** Kills a node before the n-th operation on its files: nothing that it does then reaches the disk. */
-import type { MemoryFiles } from "../../../lib/memory_files.ts";
+import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 
 export class Trap {
   private left: number;

@@ -7,9 +7,9 @@
 import { Buffer } from "node:buffer";
 import { CompressionCodecs, CompressionTypes, Kafka, logLevel, type Message } from "kafkajs";
 import { asBuffer } from "../../../lib/bytes.ts";
-import { lz4Compress } from "../../../lib/lz4.ts";
-import { snappyCompress } from "../../../lib/snappy.ts";
-import { zstdCompress } from "../../../lib/zstd.ts";
+import { lz4Compress } from "../../../lib/compression/lz4.ts";
+import { snappyCompress } from "../../../lib/compression/snappy.ts";
+import { zstdCompress } from "../../../lib/compression/zstd.ts";
 import { type Bytes, linesOf, recordOf } from "../records/lines.ts";
 
 /** How many records go into one request. */

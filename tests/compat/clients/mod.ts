@@ -1,5 +1,5 @@
 /** The foreign clients behind one interface. */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { javaCommand } from "../nodes.ts";
 import { cached, ownFile, PYTHON } from "../paths.ts";
 import { mustRun } from "../processes.ts";

@@ -1,5 +1,5 @@
 /** A client logs in, writes records, and reads them back. */
-import { joinPath, systemFiles } from "../../../lib/files.ts";
+import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { cached, emptyFolder } from "../paths.ts";
 import { generateRecords } from "../records/generator.ts";
 import {

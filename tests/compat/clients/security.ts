@@ -1,5 +1,5 @@
 /** How a client gets in where TLS and logins are asked for, in the words of each client. */
-import { testdataPath } from "../../../lib/testdata.ts";
+import { testdataPath } from "../../../lib/testing/testdata.ts";
 
 const AUTHORITY = testdataPath("tls/ca.crt");
 /** Key and certificate of a client. */

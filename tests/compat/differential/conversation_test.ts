@@ -1,6 +1,6 @@
 /** Conversations: what two brokers draw is the same in what is kept, and nothing depends on answers. */
 import { FakeBroker } from "../../../peers/testing/fake_broker.ts";
-import { assertEquals } from "../../../lib/assert.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { JoinGroup } from "../../../protocol/messages/11_join_group.ts";
 import { Heartbeat } from "../../../protocol/messages/12_heartbeat.ts";
 import { ListGroups } from "../../../protocol/messages/16_list_groups.ts";

@@ -2,7 +2,7 @@
  * One of the two brokers that are asked the same questions. Answers are kept in a form that is the
  * same for both: what must differ (ids, addresses, times, wording) is replaced by what it is.
  */
-import type { Connect } from "../../../lib/sockets.ts";
+import type { Connect } from "../../../lib/net/sockets.ts";
 import { ClientConnection, ConnectionError } from "../../../peers/connection.ts";
 import { type Json, toJson } from "../../../protocol/codec/json.ts";
 import { isUuid, ZERO_UUID } from "../../../protocol/codec/uuid.ts";

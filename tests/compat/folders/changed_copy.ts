@@ -1,6 +1,6 @@
 /** A stopped node's folders, copied, changed, and opened by either broker. */
 import { ClusterClient } from "../../../client/cluster.ts";
-import { joinPath, systemFiles } from "../../../lib/files.ts";
+import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { makeSite, type NodeSite, type RunningNode } from "../nodes.ts";
 import { copyFolder, emptyFolder } from "../paths.ts";
 

@@ -1,6 +1,6 @@
 /** What holds of a stopped node's folders whoever wrote them. */
 import { METADATA_LOG_NAME, metadataImageIn } from "./metadata_image_in.ts";
-import { joinPath, systemFiles } from "../../../lib/files.ts";
+import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { readPartitionMetadata } from "../../../storage/files_format.ts";
 import { readMetaProperties } from "../../../storage/meta_properties.ts";
 import { requireSame, requireTrue } from "../report.ts";

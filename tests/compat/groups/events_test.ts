@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { EventError, parseEvent } from "./events.ts";
 
 Deno.test("lines of members are read as events", () => {

@@ -2,7 +2,7 @@
  * Records for a group to consume, by kcat's idempotent producer: at a pace that outlasts what is done
  * to the group, and the rest at once in the end. The n-th record's value is n.
  */
-import { every, systemClock, type Timer } from "../../../lib/clock.ts";
+import { every, systemClock, type Timer } from "../../../lib/async/clock.ts";
 import { PROJECT } from "../paths.ts";
 import { messageOf, ProgramError } from "../processes.ts";
 

@@ -1,5 +1,5 @@
 /** A group that runs: its members, everything they told, and waiting until they are where they should be. */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { requireTrue } from "../report.ts";
 import type { MemberEvent } from "./events.ts";
 import { type GroupEvent, inOrder, justAfter } from "./history.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertStringIncludes } from "../../../lib/assert.ts";
+import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { parseEvent } from "./events.ts";
 import type { GroupEvent, History, Phase } from "./history.ts";
 import { judge, type Verdict } from "./judge.ts";

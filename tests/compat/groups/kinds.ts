@@ -1,5 +1,5 @@
 /** The clients whose groups are tried, each with what it can do. */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { javaCommand } from "../nodes.ts";
 import { ownFile, PYTHON } from "../paths.ts";
 

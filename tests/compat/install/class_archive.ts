@@ -3,7 +3,7 @@
  * parts start it, its tools and its clients more than a hundred times; with the archive each of them
  * is there a second or two earlier.
  */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { CLASS_ARCHIVE, makeSite, startKafka } from "../nodes.ts";
 import { emptyFolder, removeFolder } from "../paths.ts";
 

@@ -3,7 +3,7 @@
  * Python's clients by pip, franz-go where there is Go. kafkajs is a dependency of the project itself. What is installed stays
  * under `.cache/compat` until its list of versions changes.
  */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { cached, emptyFolder, filesBelow, KAFKA_CLASS_PATH, ownFile, PYTHON } from "../paths.ts";
 import { mustDownload, mustRun, succeeds } from "../processes.ts";
 import { makeClassArchive } from "./class_archive.ts";

@@ -5,7 +5,7 @@
 import { batchOf, fetchPartitions, produceBatch } from "../../../broker/testing/records.ts";
 import { createTopic, TestBroker } from "../../../broker/testing/test_broker.ts";
 import { commitOffsets } from "../../../client/group_offsets.ts";
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { pause } from "../../support/pause.ts";
 import { dataFolder, emptyFolder, PROJECT } from "../paths.ts";
 import { mustDownload, mustRun, ProgramError, run } from "../processes.ts";

@@ -6,8 +6,8 @@
 import { ClusterClient } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer.ts";
 import { listOffset } from "../../../client/reader.ts";
-import { joinPath } from "../../../lib/files.ts";
-import { readTestArchive } from "../../../lib/testdata.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
+import { readTestArchive } from "../../../lib/testing/testdata.ts";
 import { batchesOf, readRecords } from "../../../protocol/records/read.ts";
 import type { BatchView } from "../../../protocol/records/batch.ts";
 import { readPartition } from "../../support/records.ts";

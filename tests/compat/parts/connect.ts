@@ -5,8 +5,8 @@
  * but for those that were under way when the broker stopped: a worker that misses its coordinator
  * stops its tasks, and they begin again at the offsets that they had committed.
  */
-import { formatProperties } from "../../../lib/properties.ts";
-import { joinPath } from "../../../lib/files.ts";
+import { formatProperties } from "../../../lib/text/properties.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { freePort, HOST, javaCommand } from "../nodes.ts";

@@ -9,7 +9,7 @@
  */
 import { createHash } from "node:crypto";
 import { SeededRandom, systemRandom } from "../../../lib/random.ts";
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { killUnderLoad } from "../../support/kill_rounds.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { makeSite, type NodeSite, type RunningNode, startTakhin } from "../nodes.ts";

@@ -7,7 +7,7 @@
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer.ts";
 import { EARLIEST, LATEST, listOffset } from "../../../client/reader.ts";
-import { joinPath, systemFiles } from "../../../lib/files.ts";
+import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { ErrorCode, errorName, KafkaError } from "../../../protocol/errors.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";

@@ -6,7 +6,7 @@
  * suffix are none of its business; Kafka reads them when it opens a folder, in `tools` and `folders`.
  */
 import { ConfigResourceType, configsOf } from "../../../cluster/image/metadata_image.ts";
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { METADATA_LOG_NAME, metadataImageIn } from "../folders/metadata_image_in.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../../storage/topic_partition.ts";
 import type { KafkaTools } from "../kafka_tools.ts";

@@ -4,7 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import project from "../../../deno.json" with { type: "json" };
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import packageJson from "../../../package.json" with { type: "json" };
 import { type Payload, readPayload } from "../../../tools/executable_payload.ts";
 import { type Target, targetOfBinary, TARGETS } from "../../../tools/targets.ts";

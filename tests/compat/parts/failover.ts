@@ -5,7 +5,7 @@
  *
  * `COMPAT_FAILOVER_KINDS` names the clients whose groups are tried. The variables of `transactions` apply.
  */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { CLIENT_KINDS } from "../groups/kinds.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataFolder, emptyFolder } from "../paths.ts";

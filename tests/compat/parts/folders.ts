@@ -5,7 +5,7 @@
  */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, listOffset } from "../../../client/reader.ts";
-import { joinPath, systemFiles } from "../../../lib/files.ts";
+import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { LOG_SUFFIX, offsetFileName } from "../../../storage/segment.ts";
 import { eventually } from "../eventually.ts";
 import { showKafkaOnly, writeKafkaOnly } from "../folders/kafka_only.ts";

@@ -2,7 +2,7 @@
  * Commands about groups that nobody is a member of: before there is any, with offsets that were
  * committed by hand, and after consumers came and went.
  */
-import { hashOf } from "../../../lib/java_hash.ts";
+import { hashOf } from "../../../lib/crypto/java_hash.ts";
 import { ALL_RECORDS, TRADES_RECORDS } from "./group_topics.ts";
 import { sorted, type ToolCommand } from "./tool_pair.ts";
 

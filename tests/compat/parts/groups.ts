@@ -5,7 +5,7 @@
  * `COMPAT_AGAINST=kafka` asks the same of Apache Kafka; `COMPAT_GROUPS_KINDS` names some of the
  * clients, separated by commas.
  */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { judge } from "../groups/judge.ts";
 import { CLIENT_KINDS, type ClientKind } from "../groups/kinds.ts";
 import { movesOf, type PhaseMoves } from "../groups/moves.ts";

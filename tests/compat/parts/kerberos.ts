@@ -1,7 +1,7 @@
 /** `kerberos`: nodes, commands and the clients that have GSSAPI get in with the tickets of a real realm. */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { systemRandom } from "../../../lib/random.ts";
-import { testdataPath } from "../../../lib/testdata.ts";
+import { testdataPath } from "../../../lib/testing/testdata.ts";
 import { randomUuid } from "../../../protocol/codec/uuid.ts";
 import { installedWriters, PARTITIONS, roundTrip } from "../clients/round_trip.ts";
 import { type ClientSecurity, javaProperties } from "../clients/security.ts";

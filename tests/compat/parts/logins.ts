@@ -2,9 +2,9 @@
  * `logins`: each client gets in by each way there is, writes records and reads them back; and again once the
  * node has a new certificate, without a restart.
  */
-import { systemClock } from "../../../lib/clock.ts";
-import { joinPath } from "../../../lib/files.ts";
-import { testdataPath } from "../../../lib/testdata.ts";
+import { systemClock } from "../../../lib/async/clock.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
+import { testdataPath } from "../../../lib/testing/testdata.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { ClientConnection } from "../../../peers/connection.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";

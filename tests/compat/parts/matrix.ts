@@ -2,7 +2,7 @@
  * `matrix`: five clients write the same records in every compression, and clients that did not
  * write them read them back.
  */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { type Codec, CODECS, READERS, type Writer, WRITERS } from "../clients/mod.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { makeSite, type RunningNode, startTakhin } from "../nodes.ts";

@@ -2,7 +2,7 @@
  * `packages`: Takhin as the npm package and as one file, in an empty folder of a user with an empty home.
  * What the documentation shows is run, and the whole-system tests on each form.
  */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { dataFolder, emptyFolder, PROJECT } from "../paths.ts";
 import { mustDownload, mustRun } from "../processes.ts";
 import type { Report } from "../report.ts";

@@ -3,7 +3,7 @@
  * takes snapshots and deletes the log before them. What only Kafka knows, such as ACLs, SCRAM
  * credentials and quotas, must come back to it through snapshots of this broker.
  */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import {

@@ -5,7 +5,7 @@
  */
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer.ts";
-import { joinPath, systemFiles } from "../../../lib/files.ts";
+import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { showFolder } from "../folders/show.ts";
 import { eventually } from "../eventually.ts";

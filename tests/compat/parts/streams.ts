@@ -4,7 +4,7 @@
  * joins and leaves. What is counted in the end is what the input holds, and no word was ever counted
  * twice or forgotten in between: the counts of each only grow.
  */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataFolder, emptyFolder } from "../paths.ts";
 import { mustRun } from "../processes.ts";

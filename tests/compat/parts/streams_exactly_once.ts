@@ -5,7 +5,7 @@
  *
  * `COMPAT_STREAMS_KILLS` is how often the broker is killed.
  */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataFolder, emptyFolder } from "../paths.ts";
 import type { Report } from "../report.ts";

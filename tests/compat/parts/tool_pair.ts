@@ -1,5 +1,5 @@
 /** Kafka's command-line tools, each command given to both brokers, whose answers must be the same. */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { eventually } from "../eventually.ts";
 import type { KafkaTool, KafkaTools, ToolResult } from "../kafka_tools.ts";
 import { HOST, type NodeSite, type RunningNode } from "../nodes.ts";

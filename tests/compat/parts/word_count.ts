@@ -2,7 +2,7 @@
  * The word count with Kafka Streams, as a program whose instances come and go: what it is given to
  * count, and what it has counted.
  */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { SeededRandom } from "../../../lib/random.ts";
 import { eventually } from "../eventually.ts";
 import { javaCommand } from "../nodes.ts";

@@ -1,4 +1,4 @@
-import { assertEquals, assertStringIncludes, assertThrows } from "../../../lib/assert.ts";
+import { assertEquals, assertStringIncludes, assertThrows } from "../../../lib/testing/assert.ts";
 import { CheckError } from "../report.ts";
 import { generateRecords } from "./generator.ts";
 import { byPartition, lineOf, recordOf, requireRecords, withoutTimestamps } from "./lines.ts";

@@ -1,5 +1,5 @@
 /** Reads and writes the cases through the REST proxy, the CLI and the console's API. */
-import { parseExactJson } from "../../../lib/exact_json.ts";
+import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import { eventually } from "../eventually.ts";
 import { ownFile } from "../paths.ts";
 import { mustRun } from "../processes.ts";

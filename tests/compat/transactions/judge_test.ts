@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { CheckError } from "../report.ts";
 import { judgeOutput } from "./judge.ts";
 

@@ -1,5 +1,5 @@
 /** The clients that move records, and in which way. */
-import { joinPath } from "../../../lib/files.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
 import { javaCommand } from "../nodes.ts";
 import { ownFile, PYTHON } from "../paths.ts";
 

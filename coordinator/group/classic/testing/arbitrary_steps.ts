@@ -1,5 +1,5 @@
 /** Random clients, and what may happen to them and to their coordinator. */
-import { fc } from "../../../../lib/fast_check.ts";
+import { fc } from "../../../../lib/testing/fast_check.ts";
 import type { ClientTraits } from "./model_client.ts";
 import { ModelledGroup, type Step } from "./modelled_group.ts";
 

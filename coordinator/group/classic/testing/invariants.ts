@@ -1,5 +1,5 @@
 /** What must hold of a classic group after every step, whatever happened. */
-import { assert, assertEquals } from "../../../../lib/assert.ts";
+import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../../protocol/group_records/mod.ts";
 import type { JoinGroupResponse } from "../../../../protocol/messages/11_join_group.ts";

@@ -2,7 +2,7 @@
  * A classic group at random work: clients join, share out the work, die and come back, the
  * coordinator is lost and loaded anew, commits take their time or are refused.
  */
-import { assert, assertEquals } from "../../../../lib/assert.ts";
+import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { errorName, KafkaError } from "../../../../protocol/errors.ts";
 import { ClassicGroup } from "../classic_group.ts";
 import { checkInvariants, Observations } from "./invariants.ts";

@@ -1,6 +1,6 @@
 /** The classic groups of one shard, for tests: clients ask, the test moves the clock. */
 import { BrokerConfig } from "../../../../config/broker_config.ts";
-import { assert, assertThrows } from "../../../../lib/assert.ts";
+import { assert, assertThrows } from "../../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../../protocol/group_records/mod.ts";
 import type { JoinGroupResponse } from "../../../../protocol/messages/11_join_group.ts";

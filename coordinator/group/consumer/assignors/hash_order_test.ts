@@ -1,5 +1,5 @@
 /** What is expected here was printed by a Java program (JDK 17, Kafka 4.3.1's `Uuid`). */
-import { assertEquals } from "../../../../lib/assert.ts";
+import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { compareUuids, hashOfString, hashOfUuid, hashOrder } from "./hash_order.ts";
 
 const UUIDS = [

@@ -2,7 +2,7 @@
  * The targets that the assignors of Apache Kafka 4.3.1 computed for groups drawn at random, some from
  * targets of their own after a member, a topic or partitions came or went, some from any state.
  */
-import { assertEquals } from "../../../../lib/assert.ts";
+import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { type AssignmentSpec, assignorNamed, type MemberAssignment } from "./mod.ts";
 
 type Partitions = Record<string, number[]>;

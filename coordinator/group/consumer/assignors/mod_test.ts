@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
 import { assignorNamed, PartitionAssignorError } from "./mod.ts";
 import { groupOf } from "./testing/groups.ts";
 

@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "../../../../lib/assert.ts";
-import { fc } from "../../../../lib/fast_check.ts";
+import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
+import { fc } from "../../../../lib/testing/fast_check.ts";
 import type { AssignmentSpec } from "./assignor.ts";
 import { rangeAssignor } from "./range.ts";
 import { anyGroup, assertComplete, groupOf, namesOf } from "./testing/groups.ts";

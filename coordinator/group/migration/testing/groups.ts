@@ -1,5 +1,5 @@
 /** Groups of both protocols for the tests of migration. */
-import { assertThrows } from "../../../../lib/assert.ts";
+import { assertThrows } from "../../../../lib/testing/assert.ts";
 import { type ErrorName, KafkaError } from "../../../../protocol/errors.ts";
 import {
   assignmentBytes,

@@ -1,6 +1,6 @@
 /** The offsets of one shard with groups that are what a test says, and the log that they come from. */
 import { BrokerConfig, checkBrokerConfigs } from "../../../../config/broker_config.ts";
-import { atOnce } from "../../../../lib/pacer.ts";
+import { atOnce } from "../../../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { type ErrorName, KafkaError } from "../../../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../../../protocol/group_records/mod.ts";

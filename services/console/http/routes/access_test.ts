@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../../lib/assert.ts";
+import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
 const RULE = {

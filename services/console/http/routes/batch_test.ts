@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../../lib/assert.ts";
+import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
 Deno.test("batch: each operation has its own answer, also after a failure", async () => {

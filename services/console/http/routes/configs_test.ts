@@ -1,5 +1,5 @@
 import { createTopic } from "../../../../broker/testing/test_broker.ts";
-import { assertEquals } from "../../../../lib/assert.ts";
+import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
 Deno.test("configs: are planned, changed and found again", async () => {

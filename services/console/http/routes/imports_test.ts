@@ -1,6 +1,6 @@
 import { readValues } from "../../../../broker/testing/records.ts";
 import { createTopic } from "../../../../broker/testing/test_broker.ts";
-import { assert, assertEquals, assertMatch } from "../../../../lib/assert.ts";
+import { assert, assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import { ImportFailure } from "../../api/transfers.ts";
 import { RUNNING_MAX } from "../../records/imports.ts";
 import { ConsoleNode } from "../testing/console_node.ts";

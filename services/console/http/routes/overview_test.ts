@@ -1,5 +1,5 @@
 import { Kafka, logLevel } from "kafkajs";
-import { assertEquals } from "../../../../lib/assert.ts";
+import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { createTopic } from "../../../../broker/testing/test_broker.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 

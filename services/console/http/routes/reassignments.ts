@@ -1,6 +1,6 @@
 /** Which nodes have which partitions. */
 import { requireNoError } from "../../../../client/cluster.ts";
-import { atMost } from "../../../../lib/clock.ts";
+import { atMost } from "../../../../lib/async/clock.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { AlterPartitionReassignments } from "../../../../protocol/messages/45_alter_partition_reassignments.ts";
 import { ListPartitionReassignments } from "../../../../protocol/messages/46_list_partition_reassignments.ts";

@@ -1,7 +1,7 @@
 import { commitOffsets } from "../../../../client/group_offsets.ts";
 import { createTopic } from "../../../../broker/testing/test_broker.ts";
 import { Producer } from "../../../../client/producer.ts";
-import { assertEquals } from "../../../../lib/assert.ts";
+import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
 Deno.test("topics: are listed in pages, with their numbers and the group that is furthest behind", async () => {

@@ -5,7 +5,7 @@ import { unavailableCoordinators } from "../../../../client/availability.ts";
 import type { ClusterClient, Node } from "../../../../client/cluster.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../../config/internal_topics.ts";
-import { hashOf } from "../../../../lib/java_hash.ts";
+import { hashOf } from "../../../../lib/crypto/java_hash.ts";
 import { isRetriable, KafkaError } from "../../../../protocol/errors.ts";
 import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
 import { DescribeTransactions } from "../../../../protocol/messages/65_describe_transactions.ts";

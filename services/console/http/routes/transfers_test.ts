@@ -1,7 +1,7 @@
 import { createTopic } from "../../../../broker/testing/test_broker.ts";
 import { Producer } from "../../../../client/producer.ts";
 import { fetchRecords } from "../../../../client/reader.ts";
-import { assertEquals, assertMatch } from "../../../../lib/assert.ts";
+import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";
 import { ConsoleNode } from "../testing/console_node.ts";

@@ -2,12 +2,12 @@
 import { LATEST, listOffsets } from "../../../../client/reader.ts";
 import { partitionName } from "../../../../client/group_offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
-import { hashOf } from "../../../../lib/java_hash.ts";
+import { hashOf } from "../../../../lib/crypto/java_hash.ts";
 import { groupRecords } from "../../../../protocol/group_records/mod.ts";
 import { fetchStored } from "../../records/fetch_stored.ts";
 import { offsetsAt } from "../../records/starts.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
-import { Turns } from "../../../../lib/turns.ts";
+import { Turns } from "../../../../lib/async/event_loop_yield.ts";
 import type { By } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 

@@ -2,7 +2,7 @@
 import { groupUnavailableError, readGroup } from "../../../../client/availability.ts";
 import { partitionName } from "../../../../client/group_offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
-import { hashOf } from "../../../../lib/java_hash.ts";
+import { hashOf } from "../../../../lib/crypto/java_hash.ts";
 import type { By } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 

@@ -1,7 +1,7 @@
 /** Groups as lists show them. */
 import type { Asker, Surface, TopicImage } from "../../../../server/service_host.ts";
 import { ascending } from "../../../../client/availability.ts";
-import type { Steps } from "../../../../lib/pacer.ts";
+import type { Steps } from "../../../../lib/async/pacer.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
 import type { SortOrder } from "../../api/common.ts";

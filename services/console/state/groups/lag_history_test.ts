@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../../lib/assert.ts";
+import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { lagAtTime } from "./lag_history.ts";
 
 const committed = [

@@ -2,7 +2,7 @@
 import type { Surface, TopicImage } from "../../../../server/service_host.ts";
 import { partitionsUnavailableError } from "../../../../client/availability.ts";
 import { type ClusterClient, mayPass } from "../../../../client/cluster.ts";
-import type { Steps } from "../../../../lib/pacer.ts";
+import type { Steps } from "../../../../lib/async/pacer.ts";
 import type { Unreadable } from "../../api/records.ts";
 import { fetchStored } from "../../records/fetch_stored.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";

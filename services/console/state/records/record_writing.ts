@@ -1,7 +1,7 @@
 /** Records that are written by HTTP. */
 import { BatchWriter } from "../../../../client/batch_writer.ts";
 import { partitionForKey } from "../../../../client/partitioner.ts";
-import { Turns } from "../../../../lib/turns.ts";
+import { Turns } from "../../../../lib/async/event_loop_yield.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";
 import { compressionId } from "../../../../protocol/records/compression/compression.ts";

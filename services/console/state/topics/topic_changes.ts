@@ -2,7 +2,7 @@
 import type { Surface, TopicImage } from "../../../../server/service_host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
-import { pause } from "../../../../lib/clock.ts";
+import { pause } from "../../../../lib/async/clock.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { CreateTopics } from "../../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../../protocol/messages/20_delete_topics.ts";

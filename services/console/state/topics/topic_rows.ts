@@ -5,7 +5,7 @@ import {
   type Surface,
   type TopicImage,
 } from "../../../../server/service_host.ts";
-import { mapInSteps, type Steps } from "../../../../lib/pacer.ts";
+import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
 import type { SortOrder } from "../../api/common.ts";
 import type { Topic, TOPIC_SORTS, Topics } from "../../api/topics.ts";
 import { type ClusterState, stateOf } from "../cluster_state.ts";

@@ -1,7 +1,7 @@
 import avsc from "avsc";
 import { Buffer } from "node:buffer";
-import { assert, assertEquals } from "../../../../lib/assert.ts";
-import { fc } from "../../../../lib/fast_check.ts";
+import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
+import { fc } from "../../../../lib/testing/fast_check.ts";
 import { parseAvroSchema } from "./avro_schema.ts";
 
 /** A type without names: `toAvro` gives those that two schemas have for the same place. */

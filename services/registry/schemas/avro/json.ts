@@ -2,9 +2,9 @@
  * JSON as Avro's Java library writes it, whose text decides whether two schemas are the same one: numbers keep
  * their digits, and `1.0` does not become `1`.
  */
-import { parseExactJson } from "../../../../lib/exact_json.ts";
+import { parseExactJson } from "../../../../lib/text/exact_json.ts";
 
-/** A number of which JavaScript's own would lose something (`lib/exact_json.ts`). */
+/** A number of which JavaScript's own would lose something (`lib/text/exact_json.ts`). */
 export interface ExactNumber {
   readonly rawJSON: string;
 }

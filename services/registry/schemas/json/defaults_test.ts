@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "../../../../lib/assert.ts";
+import { assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
 import { SchemaDataError } from "../parsed_schema.ts";
 import { parseJsonSchema } from "./mod.ts";
 

@@ -3,7 +3,7 @@ import {
   assertEquals,
   assertStringIncludes,
   assertThrows,
-} from "../../../../lib/assert.ts";
+} from "../../../../lib/testing/assert.ts";
 import { type CompatibilityPolicy, InvalidSchemaError, SchemaDataError } from "../parsed_schema.ts";
 import { parseJsonSchema } from "./mod.ts";
 

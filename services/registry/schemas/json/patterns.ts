@@ -1,6 +1,6 @@
 /** The regular expressions of a schema, found in a text in bounded time whatever they are. */
-import { compileBounded, PatternStepsError } from "../../../../lib/bounded_regexp.ts";
-import { compilePattern, PatternError } from "../../../../lib/re2.ts";
+import { compileBounded, PatternStepsError } from "../../../../lib/text/bounded_regexp.ts";
+import { compilePattern, PatternError } from "../../../../lib/text/re2.ts";
 import { InvalidSchemaError } from "../parsed_schema.ts";
 
 export interface TextPattern {

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../../lib/assert.ts";
+import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { SchemaParser } from "../../core/parsing.ts";
 import { Registration } from "../../core/registering.ts";
 import { RegistryState } from "../../core/state.ts";

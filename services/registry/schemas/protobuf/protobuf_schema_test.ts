@@ -1,4 +1,8 @@
-import { assertEquals, assertStringIncludes, assertThrows } from "../../../../lib/assert.ts";
+import {
+  assertEquals,
+  assertStringIncludes,
+  assertThrows,
+} from "../../../../lib/testing/assert.ts";
 import { InvalidSchemaError, SchemaDataError } from "../parsed_schema.ts";
 import { parseProtobufSchema } from "./mod.ts";
 

@@ -1,5 +1,9 @@
-import { assertEquals, assertStringIncludes, assertThrows } from "../../../../lib/assert.ts";
-import { fc } from "../../../../lib/fast_check.ts";
+import {
+  assertEquals,
+  assertStringIncludes,
+  assertThrows,
+} from "../../../../lib/testing/assert.ts";
+import { fc } from "../../../../lib/testing/fast_check.ts";
 import { InvalidSchemaError } from "../parsed_schema.ts";
 import { parseProtobufSchema } from "./mod.ts";
 import { FileDescriptorProtoSchema, fromBinary, toBinary } from "./runtime.ts";

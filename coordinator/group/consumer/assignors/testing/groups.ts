@@ -1,6 +1,6 @@
 /** Groups for tests of assignors: topics by name instead of by id, drawn at random, and checked. */
-import { assert, assertEquals } from "../../../../../lib/assert.ts";
-import { fc } from "../../../../../lib/fast_check.ts";
+import { assert, assertEquals } from "../../../../../lib/testing/assert.ts";
+import { fc } from "../../../../../lib/testing/fast_check.ts";
 import type { AssignmentSpec, GroupAssignment, MemberAssignment, MemberSpec } from "../assignor.ts";
 
 /** Partitions by topic name. */

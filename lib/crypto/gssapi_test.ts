@@ -1,0 +1,24 @@
+import { assertEquals } from "../testing/assert.ts";
+import { hasGssapi } from "./gssapi.ts";
+
+/** Runs in a separate process, because all tests share one environment. */
+async function defaultRealmWith(setting: string): Promise<string> {
+  const path = await Deno.makeTempFile({ prefix: "takhin_" });
+  await using _ = { [Symbol.asyncDispose]: () => Deno.remove(path) };
+  await Deno.writeTextFile(path, `[libdefaults]\ndns_lookup_realm = false\n${setting}\n`);
+  const script = `import { defaultRealm } from "${import.meta.resolve("./gssapi.ts")}";
+    console.log(String(defaultRealm()));`;
+  const options = { args: ["eval", script], env: { KRB5_CONFIG: path } };
+  const { stdout } = await new Deno.Command(Deno.execPath(), options).output();
+  return new TextDecoder().decode(stdout).trim();
+}
+
+Deno.test({
+  name: "defaultRealm() returns default_realm of krb5.conf, or null if it is unset",
+  // It needs the system's Kerberos library.
+  ignore: !hasGssapi(),
+  async fn() {
+    assertEquals(await defaultRealmWith("default_realm = EXAMPLE.ORG"), "EXAMPLE.ORG");
+    assertEquals(await defaultRealmWith(""), "null");
+  },
+});

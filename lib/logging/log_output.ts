@@ -1,0 +1,128 @@
+/**
+ * Structured log output: a message and fields, as text on a terminal and as JSON lines elsewhere.
+ */
+import { type Logger, pino } from "pino";
+import { limitFields, truncate } from "./log_limits.ts";
+import { printable } from "../text/printable.ts";
+
+/** No line is longer than this in either format, in bytes. */
+export const LOG_LINE_BYTES_MAX = 16 * 1024;
+
+const MESSAGE_BYTES_MAX = 512;
+
+/** Where log lines go. Fields are plain values. */
+export interface LogOutput {
+  debug(message: string, fields?: LogFields): void;
+  info(message: string, fields?: LogFields): void;
+  warn(message: string, fields?: LogFields): void;
+  error(message: string, fields?: LogFields): void;
+}
+
+export type LogFields = Readonly<Record<string, unknown>>;
+
+export const LOG_LEVELS = ["trace", "debug", "info", "warn", "error", "fatal", "silent"] as const;
+export type LogLevel = (typeof LOG_LEVELS)[number];
+
+/** Sees and sets from which level on lines are written. */
+export interface LogLevelControl {
+  level: LogLevel;
+}
+
+/** The log of one area of a program. */
+export type AreaLog = LogOutput & LogLevelControl;
+
+/** A log that may have areas with levels of their own. */
+export interface RootLog extends LogOutput, LogLevelControl {
+  /** Makes the log of an area, which is named in its lines. */
+  area?(name: string): AreaLog;
+}
+
+/** Whether lines of `line` are written at `level`. */
+export function logsAt(level: LogLevel, line: LogLevel): boolean {
+  return LOG_LEVELS.indexOf(line) >= LOG_LEVELS.indexOf(level);
+}
+
+export interface LogOutputOptions {
+  readonly level: LogLevel;
+  readonly format: "text" | "json";
+  /** Writes one line, its end included. */
+  readonly write: (line: string, level: LogLevel) => void;
+}
+
+/** Has pino say of which level the line is that it writes. */
+const WITH_LEVEL = Symbol.for("pino.metadata");
+
+function asLog(logger: Logger): AreaLog {
+  const at =
+    (name: "debug" | "info" | "warn" | "error") => (message: string, fields: LogFields = {}) => {
+      if (!logger.isLevelEnabled(name)) return;
+      logger[name](limitFields(fields), truncate(message, MESSAGE_BYTES_MAX));
+    };
+  return {
+    debug: at("debug"),
+    info: at("info"),
+    warn: at("warn"),
+    error: at("error"),
+    get level() {
+      return logger.level as LogLevel;
+    },
+    set level(name) {
+      logger.level = name;
+    },
+  };
+}
+
+/** Creates a logger that truncates and escapes everything it is given. */
+export function makeLogOutput({ level, format, write }: LogOutputOptions): RootLog {
+  const destination = {
+    [WITH_LEVEL]: true,
+    lastLevel: 0,
+    write(line: string) {
+      const name = pino.levels.labels[this.lastLevel] as LogLevel;
+      write(format === "json" ? `${printable(line.trimEnd())}\n` : textLine(line), name);
+    },
+  };
+  const root = pino({
+    level,
+    base: null,
+    messageKey: "message",
+    timestamp: pino.stdTimeFunctions.isoTime,
+    formatters: { level: (label: string) => ({ level: label }) },
+  }, destination);
+  const area = (name: string) => asLog(root.child({ logger: name }, { level: root.level }));
+  return Object.assign(asLog(root), { area });
+}
+
+/** Quotes a value if it could be mistaken for another `key=value` pair, or needs escapes. */
+function textValue(value: unknown): string {
+  if (typeof value !== "string") {
+    const json = JSON.stringify(value);
+    return printable(json.includes("=") ? JSON.stringify(json) : json);
+  }
+  const isPlain = !/["=]/.test(value) && printable(value) === value;
+  return isPlain ? value : printable(JSON.stringify(value));
+}
+
+const FRAME = "\n    at ";
+
+/** Removes the frames of a stack trace from the `error` field, and returns them as indented lines. */
+function takeFrames(fields: Record<string, unknown>): string {
+  if (typeof fields.error !== "string") return "";
+  const [error, ...frames] = fields.error.split(FRAME);
+  fields.error = error;
+  return frames.map((frame) => FRAME + textValue(frame)).join("");
+}
+
+/** One JSON line as a person reads it: time, level, message, then `key=value`. */
+export function textLine(line: string): string {
+  const { level, time, message, ...fields } = JSON.parse(line);
+  const frames = level === "error" ? takeFrames(fields) : "";
+  const rest = Object.entries(fields).map(([key, value]) =>
+    ` ${textValue(key)}=${textValue(value)}`
+  );
+  const head = `${time} ${level.toUpperCase().padEnd(5)} ${printable(String(message))}`;
+  return `${head}${rest.join("")}${frames}\n`;
+}
+
+/** Writes nothing: for tests that do not look at it. */
+export const silentLog: LogOutput = { debug() {}, info() {}, warn() {}, error() {} };

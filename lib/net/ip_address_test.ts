@@ -1,0 +1,42 @@
+import { assertEquals } from "../testing/assert.ts";
+import { addressBytes, addressText, canonicalAddress, hostPort } from "./ip_address.ts";
+
+Deno.test("ip address: every way to write an address comes to the same text", () => {
+  const cases: [string, string | null][] = [
+    ["127.0.0.1", "127.0.0.1"],
+    ["010.0.0.1", "10.0.0.1"],
+    ["::1", "::1"],
+    ["[::1]", "::1"],
+    ["0:0:0:0:0:0:0:1", "::1"],
+    ["FE80::00A1%eth0", "fe80::a1"],
+    ["::ffff:10.1.2.3", "10.1.2.3"],
+    ["0:0:0:0:0:FFFF:0A01:0203", "10.1.2.3"],
+  ];
+  for (const [text, address] of cases) assertEquals(canonicalAddress(text), address, text);
+});
+
+Deno.test("ip address: what is none is null", () => {
+  for (const text of ["", "localhost", "1.2.3", "1.2.3.256", "1::2::3", "::1/64", "a:b@c"]) {
+    assertEquals(canonicalAddress(text), null, text);
+  }
+});
+
+Deno.test("ip address: as bytes and back it is the same one", () => {
+  const cases: [text: string, bytes: number[]][] = [
+    ["127.0.0.1", [127, 0, 0, 1]],
+    ["::1", [...Array(15).fill(0), 1]],
+    ["2001:db8::ff00:42", [0x20, 1, 0xd, 0xb8, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0, 0, 0x42]],
+    ["1:2:3:4:5:6:7:8", [0, 1, 0, 2, 0, 3, 0, 4, 0, 5, 0, 6, 0, 7, 0, 8]],
+  ];
+  for (const [text, bytes] of cases) {
+    assertEquals([...addressBytes(text)!], bytes);
+    assertEquals(addressText(Uint8Array.from(bytes)), text);
+  }
+  assertEquals(addressBytes("localhost"), null);
+  assertEquals(addressText(new Uint8Array(5)), null);
+});
+
+Deno.test("ip address: with a port behind it, IPv6 stands in brackets", () => {
+  assertEquals(hostPort("localhost", 80), "localhost:80");
+  assertEquals(hostPort("::1", 80), "[::1]:80");
+});

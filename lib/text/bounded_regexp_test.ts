@@ -1,0 +1,54 @@
+import { assert, assertEquals, assertThrows } from "../testing/assert.ts";
+import { compileBounded, PatternStepsError } from "./bounded_regexp.ts";
+import { fc } from "../testing/fast_check.ts";
+
+Deno.test("bounded patterns: find what JavaScript's own expressions find", () => {
+  const piece = fc.constantFrom(
+    "a",
+    "b",
+    ".",
+    "[ab]",
+    "[^a]",
+    "\\w",
+    "(?=a)",
+    "(?!b)",
+    "(?<=a)",
+    "(?<!ab)",
+    "(a|ab)",
+    "(b)\\1",
+    "(?:a|b*)",
+    "^",
+    "$",
+    "\\b",
+  );
+  const repeated = fc.tuple(piece, fc.constantFrom("", "*", "+", "?", "{2}", "{1,2}", "*?", "+?"))
+    .map(([text, times]) => times === "" ? text : `(?:${text})${times}`);
+  const pattern = fc.array(fc.oneof(piece, repeated), { maxLength: 5 }).map((all) => all.join(""));
+  const text = fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 7 });
+  fc.assert(
+    fc.property(pattern, text, (pattern, text) => {
+      let expected;
+      try {
+        expected = new RegExp(pattern, "u").test(text);
+      } catch {
+        return; // A group may be numbered wrongly.
+      }
+      assertEquals(compileBounded(pattern).test(text), expected, `${pattern} in ${text}`);
+    }),
+    { numRuns: 2000, seed: 7 },
+  );
+});
+
+Deno.test("bounded patterns: one that would take years gives up", () => {
+  const evil = compileBounded("^(?!x)(a+)+$");
+  assert(evil.test("a".repeat(1000)));
+  assertThrows(() => evil.test(`${"a".repeat(40)}b`), PatternStepsError);
+});
+
+Deno.test("bounded patterns: a long text needs no deep stack", () => {
+  assert(compileBounded("^(?=.*b$)[ab]*$").test(`${"a".repeat(50_000)}b`));
+});
+
+Deno.test("bounded patterns: a malformed one is a syntax error", () => {
+  assertThrows(() => compileBounded("(a"), SyntaxError);
+});

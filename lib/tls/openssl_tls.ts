@@ -1,0 +1,332 @@
+/**
+ * TLS by the system's OpenSSL: two thirds of the processor time of the runtime's for the same records. OpenSSL
+ * sees no socket, only memory (`BIO_s_mem(3)`): what comes and goes on the connection is moved by hand.
+ */
+import { isIP } from "node:net";
+import { type Libssl, libssl } from "./libssl.ts";
+import { cString, OpensslContext, type Pointer, reasonOf } from "./openssl_context.ts";
+import type { Socket } from "../net/sockets.ts";
+import { closeSocket } from "./tls_stream.ts";
+import {
+  type SecuredSocket,
+  SERVER_CLOSED,
+  type TlsEngine,
+  TlsError,
+  type TlsSettings,
+} from "./tls_settings.ts";
+
+type Buffer = Uint8Array<ArrayBuffer>;
+
+/** `SSL_get_error(3)` */
+const WANT_READ = 2;
+const ZERO_RETURN = 6;
+
+/** What a TLS record holds at most; so much is encrypted and decrypted at a time, so that no memory stays large. */
+const RECORD_BYTES = 16 * 1024;
+/** What a record is longer than what it holds, at most; clients may ask for shorter ones (RFC 6066). */
+const RECORD_MORE_BYTES = 256;
+
+/** What waits for an idle connection to send something, and for a busy one, in bytes. */
+const IDLE_BYTES = 2 * 1024;
+const BUSY_BYTES = 64 * 1024;
+
+/** How much is sent in one go, in bytes. */
+const WRITE_BYTES_MAX = 256 * 1024;
+
+/** `SSL_set_tlsext_host_name(3)` */
+const SET_SERVER_NAME = 55;
+
+/** Advice for the common results of `X509_STORE_CTX_get_error(3)`. */
+const UNKNOWN_CA = "add its CA to the truststore";
+const WRONG_HOST =
+  "its subject alternative names must include the host that the client connects to";
+const ADVICE: Readonly<Record<number, string>> = {
+  2: UNKNOWN_CA,
+  18: "add it to the truststore",
+  19: UNKNOWN_CA,
+  20: UNKNOWN_CA,
+  21: UNKNOWN_CA,
+  62: WRONG_HOST,
+  64: WRONG_HOST,
+};
+
+export class OpensslSocket implements SecuredSocket {
+  /** Null once the connection is closed. */
+  private ssl: Pointer | null;
+  private readonly incoming: Pointer;
+  private readonly outgoing: Pointer;
+  /** What came and is not decrypted yet. */
+  private encrypted: Buffer;
+  private at = 0;
+  private end: number;
+  /** Fulfils once all that is encrypted has left. */
+  private sending: Promise<void> = Promise.resolve();
+  private other: "client" | "server" = "client";
+  peer: SecuredSocket["peer"] = null;
+
+  constructor(
+    private readonly library: Libssl,
+    private readonly context: OpensslContext,
+    private readonly below: Socket,
+    hello: Uint8Array,
+  ) {
+    const ssl = this.ssl = context.connection();
+    this.incoming = library.BIO_new(library.BIO_s_mem())!;
+    this.outgoing = library.BIO_new(library.BIO_s_mem())!;
+    library.SSL_set_bio(ssl, this.incoming, this.outgoing);
+    this.encrypted = hello.slice();
+    this.end = hello.length;
+  }
+
+  get localAddr() {
+    return this.below.localAddr;
+  }
+
+  get remoteAddr() {
+    return this.below.remoteAddr;
+  }
+
+  /** Runs the server's side of the handshake. */
+  accept(): Promise<void> {
+    this.library.SSL_set_accept_state(this.ssl);
+    return this.shake();
+  }
+
+  /** Runs the client's side of the handshake, which fails unless the server's chain is valid. */
+  async connect(host: string, checksHost: boolean): Promise<void> {
+    const { library, ssl } = this;
+    this.other = "server";
+    library.SSL_set_connect_state(ssl);
+    const name = cString(host);
+    const isAddress = isIP(host) !== 0;
+    if (!isAddress) library.SSL_ctrl(ssl, SET_SERVER_NAME, 0n, name);
+    if (checksHost) {
+      const expected = library.SSL_get0_param(ssl);
+      const result = isAddress
+        ? library.X509_VERIFY_PARAM_set1_ip_asc(expected, name)
+        : library.X509_VERIFY_PARAM_set1_host(expected, name, BigInt(name.length - 1));
+      if (result !== 1) throw new TlsError(`cannot verify a certificate for the host "${host}"`);
+    }
+    await this.shake();
+    if (!this.peer?.isTrusted) throw new TlsError("the server presented no trusted certificate");
+  }
+
+  private async shake(): Promise<void> {
+    const { library } = this;
+    while (this.ssl !== null) {
+      library.ERR_clear_error();
+      const done = library.SSL_do_handshake(this.ssl);
+      const error = done === 1 ? 0 : library.SSL_get_error(this.ssl, done);
+      const reason = error === 0 || error === WANT_READ ? "" : this.failure();
+      if (reason !== "") {
+        // The reason matters more than whether the alert still reaches the peer.
+        await this.flush().catch(() => {});
+        throw new TlsError(reason);
+      }
+      await this.flush();
+      if (done === 1) {
+        this.peer = this.peerOf();
+        return;
+      }
+      if (!this.feed() && !await this.receive()) break;
+    }
+    throw new TlsError(
+      this.other === "client" ? "the client left during the TLS handshake" : SERVER_CLOSED,
+    );
+  }
+
+  /** Why there is no agreement with the peer. */
+  private failure(): string {
+    const { library, ssl } = this;
+    const reason = reasonOf(library);
+    const result = library.SSL_get_verify_result(ssl);
+    if (result === 0n) return `TLS handshake failed: ${reason}`;
+    const words = Deno.UnsafePointerView.getCString(library.X509_verify_cert_error_string(result)!);
+    if (this.other === "client") return `the client's certificate is refused: ${words}`;
+    const advice = ADVICE[Number(result)];
+    return `the server's certificate is rejected: ${words}${advice ? `; ${advice}` : ""}`;
+  }
+
+  private peerOf(): SecuredSocket["peer"] {
+    const { library, ssl } = this;
+    if (ssl === null) return null;
+    const certificate = library.SSL_get1_peer_certificate(ssl);
+    if (certificate === null) return null;
+    const stream = library.BIO_new(library.BIO_s_mem())!;
+    library.i2d_X509_bio(stream, certificate);
+    const der = new Uint8Array(Number(library.BIO_ctrl_pending(stream)));
+    library.BIO_read(stream, der, der.length);
+    library.BIO_free(stream);
+    library.X509_free(certificate);
+    return { certificate: der, isTrusted: library.SSL_get_verify_result(ssl) === 0n };
+  }
+
+  /** Hands OpenSSL a piece of what came. Returns whether there was any. */
+  private feed(): boolean {
+    const length = Math.min(this.end - this.at, RECORD_BYTES);
+    if (length === 0) return false;
+    this.library.BIO_write(
+      this.incoming,
+      this.encrypted.subarray(this.at, this.at + length),
+      length,
+    );
+    this.at += length;
+    return true;
+  }
+
+  /** Waits for more from the connection. Returns whether there is any. */
+  private async receive(): Promise<boolean> {
+    // Who sent much will send more.
+    const wanted = this.end > IDLE_BYTES / 2 ? BUSY_BYTES : IDLE_BYTES;
+    if (this.encrypted.length !== wanted) this.encrypted = new Uint8Array(wanted);
+    this.at = this.end = 0;
+    try {
+      this.end = await this.below.read(this.encrypted) ?? 0;
+    } catch (error) {
+      if (this.ssl !== null) throw error;
+    }
+    return this.ssl !== null && this.feed();
+  }
+
+  async read(target: Uint8Array): Promise<number | null> {
+    const { library } = this;
+    let at = 0;
+    // What another connection has left there would count as this one's.
+    library.ERR_clear_error();
+    while (this.ssl !== null) {
+      const rest = target.subarray(at) as Buffer;
+      const length = library.SSL_read(this.ssl, rest, rest.length);
+      if (length > 0) {
+        at += length;
+        if (at === target.length) return at;
+        continue;
+      }
+      const error = library.SSL_get_error(this.ssl, length);
+      if (error === WANT_READ) {
+        if (this.feed()) continue;
+        if (at > 0) return at;
+        // An answer to the client's wish for new keys.
+        if (Number(library.BIO_ctrl_pending(this.outgoing)) > 0) await this.flush();
+        if (!await this.receive()) return null;
+        library.ERR_clear_error();
+        continue;
+      }
+      if (at > 0) return at;
+      if (error === ZERO_RETURN) return null;
+      throw new TlsError(`TLS failed: ${reasonOf(library)}`);
+    }
+    return at > 0 ? at : null;
+  }
+
+  async write(bytes: Uint8Array): Promise<number> {
+    const { library } = this;
+    const length = Math.min(bytes.length, WRITE_BYTES_MAX);
+    const records = Math.ceil(length / RECORD_BYTES);
+    const sealed = new Uint8Array(length + records * RECORD_MORE_BYTES);
+    let sealedLength = 0;
+    library.ERR_clear_error();
+    for (let at = 0; at < length; at += RECORD_BYTES) {
+      if (this.ssl === null) throw new TlsError("the connection is closed");
+      const piece = bytes.subarray(at, Math.min(at + RECORD_BYTES, length)) as Buffer;
+      if (library.SSL_write(this.ssl, piece, piece.length) !== piece.length) {
+        throw new TlsError(`TLS failed: ${reasonOf(library)}`);
+      }
+      sealedLength += this.take(sealed.subarray(sealedLength));
+    }
+    const sent = this.send(sealed.subarray(0, sealedLength));
+    // Many short records need more room.
+    await (sealedLength < sealed.length ? sent : Promise.all([sent, this.flush()]));
+    return length;
+  }
+
+  /** Moves what is encrypted to `target`. Returns how much that was. */
+  private take(target: Buffer): number {
+    return Math.max(0, this.library.BIO_read(this.outgoing, target, target.length));
+  }
+
+  private async flush(): Promise<void> {
+    if (this.ssl === null) return;
+    const pending = Number(this.library.BIO_ctrl_pending(this.outgoing));
+    if (pending === 0) return;
+    const sealed = new Uint8Array(pending);
+    this.take(sealed);
+    await this.send(sealed);
+  }
+
+  /** Records leave in the order in which they were encrypted. */
+  private send(sealed: Uint8Array): Promise<void> {
+    const sent = this.sending.then(async () => {
+      for (let at = 0; at < sealed.length;) at += await this.below.write(sealed.subarray(at));
+    });
+    this.sending = sent.catch(() => {}); // Whoever sends next fails by himself.
+    return sent;
+  }
+
+  setNoDelay(on?: boolean): void {
+    this.below.setNoDelay(on);
+  }
+
+  setKeepAlive(on?: boolean): void {
+    this.below.setKeepAlive(on);
+  }
+
+  close(): void {
+    const { ssl, library } = this;
+    if (ssl === null) return;
+    library.ERR_clear_error();
+    library.SSL_shutdown(ssl);
+    const farewell = new Uint8Array(RECORD_MORE_BYTES);
+    const length = this.take(farewell);
+    this.ssl = null;
+    this.context.ended(ssl);
+    // As far as the connection takes it at once: nobody waits for it.
+    const send = async () => await this.below.write(farewell.subarray(0, length));
+    if (length > 0) send().catch(() => {});
+    closeSocket(this.below);
+  }
+}
+
+/** Frees the context of an engine that was dropped, such as one that only checked a configuration. */
+const dropped = new FinalizationRegistry<OpensslContext>((context) => context.replaced());
+
+export class OpensslTls implements TlsEngine {
+  private context: OpensslContext;
+
+  /** Throws `TlsError` where key and certificates cannot be used. */
+  constructor(
+    private readonly library: Libssl,
+    settings: TlsSettings,
+    private readonly protocols: readonly string[] = [],
+  ) {
+    this.context = OpensslContext.forServer(library, settings, protocols);
+    dropped.register(this, this.context, this);
+  }
+
+  renew(settings: TlsSettings): void {
+    const context = OpensslContext.forServer(this.library, settings, this.protocols);
+    dropped.unregister(this);
+    this.context.replaced();
+    this.context = context;
+    dropped.register(this, context, this);
+  }
+
+  async shake(socket: Socket, hello: Uint8Array): Promise<SecuredSocket> {
+    const secured = new OpensslSocket(this.library, this.context, socket, hello);
+    try {
+      await secured.accept();
+      return secured;
+    } catch (error) {
+      secured.close();
+      throw error;
+    }
+  }
+}
+
+/** Null where the system has no OpenSSL 3. Throws as the constructor does. */
+export function opensslTls(
+  settings: TlsSettings,
+  protocols: readonly string[] = [],
+): OpensslTls | null {
+  const library = libssl();
+  return library === null ? null : new OpensslTls(library, settings, protocols);
+}

@@ -1,0 +1,138 @@
+import { assertEquals, assertMatch } from "../testing/assert.ts";
+import { httpRequest } from "../net/http_client.ts";
+import { libssl } from "./libssl.ts";
+import { OpensslTls } from "./openssl_tls.ts";
+import { opensslTlsClient } from "./openssl_tls_client.ts";
+import { carelessLibssl } from "../testing/careless_libssl.ts";
+import { type CertificateCase, certificateCases } from "../testing/certificate_cases.ts";
+import { altNames, certificate } from "../testing/certificates.ts";
+import {
+  ENGINES,
+  type Exchange,
+  exchange,
+  sendingPassword,
+  serverSettings,
+} from "../testing/tls_exchange.ts";
+import { secureAsClient } from "./tls_client.ts";
+import type { TlsEngine, TlsSettings } from "./tls_settings.ts";
+
+const SERVER_CASES = certificateCases("server");
+const CLIENT_CASES = certificateCases("client");
+
+/** Only OpenSSL can be made to present invalid certificates, so the peer needs it. */
+const test = (name: string, fn: () => Promise<void>) =>
+  Deno.test({ name, ignore: libssl() === null, fn });
+
+/** Runs a client against a server that presents the certificate of a case. */
+function connectTo(
+  { key, certificates, hasWrongKey }: CertificateCase,
+  client: (port: number) => Promise<unknown>,
+  maxVersion: TlsSettings["maxVersion"] = "TLSv1.3",
+): Promise<Exchange> {
+  const settings = { ...serverSettings(key, certificates), maxVersion };
+  return exchange(settings, new OpensslTls(carelessLibssl(hasWrongKey), settings), client);
+}
+
+/** Describes the cases whose outcome is wrong. A peer is accepted if data was exchanged with it. */
+async function wrongOutcomes(
+  cases: readonly CertificateCase[],
+  engine: string,
+  run: (each: CertificateCase) => Promise<Exchange>,
+): Promise<string[]> {
+  const wrong: string[] = [];
+  for (const each of cases) {
+    const { received, clientError, serverError } = await run(each);
+    const isExpected = each.isValid && (engine === "OpenSSL" || !each.needsOpenssl);
+    if (received > 0 && !isExpected) wrong.push(`${each.name}: accepted`);
+    if (received === 0 && isExpected) wrong.push(`${each.name}: ${clientError}; ${serverError}`);
+  }
+  return wrong;
+}
+
+const server = certificate({ name: "localhost", extensions: [altNames("localhost")] });
+
+for (const engine of ENGINES) {
+  const clientFor = ({ truststore, host = "localhost" }: CertificateCase, checksHost = true) => {
+    const settings = { authorities: truststore, identity: null, checksHost };
+    return sendingPassword((socket) => secureAsClient(socket, host, settings, engine.client));
+  };
+
+  /** Runs a server against a client that presents the certificate of a case. */
+  const accept = (each: CertificateCase, more: Partial<TlsSettings>, readBytesMax = Infinity) => {
+    const settings = {
+      ...serverSettings(server.key, server.pem),
+      clientAuthorities: each.truststore,
+      ...more,
+    };
+    const own = { authorities: server.pem, identity: each, checksHost: true };
+    const careless = opensslTlsClient(carelessLibssl(each.hasWrongKey));
+    const client = sendingPassword((socket) => secureAsClient(socket, "localhost", own, careless));
+    const inner = engine.server(settings);
+    const shake: TlsEngine["shake"] = (socket, hello) => {
+      const read = socket.read.bind(socket);
+      socket.read = (target) => read(target.subarray(0, readBytesMax));
+      return inner.shake(socket, hello);
+    };
+    return exchange(settings, { renew() {}, shake }, client);
+  };
+
+  test(`tls server: accepts a valid chain that arrives in small chunks (${engine.name})`, async () => {
+    const cases = CLIENT_CASES.filter(({ isValid }) => isValid);
+    const run = (each: CertificateCase) => accept(each, { requiresCertificate: true }, 64);
+    assertEquals(await wrongOutcomes(cases, engine.name, run), []);
+  });
+
+  for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
+    const variant = `(${engine.name}, ${maxVersion})`;
+
+    test(`tls client: sends data only to a server with a valid certificate ${variant}`, async () => {
+      const run = (each: CertificateCase) => connectTo(each, clientFor(each), maxVersion);
+      assertEquals(await wrongOutcomes(SERVER_CASES, engine.name, run), []);
+    });
+
+    test(`tls server: reads data only from a client with a valid certificate ${variant}`, async () => {
+      const run = (each: CertificateCase) =>
+        accept(each, { maxVersion, requiresCertificate: true });
+      assertEquals(await wrongOutcomes(CLIENT_CASES, engine.name, run), []);
+    });
+  }
+
+  test(`tls client: verifies the chain even without the host check (${engine.name})`, async () => {
+    const cases = SERVER_CASES.filter(({ host }) => host === undefined)
+      .map((each) => ({ ...each, host: "other.test" }));
+    const run = (each: CertificateCase) => connectTo(each, clientFor(each, false));
+    assertEquals(await wrongOutcomes(cases, engine.name, run), []);
+  });
+
+  test(`tls server: an optional certificate is trusted only if it is valid (${engine.name})`, async () => {
+    const run = async (each: CertificateCase) => {
+      const result = await accept(each, { requiresCertificate: false });
+      return result.peer?.isTrusted ? result : { ...result, received: 0 };
+    };
+    assertEquals(await wrongOutcomes(CLIENT_CASES, engine.name, run), []);
+  });
+
+  test(`tls client: errors name the reason and the fix (${engine.name})`, async () => {
+    const expected: Record<string, RegExp> = {
+      "unknown CA": /certificate is rejected: .*add its CA to the truststore/,
+      "expired version 3": /certificate is rejected: .*has expired/,
+      "wrong host": /certificate is rejected: .*alternative names/,
+      ...engine.name === "runtime" ? { "version 1": /install libssl, or reissue/ } : {},
+    };
+    for (const [name, pattern] of Object.entries(expected)) {
+      const each = SERVER_CASES.find((other) => other.name === name)!;
+      assertMatch((await connectTo(each, clientFor(each))).clientError!, pattern);
+    }
+  });
+}
+
+const LOOPBACK_CASES = SERVER_CASES.filter(({ host = "localhost" }) => host === "localhost");
+
+test("https client: sends a request only to a server with a valid certificate", async () => {
+  const run = (each: CertificateCase) =>
+    connectTo(
+      each,
+      (port) => httpRequest(`https://localhost:${port}`, { truststore: each.truststore }),
+    );
+  assertEquals(await wrongOutcomes(LOOPBACK_CASES, "OpenSSL", run), []);
+});

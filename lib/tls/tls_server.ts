@@ -1,0 +1,150 @@
+/**
+ * The server's side of TLS over connections that are accepted already. Handshakes take the event loop's time:
+ * their messages are processed one after the other, with other work in between. A client that stalls occupies no place
+ * in that queue.
+ */
+import { afterSockets, type Clock, inLaterTurn } from "../async/clock.ts";
+import { WeakSignatureError } from "./openssl_context.ts";
+import { opensslTls } from "./openssl_tls.ts";
+import { STEP_MS_MAX } from "../async/pacer.ts";
+import { RuntimeTls } from "./runtime_tls.ts";
+import type { Socket } from "../net/sockets.ts";
+import { type SecuredSocket, type TlsEngine, TlsError, type TlsSettings } from "./tls_settings.ts";
+
+/** Beyond this many waiting clients, the oldest is dropped. The listener has normally closed its socket by then. */
+export const WAITING_MAX = 8192;
+
+/** A handshake takes up to about this many further reads, so those in progress finish faster than new ones start. */
+const READS_PER_HANDSHAKE = 3;
+
+/** How long a client may take for its first message, and for the rest of its handshake, in milliseconds. */
+const HANDSHAKE_MS_MAX = 10_000;
+
+/** The first byte of a TLS client. */
+const HANDSHAKE_RECORD = 22;
+
+/** The client disconnected without sending anything, as TCP health checks do. */
+export class NoHandshakeError extends TlsError {
+  constructor() {
+    super("the client left before the TLS handshake");
+  }
+}
+
+/** Prefers OpenSSL, which is faster and can verify more kinds of certificates. */
+function engineFor(settings: TlsSettings, clock: Clock, protocols: readonly string[]): TlsEngine {
+  try {
+    const openssl = opensslTls(settings, protocols);
+    if (openssl !== null) return openssl;
+  } catch (error) {
+    if (!(error instanceof WeakSignatureError)) throw error;
+  }
+  return new RuntimeTls(settings, clock, protocols);
+}
+
+export class TlsServer {
+  /** New handshakes, and reads of those in progress, that wait to be processed. */
+  private readonly waiting: PromiseWithResolvers<void>[] = [];
+  private readonly continuing: (() => void)[] = [];
+  private isDraining = false;
+
+  /** `protocols` are what clients may ask for (ALPN, RFC 7301). Throws where key and certificates cannot be used. */
+  constructor(
+    settings: TlsSettings,
+    private readonly clock: Clock,
+    protocols: readonly string[] = [],
+    private readonly engine: TlsEngine = engineFor(settings, clock, protocols),
+  ) {}
+
+  /** New connections get this from now on. Throws where it cannot be used, and keeps the old. */
+  renew(settings: TlsSettings): void {
+    this.engine.renew(settings);
+  }
+
+  /** Agrees on keys with a client; the connection is closed where that fails. Rejects with `TlsError`. */
+  async secure(socket: Socket): Promise<SecuredSocket> {
+    try {
+      return await this.greet(socket);
+    } catch (error) {
+      try {
+        socket.close();
+      } catch {
+        // The client was faster.
+      }
+      throw error instanceof TlsError ? error : new TlsError(`TLS handshake failed: ${error}`);
+    }
+  }
+
+  /** Settles as the client's part of a handshake does. Rejects where it takes too long. */
+  private async soon<T>(part: Promise<T>): Promise<T> {
+    const late = Promise.withResolvers<never>();
+    const timer = this.clock.schedule(HANDSHAKE_MS_MAX, () => {
+      late.reject(new TlsError("the TLS handshake takes too long"));
+    });
+    try {
+      return await Promise.race([part, late.promise]);
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  private async greet(socket: Socket): Promise<SecuredSocket> {
+    const hello = new Uint8Array(1024);
+    const length = await this.soon(socket.read(hello)).catch((error) => {
+      if (error instanceof Deno.errors.ConnectionReset) return null;
+      throw error;
+    });
+    if (length === null) throw new NoHandshakeError();
+    if (hello[0] !== HANDSHAKE_RECORD) {
+      throw new TlsError("a client without TLS came to a listener with TLS");
+    }
+    const turn = Promise.withResolvers<void>();
+    if (this.waiting.push(turn) > WAITING_MAX) {
+      this.waiting.shift()!.reject(new TlsError("too many TLS handshakes are waiting"));
+    }
+    void this.drain();
+    // The wait in the queue does not count toward the client's timeout.
+    await turn.promise;
+    let read = (target: Uint8Array) => this.pacedRead(socket, target);
+    const paced: Socket = {
+      localAddr: socket.localAddr,
+      remoteAddr: socket.remoteAddr,
+      read: (target) => read(target),
+      write: (bytes) => socket.write(bytes),
+      close: () => socket.close(),
+      setNoDelay: (on) => socket.setNoDelay(on),
+      setKeepAlive: (on) => socket.setKeepAlive(on),
+    };
+    const secured = await this.soon(this.engine.shake(paced, hello.subarray(0, length)));
+    read = (target) => socket.read(target);
+    return secured;
+  }
+
+  private async pacedRead(socket: Socket, target: Uint8Array): Promise<number | null> {
+    try {
+      return await socket.read(target);
+    } finally {
+      // Failures wait too: thousands of connections can be reset at the same time.
+      await new Promise<void>((resolve) => {
+        this.continuing.push(resolve);
+        void this.drain();
+      });
+    }
+  }
+
+  private async drain(): Promise<void> {
+    if (this.isDraining) return;
+    this.isDraining = true;
+    const { clock, waiting, continuing } = this;
+    let startMs = clock.monotonic();
+    while (waiting.length > 0 || continuing.length > 0) {
+      waiting.shift()?.resolve();
+      for (const resume of continuing.splice(0, READS_PER_HANDSHAKE)) resume();
+      // The resumed handshakes run before this returns, so their time is measured.
+      await new Promise<void>(inLaterTurn);
+      if (clock.monotonic() - startMs < STEP_MS_MAX) continue;
+      await new Promise<void>((resolve) => afterSockets(clock, resolve));
+      startMs = clock.monotonic();
+    }
+    this.isDraining = false;
+  }
+}
