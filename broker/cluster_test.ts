@@ -3,7 +3,7 @@ import { inLaterTurn, pause, systemClock } from "../lib/async/clock.ts";
 import { ZERO_UUID } from "../protocol/codec/uuid.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { DescribeQuorum } from "../protocol/messages/55_describe_quorum.ts";
-import { DirectoryUnusableError } from "../storage/log_directory.ts";
+import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import { startBroker } from "../server/start_broker.ts";
 import { TestCluster, type TestNode } from "./testing/test_cluster.ts";
 

@@ -9,7 +9,7 @@ import { DeleteTopics } from "../protocol/messages/20_delete_topics.ts";
 import { DeleteRecords } from "../protocol/messages/21_delete_records.ts";
 import { OffsetForLeaderEpoch } from "../protocol/messages/23_offset_for_leader_epoch.ts";
 import { DescribeTopicPartitions } from "../protocol/messages/75_describe_topic_partitions.ts";
-import { DirectoryUnusableError } from "../storage/log_directory.ts";
+import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import { fetchPartitions, readValues } from "./testing/records.ts";
 import { Machine, until } from "./testing/machine.ts";
 import { createTopic, describeTopics } from "./testing/test_broker.ts";

@@ -1,6 +1,6 @@
 /** `log.dirs` with several folders: where partitions go, and what becomes of them when the list changes. */
 import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
-import { DirectoryUnusableError } from "../storage/log_directory.ts";
+import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import { Machine } from "./testing/machine.ts";
 import { readValues } from "./testing/records.ts";
 import { createTopic } from "./testing/test_broker.ts";

@@ -20,10 +20,13 @@ import { BatchCipher, KEYLESS } from "../storage/encryption/batch_cipher.ts";
 import { parseEncryptionKeys } from "../storage/encryption/encryption_keys.ts";
 import { MissingKeyError } from "../storage/encryption/missing_key.ts";
 import { hasSealedRecords, keyIdOf } from "../storage/encryption/sealed_batch.ts";
-import { OFFSET_ENTRY_BYTES } from "../storage/offset_index.ts";
-import { type ProducerSnapshotEntry, readProducerSnapshot } from "../storage/producer_snapshot.ts";
-import { type BatchBytes, scanBatches } from "../storage/segment_scan.ts";
-import { TIME_ENTRY_BYTES } from "../storage/time_index.ts";
+import { OFFSET_ENTRY_BYTES } from "../storage/segment/offset_index.ts";
+import {
+  type ProducerSnapshotEntry,
+  readProducerSnapshot,
+} from "../storage/producer/producer_snapshot.ts";
+import { type BatchBytes, scanBatches } from "../storage/segment/segment_scan.ts";
+import { TIME_ENTRY_BYTES } from "../storage/segment/time_index.ts";
 import { CLUSTER_METADATA_TOPIC } from "../storage/topic_partition.ts";
 import { type Command, ExitCode } from "./command.ts";
 import { BufferedOutput, complain } from "./output.ts";

@@ -10,8 +10,8 @@ import {
   SnapshotError,
   type SnapshotSource,
   type SourceTopic,
-} from "../storage/snapshot/create.ts";
-import { ChangedMeanwhileError } from "../storage/snapshot/pinned_partition.ts";
+} from "../storage/backup/create.ts";
+import { ChangedMeanwhileError } from "../storage/backup/pinned_partition.ts";
 import { ownConfigsOf, TOPIC_RESOURCE } from "./topic.ts";
 
 const CONSUMER_REPLICA_ID = -1;

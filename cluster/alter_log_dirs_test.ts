@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
-import { COPY_BYTES_MAX } from "../storage/future_log.ts";
+import { COPY_BYTES_MAX } from "../storage/manager/future_log.ts";
 import { textRecord } from "../storage/testing/batches.ts";
 import { CLEANER_BACKOFF_MS } from "../storage/testing/test_manager.ts";
 import { STEP_BYTES_MAX } from "./replica_moves.ts";

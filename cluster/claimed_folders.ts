@@ -8,8 +8,8 @@
  */
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { Steps } from "../lib/async/pacer.ts";
-import type { LogDirectory } from "../storage/log_directory.ts";
-import type { LogFolder, LogFolders } from "../storage/log_folders.ts";
+import type { LogDirectory } from "../storage/manager/log_directory.ts";
+import type { LogFolder, LogFolders } from "../storage/manager/partition_directories.ts";
 import { parsePartitionDirectoryName } from "../storage/topic_partition.ts";
 import type { MetadataImage } from "./image/metadata_image.ts";
 

@@ -2,7 +2,7 @@
  * A replica whose log cannot be opened because its files are corrupt. It stays offline and untouched
  * until another replica leads the partition, and is then replicated again (ADR 6).
  */
-import { MalformedFileError } from "../storage/files_format.ts";
+import { MalformedFileError } from "../storage/text_formats.ts";
 import { DamagedLogError, RepairedLogError } from "../storage/recovery/damage.ts";
 import { NO_LEADER, type PartitionImage } from "./image/metadata_image.ts";
 import type { EpochEnd } from "./partition_reading.ts";

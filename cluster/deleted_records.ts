@@ -1,6 +1,6 @@
 /** What DeleteRecords does with a log. */
 import { KafkaError } from "../protocol/errors.ts";
-import type { PartitionLog } from "../storage/log.ts";
+import type { PartitionLog } from "../storage/log/log.ts";
 
 /** The offset that stands for the high watermark. */
 export const HIGH_WATERMARK = -1;

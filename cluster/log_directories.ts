@@ -1,6 +1,6 @@
 /** Which of a node's log directories a replica belongs to. */
 import { KafkaError } from "../protocol/errors.ts";
-import type { LogDirectory } from "../storage/log_directory.ts";
+import type { LogDirectory } from "../storage/manager/log_directory.ts";
 import { UNASSIGNED_DIRECTORY } from "./directories.ts";
 
 /**

@@ -6,7 +6,7 @@ import { encodeMetadataRecord, metadataRecord } from "../protocol/metadata_recor
 import { readElectionState, writeElectionState } from "../raft/quorum_state.ts";
 import { type TestMember, TestQuorum } from "../raft/testing/test_quorum.ts";
 import { METADATA_DIRECTORY, TestVoter } from "../raft/testing/test_voter.ts";
-import { DirectoryUnusableError } from "../storage/log_directory.ts";
+import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import { recoverMetadata } from "./metadata_recovery.ts";
 import { readStoredImage } from "./stored_image.ts";
 import { CLUSTER_ID } from "./testing/test_cluster.ts";

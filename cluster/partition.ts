@@ -7,11 +7,11 @@
  */
 import { type TopicTraffic, UNCOUNTED } from "../metrics/topic_traffic.ts";
 import { ErrorCode, KafkaError } from "../protocol/errors.ts";
-import type { PartitionLog } from "../storage/log.ts";
-import type { AppendInfo } from "../storage/log_environment.ts";
-import type { ProducedBy, TransactionContext } from "../storage/producer_checks.ts";
-import type { AppendOrigin } from "../storage/record_validator.ts";
-import type { VerificationGuard } from "../storage/transaction_verification.ts";
+import type { PartitionLog } from "../storage/log/log.ts";
+import type { AppendInfo } from "../storage/log/log_environment.ts";
+import type { ProducedBy, TransactionContext } from "../storage/producer/producer_checks.ts";
+import type { AppendOrigin } from "../storage/log/record_validator.ts";
+import type { VerificationGuard } from "../storage/producer/transaction_verification.ts";
 import { deleteRecordsBefore } from "./deleted_records.ts";
 import { NO_LEADER, type PartitionImage } from "./image/metadata_image.ts";
 import {

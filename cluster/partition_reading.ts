@@ -1,9 +1,9 @@
 /** Reading from a partition's log for clients and other replicas, and finding where their logs went another way. */
 import { KafkaError } from "../protocol/errors.ts";
-import { UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET } from "../storage/leader_epochs.ts";
-import type { PartitionLog } from "../storage/log.ts";
-import type { LogSlice } from "../storage/log_slice.ts";
-import type { AbortedTransaction } from "../storage/transaction_index.ts";
+import { UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET } from "../storage/log/leader_epochs.ts";
+import type { PartitionLog } from "../storage/log/log.ts";
+import type { LogSlice } from "../storage/log/log_slice.ts";
+import type { AbortedTransaction } from "../storage/segment/transaction_index.ts";
 
 /** Up to where a reader may read (`FetchIsolation`). */
 export type Isolation = "logEnd" | "highWatermark" | "committed";

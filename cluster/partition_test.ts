@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { type ErrorName, errorName, KafkaError } from "../protocol/errors.ts";
 import { BatchView } from "../protocol/records/batch.ts";
-import type { LogConfig } from "../storage/log_config.ts";
+import type { LogConfig } from "../storage/log/log_config.ts";
 import { batchOfSize, textBatch } from "../storage/testing/batches.ts";
 import { TEST_TOPIC_ID, TestLog, valuesIn } from "../storage/testing/test_log.ts";
 import type { PartitionImage } from "./image/metadata_image.ts";

@@ -2,7 +2,7 @@
  * Where replicas that this node does not have yet are to be made, because AlterReplicaLogDirs asked
  * for it (`LogManager.maybeUpdatePreferredLogDir`). Kept in memory only, as in Kafka.
  */
-import type { LogDirectory } from "../storage/log_directory.ts";
+import type { LogDirectory } from "../storage/manager/log_directory.ts";
 
 /** For how many partitions that is remembered; the oldest wish is forgotten for the newest. */
 export const PREFERRED_DIRECTORIES_MAX = 10_000;

@@ -4,10 +4,10 @@
  */
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { KafkaError } from "../protocol/errors.ts";
-import type { PartitionLog } from "../storage/log.ts";
-import type { LogDirectory } from "../storage/log_directory.ts";
-import { folderPath, type LogFolder } from "../storage/log_folders.ts";
-import type { LogManager } from "../storage/log_manager.ts";
+import type { PartitionLog } from "../storage/log/log.ts";
+import type { LogDirectory } from "../storage/manager/log_directory.ts";
+import { folderPath, type LogFolder } from "../storage/manager/partition_directories.ts";
+import type { LogManager } from "../storage/manager/log_manager.ts";
 import type { CorruptReplica } from "./corrupt_replica.ts";
 import { LOST_DIRECTORY } from "./directories.ts";
 import { DirectoryReports, type DirectoryReportsOptions } from "./directory_reports.ts";

@@ -5,7 +5,7 @@
 import type { TopicTraffics } from "../metrics/topic_traffic.ts";
 import { atOnce, type Pacer, type Steps } from "../lib/async/pacer.ts";
 import { type ErrorName, KafkaError } from "../protocol/errors.ts";
-import type { PartitionLog } from "../storage/log.ts";
+import type { PartitionLog } from "../storage/log/log.ts";
 import { canHaveFuture, partitionDirectoryName } from "../storage/topic_partition.ts";
 import { claimFolders } from "./claimed_folders.ts";
 import { CorruptReplica } from "./corrupt_replica.ts";

@@ -9,11 +9,11 @@ import type { Clock, Timer } from "../lib/async/clock.ts";
 import { isDiskFailure } from "../lib/fs/files.ts";
 import { LoopShare } from "../lib/async/loop_share.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
-import { copyPiece, copyStart, isPrefixOf } from "../storage/future_log.ts";
-import type { PartitionLog } from "../storage/log.ts";
-import type { LogDirectory } from "../storage/log_directory.ts";
-import { folderPath, type LogFolder } from "../storage/log_folders.ts";
-import type { LogManager } from "../storage/log_manager.ts";
+import { copyPiece, copyStart, isPrefixOf } from "../storage/manager/future_log.ts";
+import type { PartitionLog } from "../storage/log/log.ts";
+import type { LogDirectory } from "../storage/manager/log_directory.ts";
+import { folderPath, type LogFolder } from "../storage/manager/partition_directories.ts";
+import type { LogManager } from "../storage/manager/log_manager.ts";
 import type { DirectoryAssignment } from "./directory_reports.ts";
 import type { ReplicationQuota } from "./replication_quota.ts";
 

@@ -5,9 +5,9 @@
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { TopicTraffics } from "../metrics/topic_traffic.ts";
 import { KafkaError } from "../protocol/errors.ts";
-import type { PartitionLog } from "../storage/log.ts";
-import type { LogConfig } from "../storage/log_config.ts";
-import type { LogManager } from "../storage/log_manager.ts";
+import type { PartitionLog } from "../storage/log/log.ts";
+import type { LogConfig } from "../storage/log/log_config.ts";
+import type { LogManager } from "../storage/manager/log_manager.ts";
 import {
   readExpectedEnd,
   removeExpectedEnd,

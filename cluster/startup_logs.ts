@@ -2,10 +2,10 @@
  * The logs that a starting broker finds on disk, for one metadata image: which directory holds which
  * replica, their recovery, and which of them lack records that they had before the stop.
  */
-import type { LogConfig } from "../storage/log_config.ts";
-import { folderPath, type LogFolder } from "../storage/log_folders.ts";
-import type { LogManager } from "../storage/log_manager.ts";
-import type { LogToOpen } from "../storage/log_opener.ts";
+import type { LogConfig } from "../storage/log/log_config.ts";
+import { folderPath, type LogFolder } from "../storage/manager/partition_directories.ts";
+import type { LogManager } from "../storage/manager/log_manager.ts";
+import type { LogToOpen } from "../storage/manager/log_opener.ts";
 import type { RecoveryOutcome } from "../storage/recovery/recover_logs.ts";
 import type { RecoveryResult } from "../storage/recovery/recovery.ts";
 import { parsePartitionDirectoryName } from "../storage/topic_partition.ts";

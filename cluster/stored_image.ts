@@ -3,8 +3,8 @@ import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { segmentOffsets } from "../raft/log_check.ts";
 import { findStart } from "../raft/log_start.ts";
 import { committedBatch } from "../raft/raft_listener.ts";
-import { batchesInFile } from "../storage/batches_in_file.ts";
-import { LOG_SUFFIX, offsetFileName } from "../storage/segment.ts";
+import { batchesInFile } from "../storage/segment/batches_in_file.ts";
+import { LOG_SUFFIX, offsetFileName } from "../storage/segment/segment.ts";
 import type { MetadataImage } from "./image/metadata_image.ts";
 import { MetadataLoader } from "./metadata_loader.ts";
 

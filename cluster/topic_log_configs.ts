@@ -2,7 +2,7 @@
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { configRepairOf, findInternalTopic } from "../config/internal_topics.ts";
 import { TopicConfig } from "../config/topic/topic_config.ts";
-import { type LogConfig, logConfigOf } from "../storage/log_config.ts";
+import { type LogConfig, logConfigOf } from "../storage/log/log_config.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "./image/metadata_image.ts";
 
 export class TopicLogConfigs {

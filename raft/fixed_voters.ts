@@ -1,5 +1,5 @@
 /** Who votes where the log does not say it (kraft.version 0): as the configuration says, or the folder. */
-import { DirectoryUnusableError } from "../storage/log_directory.ts";
+import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 
 export interface FixedVotersOptions {
   readonly nodeId: number;

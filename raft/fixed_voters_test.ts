@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
-import { DirectoryUnusableError } from "../storage/log_directory.ts";
+import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import { fixedVoters, type FixedVotersOptions } from "./fixed_voters.ts";
 
 function voters(options: Partial<FixedVotersOptions>): readonly number[] {

@@ -13,10 +13,10 @@ import {
   CorruptBatchError,
   MAGIC_V2,
 } from "../protocol/records/batch.ts";
-import { MalformedFileError } from "../storage/files_format.ts";
+import { MalformedFileError } from "../storage/text_formats.ts";
 import { findBatchFrom } from "../storage/recovery/find_batch.ts";
-import { LOG_SUFFIX, offsetFileName } from "../storage/segment.ts";
-import { scanBatches } from "../storage/segment_scan.ts";
+import { LOG_SUFFIX, offsetFileName } from "../storage/segment/segment.ts";
+import { scanBatches } from "../storage/segment/segment_scan.ts";
 import { isLostEnd } from "./lost_end.ts";
 
 /** What the files hold. */

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { fc } from "../lib/testing/fast_check.ts";
 import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
-import { MalformedFileError } from "../storage/files_format.ts";
+import { MalformedFileError } from "../storage/text_formats.ts";
 import { checkLog } from "./log_check.ts";
 import { METADATA_DIRECTORY as DIRECTORY } from "./testing/test_voter.ts";
 

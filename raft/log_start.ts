@@ -4,7 +4,7 @@
  * without topics that exist.
  */
 import { type FileSystem, joinPath } from "../lib/fs/files.ts";
-import { MalformedFileError } from "../storage/files_format.ts";
+import { MalformedFileError } from "../storage/text_formats.ts";
 import { type CheckedLog, checkLog, segmentOffsets } from "./log_check.ts";
 import {
   listSnapshots,

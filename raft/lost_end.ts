@@ -7,7 +7,7 @@ import type { FileSystem } from "../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView } from "../protocol/records/batch.ts";
 import { checkBatches } from "../storage/recovery/batch_check.ts";
 import { findBatchFrom, lacksPage } from "../storage/recovery/find_batch.ts";
-import type { BatchBytes } from "../storage/segment_scan.ts";
+import type { BatchBytes } from "../storage/segment/segment_scan.ts";
 
 /**
  * Within this time what is appended is synced, in milliseconds, as a follower asks for more only then and a

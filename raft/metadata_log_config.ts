@@ -1,6 +1,6 @@
 /** The settings of the metadata log, typed. */
 import type { BrokerConfig } from "../config/broker_config.ts";
-import { DEFAULT_LOG_CONFIG, type LogConfig } from "../storage/log_config.ts";
+import { DEFAULT_LOG_CONFIG, type LogConfig } from "../storage/log/log_config.ts";
 
 export interface MetadataLogConfig {
   /** What the log itself goes by. It deletes nothing by age or size: snapshots decide that. */

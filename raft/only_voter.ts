@@ -1,6 +1,6 @@
 /** Rewrites the metadata log of a stopped member so that it is the only voter (`cluster recover`). */
 import { silentLog } from "../lib/logging/log_output.ts";
-import { environmentOfOneLog, type OneLogOptions } from "../storage/one_log.ts";
+import { environmentOfOneLog, type OneLogOptions } from "../storage/log/standalone_log.ts";
 import type { ReplicaKey } from "./consensus/messages.ts";
 import { Delivery } from "./delivery.ts";
 import { DEFAULT_METADATA_LOG_CONFIG } from "./metadata_log_config.ts";

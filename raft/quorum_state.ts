@@ -5,7 +5,7 @@
 import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { fromJson, type Json, toJson } from "../protocol/codec/json.ts";
 import { QuorumStateData } from "../protocol/data/quorum_state.ts";
-import { MalformedFileError } from "../storage/files_format.ts";
+import { MalformedFileError } from "../storage/text_formats.ts";
 
 const FILE = "quorum-state";
 

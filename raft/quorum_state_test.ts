@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
 import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { readTestArchive } from "../lib/testing/testdata.ts";
-import { MalformedFileError } from "../storage/files_format.ts";
+import { MalformedFileError } from "../storage/text_formats.ts";
 import { readElectionState, writeElectionState } from "./quorum_state.ts";
 import { DIRECTORY_ID, METADATA_DIRECTORY as DIRECTORY } from "./testing/test_voter.ts";
 

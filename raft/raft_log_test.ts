@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { SeededRandom } from "../lib/random.ts";
-import { MalformedFileError, readLeaderEpochs } from "../storage/files_format.ts";
+import { MalformedFileError, readLeaderEpochs } from "../storage/text_formats.ts";
 import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
 import { segmentOffsets } from "./log_check.ts";
 import { DEFAULT_METADATA_LOG_CONFIG, type MetadataLogConfig } from "./metadata_log_config.ts";

@@ -14,7 +14,7 @@ import type {
   FetchSnapshotRequest,
   FetchSnapshotResponse,
 } from "../protocol/messages/59_fetch_snapshot.ts";
-import type { LogEnvironment } from "../storage/log_environment.ts";
+import type { LogEnvironment } from "../storage/log/log_environment.ts";
 import type { Progress } from "./consensus/followers.ts";
 import type { PeerRequest, ReplicaKey } from "./consensus/messages.ts";
 import { Delivery } from "./delivery.ts";

@@ -9,8 +9,8 @@ import { SnapshotHeaderRecord } from "../protocol/control_records/snapshot_heade
 import type { BatchView } from "../protocol/records/batch.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
 import { batchesOf, readRecords } from "../protocol/records/read.ts";
-import { MalformedFileError } from "../storage/files_format.ts";
-import { scanBatches } from "../storage/segment_scan.ts";
+import { MalformedFileError } from "../storage/text_formats.ts";
+import { scanBatches } from "../storage/segment/segment_scan.ts";
 import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
 import { type Quorum, QuorumHistory } from "./quorum_history.ts";
 

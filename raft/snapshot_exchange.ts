@@ -7,7 +7,7 @@ import {
   type FetchSnapshotRequest,
   type FetchSnapshotResponse,
 } from "../protocol/messages/59_fetch_snapshot.ts";
-import { MalformedFileError } from "../storage/files_format.ts";
+import { MalformedFileError } from "../storage/text_formats.ts";
 import { CLUSTER_METADATA_TOPIC } from "../storage/topic_partition.ts";
 import type { KnownLeader, ReplicaKey } from "./consensus/messages.ts";
 import type { RestoredSnapshot } from "./log_start.ts";

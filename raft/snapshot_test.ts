@@ -7,7 +7,7 @@ import { KRaftVersionRecord } from "../protocol/control_records/kraft_version.ts
 import { VotersRecord } from "../protocol/control_records/voters.ts";
 import { decodeMetadataRecord } from "../protocol/metadata_records/mod.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
-import { MalformedFileError } from "../storage/files_format.ts";
+import { MalformedFileError } from "../storage/text_formats.ts";
 import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
 import {
   listLeftovers,

@@ -11,7 +11,7 @@ import { hostPort } from "../lib/net/ip_address.ts";
 import { Pacer } from "../lib/async/pacer.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
-import type { LogManager } from "../storage/log_manager.ts";
+import type { LogManager } from "../storage/manager/log_manager.ts";
 import { answerOwn } from "../broker/dispatch/handle_request.ts";
 import { advertisedAddress, type BrokerListener } from "../broker/network/advertised_address.ts";
 import { catchUp } from "./catch_up.ts";

@@ -5,7 +5,7 @@ import { ErrorCode } from "../protocol/errors.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { DescribeCluster } from "../protocol/messages/60_describe_cluster.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
-import { DirectoryUnusableError } from "../storage/log_directory.ts";
+import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import { startBroker } from "./start_broker.ts";
 import { ListenError } from "../broker/network/server.ts";
 import { batchOf, produceBatch, readValues } from "../broker/testing/records.ts";

@@ -4,7 +4,7 @@
  */
 import { isReservedDirectory } from "../cluster/directories.ts";
 import { hasOtherCopy, type MetadataImage } from "../cluster/image/metadata_image.ts";
-import { DirectoryUnusableError, type LogDirectory } from "../storage/log_directory.ts";
+import { DirectoryUnusableError, type LogDirectory } from "../storage/manager/log_directory.ts";
 
 /**
  * The directories that replicas of a node lie in, as the metadata knows them, with the number of those that no

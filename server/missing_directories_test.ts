@@ -1,6 +1,6 @@
 import { assertThrows } from "../lib/testing/assert.ts";
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
-import { DirectoryUnusableError, type LogDirectory } from "../storage/log_directory.ts";
+import { DirectoryUnusableError, type LogDirectory } from "../storage/manager/log_directory.ts";
 import { requireNoneReplaced } from "./missing_directories.ts";
 
 const [OLD, NEW] = ["fteiNV7SSAedGiHU-jANvQ", "q1Sh-9_ISia_zwGINzRvyQ"];

@@ -8,7 +8,7 @@ import { TransactionCoordinator } from "../coordinator/transaction/transaction_c
 import type { WriteMarker } from "../coordinator/transaction/transaction_markers.ts";
 import { inLaterTurn } from "../lib/async/clock.ts";
 import type { Pacer } from "../lib/async/pacer.ts";
-import type { LogManager } from "../storage/log_manager.ts";
+import type { LogManager } from "../storage/manager/log_manager.ts";
 import type { NodePeers } from "./node_peers.ts";
 import type { ProducerIds } from "../broker/handlers/shared/producer_ids.ts";
 import { AddPartitionsToTxnManager } from "../broker/transactions/add_partitions_to_txn_manager.ts";

@@ -1,7 +1,7 @@
 /** What a node cannot do without: the folder of its metadata log, and at least one of `log.dirs`. */
 import { ConfigError } from "../config/parse.ts";
 import { isDiskFailure } from "../lib/fs/files.ts";
-import { DirectoryUnusableError } from "../storage/log_directory.ts";
+import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import type { OpenDirectories } from "./open_directories.ts";
 
 export function metadataLost({ metadataDirectory }: OpenDirectories, error: unknown): Error {

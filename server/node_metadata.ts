@@ -10,7 +10,7 @@ import type { Pacer } from "../lib/async/pacer.ts";
 import { metadataLogConfigOf } from "../raft/metadata_log_config.ts";
 import type { PeerTransport, QuorumPeers } from "../raft/peers.ts";
 import { RaftNode } from "../raft/raft_node.ts";
-import type { LogManager } from "../storage/log_manager.ts";
+import type { LogManager } from "../storage/manager/log_manager.ts";
 import { metadataFailure, restartAfterRecovery } from "./node_failure.ts";
 import type { OpenDirectories } from "./open_directories.ts";
 import type { World } from "./environment.ts";

@@ -3,7 +3,7 @@ import type { ReplicaManager } from "../cluster/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import type { Pacer } from "../lib/async/pacer.ts";
 import type { QuotaManagers } from "../quota/quota_managers.ts";
-import type { LogManager } from "../storage/log_manager.ts";
+import type { LogManager } from "../storage/manager/log_manager.ts";
 import { advertisedApis } from "../broker/dispatch/api_table.ts";
 import { AutoTopics } from "../broker/handlers/shared/auto_topic_creation.ts";
 import { FetchSessions } from "../broker/fetch/fetch_sessions.ts";

@@ -19,12 +19,12 @@ import {
   lockDirectory,
   LogDirectory,
   partitionFolders,
-} from "../storage/log_directory.ts";
+} from "../storage/manager/log_directory.ts";
 import {
   type MetaProperties,
   readMetaProperties,
   writeMetaProperties,
-} from "../storage/meta_properties.ts";
+} from "../storage/manager/meta_properties.ts";
 import { CLUSTER_METADATA_TOPIC } from "../storage/topic_partition.ts";
 
 /** The id of a node where neither the configuration nor a folder says one. */

@@ -10,8 +10,8 @@ import { nodeSettings } from "../config/node_settings.ts";
 import type { FileLock } from "../lib/fs/file_lock.ts";
 import { type DiskOperation, FileSystemError, MemoryFiles } from "../lib/testing/memory_files.ts";
 import { SeededRandom } from "../lib/random.ts";
-import { DirectoryUnusableError } from "../storage/log_directory.ts";
-import { readMetaProperties } from "../storage/meta_properties.ts";
+import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
+import { readMetaProperties } from "../storage/manager/meta_properties.ts";
 import { type OpenDirectories, openDirectories } from "./open_directories.ts";
 
 const CLUSTER = "4L6g3nShT-eMCtK--X86sw";

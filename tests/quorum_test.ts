@@ -7,7 +7,7 @@ import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
 import { DescribeQuorum } from "../protocol/messages/55_describe_quorum.ts";
 import { decodeMetadataRecord } from "../protocol/metadata_records/mod.ts";
 import { readRecords } from "../protocol/records/read.ts";
-import { batchesInFile } from "../storage/batches_in_file.ts";
+import { batchesInFile } from "../storage/segment/batches_in_file.ts";
 import { ClusterProcesses } from "./cluster/processes.ts";
 import { TemporaryFolder } from "./support/temporary_folder.ts";
 

@@ -14,7 +14,7 @@ import {
   readManifest,
   type SnapshotManifest,
   type SnapshotTopic,
-} from "../storage/snapshot/manifest.ts";
+} from "../storage/backup/manifest.ts";
 import { NodeProcess } from "./support/node_process.ts";
 import { runProgram } from "./support/program.ts";
 import { readPartition, type ReadRecord } from "./support/records.ts";

@@ -1,9 +1,9 @@
 /** The log of a partition on a real disk: appending, reading from memory and from the file. */
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
-import type { PartitionLog } from "../../storage/log.ts";
-import { TAIL_BYTES_MAX } from "../../storage/log_manager.ts";
-import { OffsetIndex } from "../../storage/offset_index.ts";
-import { TailCache } from "../../storage/tail.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
+import { TAIL_BYTES_MAX } from "../../storage/manager/log_manager.ts";
+import { OffsetIndex } from "../../storage/segment/offset_index.ts";
+import { TailCache } from "../../storage/segment/tail_cache.ts";
 import { appendBatch, openLog } from "../storage/open_log.ts";
 import { makeBatch } from "./records.ts";
 import type { MicroCase, MicroGroup } from "./runner.ts";

@@ -11,8 +11,8 @@ import {
   decompress,
 } from "../../protocol/records/compression/compression.ts";
 import { RecordCursor } from "../../protocol/records/record_cursor.ts";
-import { DEFAULT_LOG_CONFIG } from "../../storage/log_config.ts";
-import { validateAndAssign } from "../../storage/record_validator.ts";
+import { DEFAULT_LOG_CONFIG } from "../../storage/log/log_config.ts";
+import { validateAndAssign } from "../../storage/log/record_validator.ts";
 import type { MicroCase, MicroGroup } from "./runner.ts";
 
 const TIMESTAMP = 1_700_000_000_000;

@@ -2,10 +2,10 @@
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
-import { DEFAULT_LOG_CONFIG } from "../../storage/log_config.ts";
+import { DEFAULT_LOG_CONFIG } from "../../storage/log/log_config.ts";
 import { recoverLog } from "../../storage/recovery/recover_log.ts";
 import type { RecoveryJob } from "../../storage/recovery/recovery.ts";
-import { segmentPaths } from "../../storage/segment.ts";
+import { segmentPaths } from "../../storage/segment/segment.ts";
 import { makeBatch } from "./records.ts";
 import type { MicroCase, MicroGroup } from "./runner.ts";
 

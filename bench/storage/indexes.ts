@@ -1,7 +1,7 @@
 /** Look-ups in the indexes of a segment, beside a binary search in plain numbers. */
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
-import { OffsetIndex } from "../../storage/offset_index.ts";
-import { TimeIndex } from "../../storage/time_index.ts";
+import { OffsetIndex } from "../../storage/segment/offset_index.ts";
+import { TimeIndex } from "../../storage/segment/time_index.ts";
 import type { Measure } from "./measure.ts";
 import { rawSearch } from "./raw.ts";
 

@@ -1,8 +1,8 @@
 /** Appending to a log and reading from it, beside the same bytes written to and read from a file. */
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
-import type { PartitionLog } from "../../storage/log.ts";
-import { TAIL_BYTES_MAX } from "../../storage/log_manager.ts";
-import { TailCache } from "../../storage/tail.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
+import { TAIL_BYTES_MAX } from "../../storage/manager/log_manager.ts";
+import { TailCache } from "../../storage/segment/tail_cache.ts";
 import { makeBatch } from "../micro/records.ts";
 import { type Measure, megabytes } from "./measure.ts";
 import { appendBatch, openLog } from "./open_log.ts";

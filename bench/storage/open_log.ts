@@ -2,12 +2,12 @@
 import { systemClock } from "../../lib/async/clock.ts";
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
-import type { PartitionLog } from "../../storage/log.ts";
-import type { LogEnvironment } from "../../storage/log_environment.ts";
-import { DEFAULT_LOG_CONFIG } from "../../storage/log_config.ts";
-import { loadLog } from "../../storage/log_loader.ts";
-import { OpenFiles } from "../../storage/open_files.ts";
-import type { TailCache } from "../../storage/tail.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
+import type { LogEnvironment } from "../../storage/log/log_environment.ts";
+import { DEFAULT_LOG_CONFIG } from "../../storage/log/log_config.ts";
+import { loadLog } from "../../storage/log/log_loader.ts";
+import { OpenFiles } from "../../storage/segment/open_files.ts";
+import type { TailCache } from "../../storage/segment/tail_cache.ts";
 
 const TOPIC_ID = "AAAAAAAAQACAAAAAAAAAAQ";
 

@@ -15,7 +15,7 @@ import type { ListenerRole } from "../../protocol/schema/schema.ts";
 import type { QuotaManagers } from "../../quota/quota_managers.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";
 import type { Authorizer } from "../../security/authorizer.ts";
-import type { LogManager } from "../../storage/log_manager.ts";
+import type { LogManager } from "../../storage/manager/log_manager.ts";
 import type { AutoTopics } from "../handlers/shared/auto_topic_creation.ts";
 import type { ControllerChannel } from "./controller_channel.ts";
 import type { InternalTopicMonitor } from "../../server/internal_topic_monitor.ts";

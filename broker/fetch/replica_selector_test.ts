@@ -3,7 +3,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { Fetch, FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { valuesIn } from "../../storage/testing/test_log.ts";
-import type { LogSlice } from "../../storage/log_slice.ts";
+import type { LogSlice } from "../../storage/log/log_slice.ts";
 import { requestOf } from "../../cluster/testing/test_cluster.ts";
 import { ReplicaCluster } from "../testing/replication/replica_cluster.ts";
 import { RACK_AWARE_SELECTOR } from "./replica_selector.ts";

@@ -10,7 +10,7 @@ import {
   type TxnOffsetCommitResponse,
 } from "../../protocol/messages/28_txn_offset_commit.ts";
 import { NO_SEQUENCE } from "../../protocol/records/batch.ts";
-import type { VerificationGuard } from "../../storage/transaction_verification.ts";
+import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { originOf } from "./shared/request_origin.ts";
 import {

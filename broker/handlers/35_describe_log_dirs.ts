@@ -8,9 +8,9 @@ import {
   type DescribeLogDirsRequest,
   type DescribeLogDirsResponse,
 } from "../../protocol/messages/35_describe_log_dirs.ts";
-import type { PartitionLog } from "../../storage/log.ts";
-import type { LogDirectory } from "../../storage/log_directory.ts";
-import type { LogManager } from "../../storage/log_manager.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
+import type { LogDirectory } from "../../storage/manager/log_directory.ts";
+import type { LogManager } from "../../storage/manager/log_manager.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 

@@ -1,7 +1,7 @@
 /** API 61, DescribeProducers (KIP-664): the producers that a partition knows. */
 import { NO_LEADER_EPOCH } from "../../cluster/partition.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
-import type { ProducerEntry } from "../../storage/producer_entry.ts";
+import type { ProducerEntry } from "../../storage/producer/producer_entry.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   DescribeProducers,

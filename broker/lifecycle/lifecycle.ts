@@ -19,7 +19,7 @@ import { ControllerRegistration } from "../../protocol/messages/70_controller_re
 import { AssignReplicasToDirs } from "../../protocol/messages/73_assign_replicas_to_dirs.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import type { LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
-import type { LogDirectory } from "../../storage/log_directory.ts";
+import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import type { ControllerChannel } from "../dispatch/controller_channel.ts";
 import { registrationLost } from "../../server/node_failure.ts";
 

@@ -5,7 +5,7 @@
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { ACKS_ALL, type Partition, type PartitionWatcher } from "../../cluster/partition.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
-import type { LogManager } from "../../storage/log_manager.ts";
+import type { LogManager } from "../../storage/manager/log_manager.ts";
 
 /** A write that waits. */
 export interface Write {

@@ -2,7 +2,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/async/clock.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/partition.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
-import type { LogManager } from "../../storage/log_manager.ts";
+import type { LogManager } from "../../storage/manager/log_manager.ts";
 import { acknowledged } from "./acknowledgement.ts";
 
 /** A partition with several replicas, as far as acknowledgements look at it. */

@@ -11,7 +11,7 @@ import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { BatchView, CorruptBatchError, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import { Compression, MAX_COMPRESSION_ID } from "../../protocol/records/compression/compression.ts";
-import { RecordValidationError } from "../../storage/record_validator.ts";
+import { RecordValidationError } from "../../storage/log/record_validator.ts";
 import { boundedTopicName, isInternalTopic } from "../../storage/topic_partition.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { CloseConnectionError } from "../network/connection.ts";

@@ -6,7 +6,7 @@ import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { patchMethod } from "../../lib/testing/patches.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { batchOf, fetchPartitions, NAMED_VERSION, valuesIn } from "../testing/records.ts";
-import { LogSlice } from "../../storage/log_slice.ts";
+import { LogSlice } from "../../storage/log/log_slice.ts";
 import { createTopic, TestBroker } from "../testing/test_broker.ts";
 
 const INDEXES = Array.from({ length: 100 }, (_, index) => index);

@@ -12,7 +12,7 @@ import { TopicConfig } from "../../config/topic/topic_config.ts";
 import { atMost, type Clock } from "../../lib/async/clock.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
-import { RecordValidationError } from "../../storage/record_validator.ts";
+import { RecordValidationError } from "../../storage/log/record_validator.ts";
 import type {
   RefusedRecord,
   SchemaRules,

@@ -9,7 +9,7 @@ import {
 import { codeOf, ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { ProduceRequest } from "../../protocol/messages/00_produce.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
-import type { VerificationGuard } from "../../storage/transaction_verification.ts";
+import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import {
   bumpsEpoch,

@@ -12,7 +12,7 @@ import {
   type BrokerHeartbeatRequest,
 } from "../../protocol/messages/63_broker_heartbeat.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
-import type { LogDirectory } from "../../storage/log_directory.ts";
+import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import { BrokerLifecycle } from "../lifecycle/lifecycle.ts";
 import { LogRecorder } from "./log_recorder.ts";
 

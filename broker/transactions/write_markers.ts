@@ -17,7 +17,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
-import type { LogManager } from "../../storage/log_manager.ts";
+import type { LogManager } from "../../storage/manager/log_manager.ts";
 import { acknowledged } from "../produce/acknowledgement.ts";
 
 export interface MarkerWriterOptions {

@@ -9,7 +9,7 @@ import {
   type MetadataRecord,
 } from "../../protocol/metadata_records/mod.ts";
 import { readRecords } from "../../protocol/records/read.ts";
-import { batchesInFile } from "../../storage/batches_in_file.ts";
+import { batchesInFile } from "../../storage/segment/batches_in_file.ts";
 
 /** Records with credentials, and what names them. */
 const SECRET: readonly MetadataRecord["type"][] = [

@@ -5,8 +5,8 @@ import { systemClock } from "../../lib/async/clock.ts";
 import { lockFile } from "../../lib/fs/file_lock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { MalformedFileError } from "../../storage/files_format.ts";
-import { DirectoryUnusableError, lockDirectory } from "../../storage/log_directory.ts";
+import { MalformedFileError } from "../../storage/text_formats.ts";
+import { DirectoryUnusableError, lockDirectory } from "../../storage/manager/log_directory.ts";
 import { type Command, ExitCode, InputError, onlyArgument } from "../command.ts";
 import { printLine } from "../output.ts";
 

@@ -1,8 +1,8 @@
 /** What a follower does with its log as the answers of its leader say (`ReplicaFetcherThread` in Kafka). */
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView, CorruptBatchError, MAGIC_V2 } from "../../protocol/records/batch.ts";
-import { UNDEFINED_EPOCH_OFFSET } from "../../storage/leader_epochs.ts";
-import type { PartitionLog } from "../../storage/log.ts";
+import { UNDEFINED_EPOCH_OFFSET } from "../../storage/log/leader_epochs.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
 import type { EpochEnd } from "../partition_reading.ts";
 
 /** What a leader has sent of one partition. */

@@ -15,7 +15,7 @@ import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
-import type { LogManager } from "../../storage/log_manager.ts";
+import type { LogManager } from "../../storage/manager/log_manager.ts";
 import type { Partition, PartitionWatcher } from "../partition.ts";
 import { Backoff } from "./backoff.ts";
 import { FollowedPartition } from "./followed_partition.ts";

@@ -8,12 +8,12 @@ import {
 import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { atOnce } from "../../lib/async/pacer.ts";
 import { SeededRandom } from "../../lib/random.ts";
-import { readCleanShutdown, removeCleanShutdown } from "../../storage/files_format.ts";
-import { readMetaProperties } from "../../storage/meta_properties.ts";
-import { writeProducerSnapshot } from "../../storage/producer_snapshot.ts";
-import { createSnapshot, SnapshotError } from "../../storage/snapshot/create.ts";
-import { readManifest } from "../../storage/snapshot/manifest.ts";
-import { verifySnapshot } from "../../storage/snapshot/verify.ts";
+import { readCleanShutdown, removeCleanShutdown } from "../../storage/text_formats.ts";
+import { readMetaProperties } from "../../storage/manager/meta_properties.ts";
+import { writeProducerSnapshot } from "../../storage/producer/producer_snapshot.ts";
+import { createSnapshot, SnapshotError } from "../../storage/backup/create.ts";
+import { readManifest } from "../../storage/backup/manifest.ts";
+import { verifySnapshot } from "../../storage/backup/verify.ts";
 import { CompactedLog } from "../../storage/testing/cleaning.ts";
 import { LogSource, SNAPSHOT_FOLDER, takeSnapshot } from "../../storage/testing/snapshots.ts";
 import { TEST_TOPIC_ID } from "../../storage/testing/test_log.ts";

@@ -1,6 +1,6 @@
 /** What the metadata log says of topics that were restored from a snapshot. */
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import type { SnapshotTopic } from "../../storage/snapshot/manifest.ts";
+import type { SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { partitionRecordVersion } from "../features.ts";
 import { ConfigResourceType, type MetadataImage, NO_LEADER } from "../image/metadata_image.ts";
 

@@ -10,15 +10,15 @@ import {
   readCleanShutdown,
   readOffsetCheckpoint,
   RECOVERY_POINT_CHECKPOINT,
-} from "../../storage/files_format.ts";
-import { readProducerSnapshot } from "../../storage/producer_snapshot.ts";
+} from "../../storage/text_formats.ts";
+import { readProducerSnapshot } from "../../storage/producer/producer_snapshot.ts";
 import {
   type PartitionOffsets,
   SnapshotError,
   type SnapshotSource,
   type SourceTopic,
-} from "../../storage/snapshot/create.ts";
-import { findFiles } from "../../storage/snapshot/found_files.ts";
+} from "../../storage/backup/create.ts";
+import { findFiles } from "../../storage/backup/partition_files.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import {
   ConfigResourceType,

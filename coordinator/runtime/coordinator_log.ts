@@ -2,8 +2,8 @@
 import type { Partition, PartitionWatcher } from "../../cluster/partition.ts";
 import { NO_LEADER_EPOCH } from "../../cluster/partition.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import type { ProducedBy, TransactionContext } from "../../storage/producer_checks.ts";
-import type { VerificationGuard } from "../../storage/transaction_verification.ts";
+import type { ProducedBy, TransactionContext } from "../../storage/producer/producer_checks.ts";
+import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 
 /**
  * Whether enough replicas are in sync was asked before the state changed: what has changed it is appended

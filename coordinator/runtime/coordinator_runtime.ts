@@ -10,8 +10,8 @@ import { KafkaError } from "../../protocol/errors.ts";
 import type { CoordinatorLog } from "./coordinator_log.ts";
 import { PartitionRuntime } from "./partition_runtime.ts";
 import type { RuntimeEnvironment } from "./runtime_environment.ts";
-import type { ProducedBy } from "../../storage/producer_checks.ts";
-import type { VerificationGuard } from "../../storage/transaction_verification.ts";
+import type { ProducedBy } from "../../storage/producer/producer_checks.ts";
+import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 import type {
   CoordinatorResult,
   CoordinatorShard,

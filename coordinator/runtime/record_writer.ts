@@ -5,7 +5,7 @@
 import type { EncodedRecord } from "../../protocol/coordinator_record.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchBuilder, type BatchOptions } from "../../protocol/records/builder.ts";
-import type { TransactionContext } from "../../storage/producer_checks.ts";
+import type { TransactionContext } from "../../storage/producer/producer_checks.ts";
 import { certainRoom, type EncodedTogether, encodeSome, encodeTogether } from "./batch_room.ts";
 import type { CoordinatorLog } from "./coordinator_log.ts";
 import type { RuntimeEnvironment } from "./runtime_environment.ts";

@@ -5,7 +5,7 @@
 import { listOf } from "../../config/parse.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { formatProperties, parseProperties } from "../../lib/text/properties.ts";
-import { readMetaProperties } from "../../storage/meta_properties.ts";
+import { readMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { type NodeConfigs, nodeFolder, portOf } from "./node_configs.ts";
 
 /** What is known of a cluster by its folder. */

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts"
 import { ConfigError } from "../../config/parse.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { SeededRandom } from "../../lib/random.ts";
-import { writeMetaProperties } from "../../storage/meta_properties.ts";
+import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { writeConfigs } from "./cluster_directory.ts";
 import { planCluster } from "./cluster_plan.ts";
 import { type Configs, nodeFolder, portOf } from "./node_configs.ts";

@@ -2,7 +2,7 @@
 import { isActive, NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import { isDiskFailure } from "../../lib/fs/files.ts";
 import { VERSION } from "../../lib/version.ts";
-import type { LogDirectory } from "../../storage/log_directory.ts";
+import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import { countLedPartitions } from "./leader_partitions.ts";
 import type { NodeView } from "./node_view.ts";
 

@@ -19,7 +19,7 @@ import {
 } from "../../protocol/records/compression/compression.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
 import { RecordCursor } from "../../protocol/records/record_cursor.ts";
-import type { AbortedTransaction } from "../transaction_index.ts";
+import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import type { CleanedTransactions } from "./cleaned_transactions.ts";
 import type { OffsetMap } from "./offset_map.ts";
 

@@ -14,9 +14,9 @@ import { type CompressionId, decompress } from "../../protocol/records/compressi
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
 import { RecordCursor } from "../../protocol/records/record_cursor.ts";
 import { BatchCipher } from "../encryption/batch_cipher.ts";
-import { BATCHES_RETAINED } from "../producer_entry.ts";
-import { segmentPaths } from "../segment.ts";
-import { type AbortedTransaction, readTransactionIndex } from "../transaction_index.ts";
+import { BATCHES_RETAINED } from "../producer/producer_entry.ts";
+import { segmentPaths } from "../segment/segment.ts";
+import { type AbortedTransaction, readTransactionIndex } from "../segment/transaction_index.ts";
 import { BatchFilter, type KnownProducer } from "./batch_filter.ts";
 import { CleanedSegment } from "./cleaned_segment.ts";
 import { CleanedTransactions } from "./cleaned_transactions.ts";

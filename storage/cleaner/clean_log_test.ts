@@ -3,7 +3,7 @@ import { JobAbortedError } from "../../lib/async/jobs.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
-import { readTransactionIndex } from "../transaction_index.ts";
+import { readTransactionIndex } from "../segment/transaction_index.ts";
 import { TEST_TIME_MS } from "../testing/batches.ts";
 import { CompactedLog, keyedBatch, markerBatch } from "../testing/cleaning.ts";
 import { bytesOf } from "../testing/test_log.ts";

@@ -2,7 +2,7 @@
  * Which logs can be compacted, how far, and which is the dirtiest (`LogCleanerManager` and
  * `LogToClean` in Kafka).
  */
-import type { LogConfig } from "../log_config.ts";
+import type { LogConfig } from "../log/log_config.ts";
 
 /** What is looked at in a segment that is not written any more. */
 export interface ClosedSegment {

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { DEFAULT_LOG_CONFIG, type LogConfig } from "../log_config.ts";
+import { DEFAULT_LOG_CONFIG, type LogConfig } from "../log/log_config.ts";
 import {
   type CleanableLog,
   cleanableRange,

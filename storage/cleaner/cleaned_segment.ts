@@ -1,10 +1,10 @@
 /** The segment that compaction writes: log, indexes and aborted transactions as `.cleaned` files. */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
-import { OpenFiles } from "../open_files.ts";
-import { CLEANED_SUFFIX, Segment } from "../segment.ts";
-import { TailCache } from "../tail.ts";
-import { type AbortedTransaction, transactionIndexBytes } from "../transaction_index.ts";
+import { OpenFiles } from "../segment/open_files.ts";
+import { CLEANED_SUFFIX, Segment } from "../segment/segment.ts";
+import { TailCache } from "../segment/tail_cache.ts";
+import { type AbortedTransaction, transactionIndexBytes } from "../segment/transaction_index.ts";
 
 /** A position is an int32 in the indexes. */
 const POSITION_MAX = 0x7fffffff;

@@ -5,7 +5,7 @@
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import { readRecords } from "../../protocol/records/read.ts";
-import type { AbortedTransaction } from "../transaction_index.ts";
+import type { AbortedTransaction } from "../segment/transaction_index.ts";
 
 export class CleanedTransactions {
   /** Producers whose transaction had data, and was not aborted as far as the indexes know. */

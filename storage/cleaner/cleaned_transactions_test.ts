@@ -2,7 +2,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { DEFAULT_LEVELS } from "../../protocol/records/compression/compression.ts";
-import type { AbortedTransaction } from "../transaction_index.ts";
+import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import { TEST_TIME_MS } from "../testing/batches.ts";
 import { keyedBatch, markerBatch, offsetMapOf, textsIn } from "../testing/cleaning.ts";
 import { BatchFilter, type FilterRules, type KnownProducer } from "./batch_filter.ts";

@@ -10,13 +10,13 @@ import { isDiskFailure, isOutOfDescriptors } from "../../lib/fs/files.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
-import type { DirectoryCheckpoints } from "../directory_checkpoints.ts";
+import type { DirectoryCheckpoints } from "../manager/directory_checkpoints.ts";
 import type { BatchCipher } from "../encryption/batch_cipher.ts";
 import { type EncryptionKeys, NO_KEYS } from "../encryption/encryption_keys.ts";
-import type { PartitionLog } from "../log.ts";
-import type { LogDirectory } from "../log_directory.ts";
-import type { Segment } from "../segment.ts";
-import { isIncomplete } from "../producer_entry.ts";
+import type { PartitionLog } from "../log/log.ts";
+import type { LogDirectory } from "../manager/log_directory.ts";
+import type { Segment } from "../segment/segment.ts";
+import { isIncomplete } from "../producer/producer_entry.ts";
 import { type CleanableRange, cleanableRange, needsCleaning } from "./cleanable.ts";
 import type { CleanerSettings } from "./cleaner_settings.ts";
 import {

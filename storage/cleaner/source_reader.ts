@@ -8,8 +8,8 @@ import {
   MAGIC_V2,
 } from "../../protocol/records/batch.ts";
 import type { BatchCipher } from "../encryption/batch_cipher.ts";
-import { segmentPaths } from "../segment.ts";
-import { scanBatches } from "../segment_scan.ts";
+import { segmentPaths } from "../segment/segment.ts";
+import { scanBatches } from "../segment/segment_scan.ts";
 import type { SourceSegment } from "./cleaning.ts";
 import type { Throttle } from "./throttle.ts";
 

@@ -1,7 +1,7 @@
 /** What clients get of an encrypted part of a log: its batches as they were sent, in memory. */
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
-import { LogSlice } from "../log_slice.ts";
-import { scanBatches } from "../segment_scan.ts";
+import { LogSlice } from "../log/log_slice.ts";
+import { scanBatches } from "../segment/segment_scan.ts";
 import type { BatchCipher } from "./batch_cipher.ts";
 import { MissingKeyError } from "./missing_key.ts";
 

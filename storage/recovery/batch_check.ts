@@ -8,7 +8,7 @@ import {
   CorruptBatchError,
   MAGIC_V2,
 } from "../../protocol/records/batch.ts";
-import { type BatchBytes, scanBatches } from "../segment_scan.ts";
+import { type BatchBytes, scanBatches } from "../segment/segment_scan.ts";
 
 /**
  * What is wrong with a batch: there is less of it than its header says (`partial`), the header is none

@@ -7,7 +7,7 @@
  */
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { BATCH_HEADER_BYTES, BatchView, MAGIC_V2 } from "../../protocol/records/batch.ts";
-import type { BatchBytes } from "../segment_scan.ts";
+import type { BatchBytes } from "../segment/segment_scan.ts";
 import type { BatchFault } from "./batch_check.ts";
 
 /** Where in a batch the byte of its format stands, and what its checksum covers. */

@@ -3,7 +3,7 @@ import { fc } from "../../lib/testing/fast_check.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { batchOfSize } from "../testing/batches.ts";
-import type { BatchBytes } from "../segment_scan.ts";
+import type { BatchBytes } from "../segment/segment_scan.ts";
 import { type BatchFault, checkBatches } from "./batch_check.ts";
 import { findBatchAfter, findBatchFrom, isTornEnd } from "./find_batch.ts";
 

@@ -7,9 +7,9 @@ import {
   PARTITION_METADATA,
   readLeaderEpochs,
   readPartitionMetadata,
-} from "../files_format.ts";
-import { segmentBaseOffsets, segmentPaths } from "../segment.ts";
-import type { BatchBytes } from "../segment_scan.ts";
+} from "../text_formats.ts";
+import { segmentBaseOffsets, segmentPaths } from "../segment/segment.ts";
+import type { BatchBytes } from "../segment/segment_scan.ts";
 import { checkBatches, type FaultKind } from "./batch_check.ts";
 import { findBatchAfter } from "./find_batch.ts";
 import type { KeptRange } from "./keep_batches.ts";

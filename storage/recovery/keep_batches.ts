@@ -4,10 +4,10 @@
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { CleanedSegment } from "../cleaner/cleaned_segment.ts";
-import { DEFAULT_LOG_CONFIG } from "../log_config.ts";
-import { CLEANED_SUFFIX, segmentPaths, SWAP_SUFFIX } from "../segment.ts";
-import { scanBatches } from "../segment_scan.ts";
-import type { AbortedTransaction } from "../transaction_index.ts";
+import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
+import { CLEANED_SUFFIX, segmentPaths, SWAP_SUFFIX } from "../segment/segment.ts";
+import { scanBatches } from "../segment/segment_scan.ts";
+import type { AbortedTransaction } from "../segment/transaction_index.ts";
 
 /** How much is copied at once, in bytes. */
 export const COPY_BYTES = 1024 * 1024;

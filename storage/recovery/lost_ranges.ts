@@ -5,7 +5,7 @@
  * anywhere behind what was synced. A batch that such a page belongs to is lost; those around it are not.
  */
 import type { BatchView } from "../../protocol/records/batch.ts";
-import type { Segment } from "../segment.ts";
+import type { Segment } from "../segment/segment.ts";
 import {
   type BatchFault,
   checkBatches,

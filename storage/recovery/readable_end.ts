@@ -1,5 +1,5 @@
 /** Finds the last valid batch of a corrupt log, so that other replicas can be compared with it. */
-import type { Segment } from "../segment.ts";
+import type { Segment } from "../segment/segment.ts";
 import { checkBatches } from "./batch_check.ts";
 import type { ReadableEnd } from "./damage.ts";
 import { findBatchAfter } from "./find_batch.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { MalformedFileError } from "../files_format.ts";
+import { MalformedFileError } from "../text_formats.ts";
 import { batchOfSize, producerBatch } from "../testing/batches.ts";
 import {
   assertDamage,

@@ -1,8 +1,8 @@
 /** The producers' state of a log, brought from its newest snapshot to the log's end. */
 import type { Steps } from "../../lib/async/pacer.ts";
-import type { ProducerState } from "../producer_state.ts";
-import type { Segment } from "../segment.ts";
-import { scanBatches } from "../segment_scan.ts";
+import type { ProducerState } from "../producer/producer_state.ts";
+import type { Segment } from "../segment/segment.ts";
+import { scanBatches } from "../segment/segment_scan.ts";
 
 /** Brings the producers' state from its snapshot up to the end of the log. */
 export function replayProducers(

@@ -1,8 +1,8 @@
 /** The indexes of aborted transactions of segments that were scanned, built anew from their batches. */
-import type { ProducerState } from "../producer_state.ts";
-import type { Segment } from "../segment.ts";
-import { scanBatches } from "../segment_scan.ts";
-import type { AbortedTransaction } from "../transaction_index.ts";
+import type { ProducerState } from "../producer/producer_state.ts";
+import type { Segment } from "../segment/segment.ts";
+import { scanBatches } from "../segment/segment_scan.ts";
+import type { AbortedTransaction } from "../segment/transaction_index.ts";
 
 /**
  * Replays the log from where `producers` stands, which is before the first of `scanned`: a transaction

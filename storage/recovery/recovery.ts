@@ -3,7 +3,7 @@
  * one thread to another.
  */
 import type { JobRunner, RunningJob } from "../../lib/async/jobs.ts";
-import type { RecalledBatches } from "../producer_entry.ts";
+import type { RecalledBatches } from "../producer/producer_entry.ts";
 import type { TopicPartition } from "../topic_partition.ts";
 import type { LogDamage, ReadableEnd } from "./damage.ts";
 

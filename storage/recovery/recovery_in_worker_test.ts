@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { JobAbortedError, JobFailedError } from "../../lib/async/jobs.ts";
-import { PartitionLog } from "../log.ts";
-import { tryLoadLog } from "../log_loader.ts";
+import { PartitionLog } from "../log/log.ts";
+import { tryLoadLog } from "../log/log_loader.ts";
 import { batchOfSize } from "../testing/batches.ts";
 import { TEST_DIRECTORY, TEST_TOPIC_ID, TestLog } from "../testing/test_log.ts";
 import type { RecoveryJob } from "./recovery.ts";

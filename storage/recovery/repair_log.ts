@@ -5,14 +5,14 @@
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { type FileHandle, type FileSystem, joinPath } from "../../lib/fs/files.ts";
-import { LEADER_EPOCH_CHECKPOINT, writeLeaderEpochs } from "../files_format.ts";
-import { DEFAULT_LOG_CONFIG } from "../log_config.ts";
-import { OpenFiles } from "../open_files.ts";
-import { offsetFileName, Segment, segmentPaths, SWAP_SUFFIX } from "../segment.ts";
-import { readNextOffset } from "../segment_scan.ts";
-import { completeSwaps, isLeftover } from "../swap_recovery.ts";
-import { TailCache } from "../tail.ts";
-import { readTransactionIndex } from "../transaction_index.ts";
+import { LEADER_EPOCH_CHECKPOINT, writeLeaderEpochs } from "../text_formats.ts";
+import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
+import { OpenFiles } from "../segment/open_files.ts";
+import { offsetFileName, Segment, segmentPaths, SWAP_SUFFIX } from "../segment/segment.ts";
+import { readNextOffset } from "../segment/segment_scan.ts";
+import { completeSwaps, isLeftover } from "../log/swap_recovery.ts";
+import { TailCache } from "../segment/tail_cache.ts";
+import { readTransactionIndex } from "../segment/transaction_index.ts";
 import { REPAIR_MARKER } from "./damage.ts";
 import {
   type DamagedRange,

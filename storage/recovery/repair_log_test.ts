@@ -3,7 +3,7 @@ import { fc } from "../../lib/testing/fast_check.ts";
 import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
-import { isLeftover } from "../swap_recovery.ts";
+import { isLeftover } from "../log/swap_recovery.ts";
 import { batchOfSize, producerBatch, TEST_TIME_MS } from "../testing/batches.ts";
 import { TEST_DIRECTORY, TestLog } from "../testing/test_log.ts";
 import { DamagedLogError } from "./damage.ts";

@@ -1,7 +1,7 @@
 /** A node whose logs are compacted, and what a test does to them. */
 import { inLaterTurn } from "../../lib/async/clock.ts";
-import type { PartitionLog } from "../log.ts";
-import type { LogConfig } from "../log_config.ts";
+import type { PartitionLog } from "../log/log.ts";
+import type { LogConfig } from "../log/log_config.ts";
 import { keyedBatch, textsIn } from "./cleaning.ts";
 import { bytesOf } from "./test_log.ts";
 import { CLEANER_BACKOFF_MS, TestManager } from "./test_manager.ts";

@@ -12,7 +12,7 @@ import type { CleaningJob, CleaningResult } from "../cleaner/cleaning.ts";
 import { KeyHash } from "../cleaner/key_hash.ts";
 import { OffsetMap } from "../cleaner/offset_map.ts";
 import type { BatchCipher } from "../encryption/batch_cipher.ts";
-import type { LogConfig } from "../log_config.ts";
+import type { LogConfig } from "../log/log_config.ts";
 import { TEST_TIME_MS } from "./batches.ts";
 import { TestLog } from "./test_log.ts";
 

@@ -11,8 +11,8 @@ import {
   takeSnapshot,
 } from "./snapshots.ts";
 import { TEST_DIRECTORY } from "./test_log.ts";
-import { readManifest } from "../snapshot/manifest.ts";
-import { verifySnapshot } from "../snapshot/verify.ts";
+import { readManifest } from "../backup/manifest.ts";
+import { verifySnapshot } from "../backup/verify.ts";
 
 /** A log, the broker that serves it, and the disk that both the log and the snapshot are on. */
 export class Living {

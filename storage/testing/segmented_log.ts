@@ -1,7 +1,7 @@
 /** Logs whose files a test changes as a crash, or a bad disk, does. */
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { PartitionLog } from "../log.ts";
-import { type LoadOptions, tryLoadLog } from "../log_loader.ts";
+import { PartitionLog } from "../log/log.ts";
+import { type LoadOptions, tryLoadLog } from "../log/log_loader.ts";
 import { DamagedLogError, type LogDamage } from "../recovery/damage.ts";
 import type { RecoveryJob } from "../recovery/recovery.ts";
 import { batchOfSize, TEST_TIME_MS } from "./batches.ts";

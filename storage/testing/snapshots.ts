@@ -3,16 +3,16 @@ import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { FileSystemError, type MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { readRecords, type Record } from "../../protocol/records/read.ts";
-import { batchesInFile } from "../batches_in_file.ts";
-import type { PartitionLog } from "../log.ts";
+import { batchesInFile } from "../segment/batches_in_file.ts";
+import type { PartitionLog } from "../log/log.ts";
 import {
   type CreatedSnapshot,
   createSnapshot,
   type PartitionOffsets,
   type SnapshotSource,
   type SourceTopic,
-} from "../snapshot/create.ts";
-import type { SnapshotPartition } from "../snapshot/manifest.ts";
+} from "../backup/create.ts";
+import type { SnapshotPartition } from "../backup/manifest.ts";
 import { TEST_TIME_MS } from "./batches.ts";
 import { TEST_TOPIC_ID } from "./test_log.ts";
 

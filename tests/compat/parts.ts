@@ -166,7 +166,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: topicSnapshots,
     lane: "beside",
     seconds: { small: 30, full: 60 },
-    protects: ["storage/snapshot/"],
+    protects: ["storage/backup/"],
   },
   damage: {
     run: damage,

@@ -17,7 +17,7 @@ const PARTS = {
 };
 
 Deno.test("plan: a part is concerned where a file has changed that it protects", () => {
-  assertEquals(concerned(PARTS, ["storage/log.ts", "lib/fs/files.ts"]), ["folders", "crash"]);
+  assertEquals(concerned(PARTS, ["storage/log/log.ts", "lib/fs/files.ts"]), ["folders", "crash"]);
   assertEquals(concerned(PARTS, []), []);
 });
 

@@ -5,7 +5,7 @@ import {
   readCleanShutdown,
   readOffsetCheckpoint,
   RECOVERY_POINT_CHECKPOINT,
-} from "../../../storage/files_format.ts";
+} from "../../../storage/text_formats.ts";
 import type { World } from "../simulation/world.ts";
 import { isSameBytes } from "./invariants.ts";
 

@@ -13,8 +13,8 @@ import { TransactionShard } from "../../../coordinator/transaction/transaction_s
 import { BrokerLifecycle } from "../../lifecycle/lifecycle.ts";
 import { type Patch, patchMethod, replace } from "../../../lib/testing/patches.ts";
 import { RaftNode } from "../../../raft/raft_node.ts";
-import { PartitionLog } from "../../../storage/log.ts";
-import { LogManager } from "../../../storage/log_manager.ts";
+import { PartitionLog } from "../../../storage/log/log.ts";
+import { LogManager } from "../../../storage/manager/log_manager.ts";
 import { asOwner } from "../simulation/transaction_faults.ts";
 import type { ScenarioName } from "./simulation.ts";
 import type { Trouble } from "./troubles.ts";

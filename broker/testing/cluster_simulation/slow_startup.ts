@@ -4,7 +4,7 @@
  */
 import { type Clock, pause } from "../../../lib/async/clock.ts";
 import { patchMethod } from "../../../lib/testing/patches.ts";
-import { LogManager } from "../../../storage/log_manager.ts";
+import { LogManager } from "../../../storage/manager/log_manager.ts";
 
 /** The time spent on other logs before and after the simulated ones, in milliseconds. */
 export interface LoadingDelay {

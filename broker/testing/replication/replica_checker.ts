@@ -4,7 +4,7 @@
  */
 import { batchesOf } from "../../../protocol/records/read.ts";
 import type { Partition } from "../../../cluster/partition.ts";
-import type { PartitionLog } from "../../../storage/log.ts";
+import type { PartitionLog } from "../../../storage/log/log.ts";
 import { bytesOf } from "../../../storage/testing/test_log.ts";
 import type { ReplicaCluster } from "./replica_cluster.ts";
 

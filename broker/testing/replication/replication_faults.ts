@@ -9,8 +9,8 @@ import { ReplicaFetcher } from "../../../cluster/replication/replica_fetcher.ts"
 import { Replication } from "../../../cluster/replication/replication.ts";
 import { forgetsWhoLives } from "../../../cluster/testing/controller_faults.ts";
 import { type Patch, patchAccessor, patchMethod } from "../../../lib/testing/patches.ts";
-import { LeaderEpochs } from "../../../storage/leader_epochs.ts";
-import { ProducerState } from "../../../storage/producer_state.ts";
+import { LeaderEpochs } from "../../../storage/log/leader_epochs.ts";
+import { ProducerState } from "../../../storage/producer/producer_state.ts";
 
 /** What some faults need to see and change of the inside. */
 interface InnerPartition {

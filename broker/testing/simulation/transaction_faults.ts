@@ -15,8 +15,8 @@ import {
   type TransactionShardOptions,
 } from "../../../coordinator/transaction/transaction_shard.ts";
 import { type Patch, patchMethod, replace } from "../../../lib/testing/patches.ts";
-import { ProducerState } from "../../../storage/producer_state.ts";
-import { TransactionIndex } from "../../../storage/transaction_index.ts";
+import { ProducerState } from "../../../storage/producer/producer_state.ts";
+import { TransactionIndex } from "../../../storage/segment/transaction_index.ts";
 
 /** What faults need to see and do within a shard. */
 interface Shard {

@@ -4,7 +4,7 @@ import type { Steps } from "../../../lib/async/pacer.ts";
 import { processUse } from "../../../lib/os/process_usage.ts";
 import { VERSION } from "../../../lib/version.ts";
 import { type Family, labels, rows, single } from "../../../metrics/family.ts";
-import type { LogDirectory } from "../../../storage/log_directory.ts";
+import type { LogDirectory } from "../../../storage/manager/log_directory.ts";
 import type { NodeView } from "../node_view.ts";
 import { histogram } from "./durations.ts";
 

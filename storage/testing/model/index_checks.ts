@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { getInt64 } from "../../../protocol/records/batch.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
-import type { Segment } from "../../segment.ts";
+import type { Segment } from "../../segment/segment.ts";
 import type { CheckedLog } from "./log_checks.ts";
 
 /** A batch by its place in the file. */

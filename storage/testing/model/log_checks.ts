@@ -1,7 +1,7 @@
 /** What always holds of a log: its records beside those of the model, and its state beside itself. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { batchesOf, readRecords, type Record } from "../../../protocol/records/read.ts";
-import type { PartitionLog } from "../../log.ts";
+import type { PartitionLog } from "../../log/log.ts";
 import { TEST_CIPHER } from "../test_cipher.ts";
 import { bytesOf } from "../test_log.ts";
 import { checkSegmentFiles } from "./index_checks.ts";

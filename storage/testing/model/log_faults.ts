@@ -2,15 +2,15 @@
 import type { FileHandle } from "../../../lib/fs/files.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { patchAccessor, patchMethod, replace } from "../../../lib/testing/patches.ts";
-import { DeviceProgress, type SyncScope } from "../../device_progress.ts";
-import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../../files_format.ts";
-import { LeaderEpochs } from "../../leader_epochs.ts";
-import { PartitionLog } from "../../log.ts";
-import { LogDirectory } from "../../log_directory.ts";
-import { LogSegments } from "../../log_segments.ts";
-import { OffsetIndex } from "../../offset_index.ts";
-import { ProducerState } from "../../producer_state.ts";
-import { TimeIndex } from "../../time_index.ts";
+import { DeviceProgress, type SyncScope } from "../../log/sync_progress.ts";
+import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../../text_formats.ts";
+import { LeaderEpochs } from "../../log/leader_epochs.ts";
+import { PartitionLog } from "../../log/log.ts";
+import { LogDirectory } from "../../manager/log_directory.ts";
+import { LogSegments } from "../../segment/log_segments.ts";
+import { OffsetIndex } from "../../segment/offset_index.ts";
+import { ProducerState } from "../../producer/producer_state.ts";
+import { TimeIndex } from "../../segment/time_index.ts";
 import type { Fault } from "./modelled_node.ts";
 
 /** Changes what a method does, by what it did. */

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { batchesOf, readRecords, type Record } from "../../../protocol/records/read.ts";
-import type { PartitionLog } from "../../log.ts";
+import type { PartitionLog } from "../../log/log.ts";
 import { TEST_CIPHER } from "../test_cipher.ts";
 import { bytesOf } from "../test_log.ts";
 

@@ -3,9 +3,9 @@ import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.
 import type { ManualClock } from "../../../lib/async/clock.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import type { PartitionLog } from "../../log.ts";
-import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../log_config.ts";
-import type { LogManager } from "../../log_manager.ts";
+import type { PartitionLog } from "../../log/log.ts";
+import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../log/log_config.ts";
+import type { LogManager } from "../../manager/log_manager.ts";
 import { TEST_TOPIC_ID } from "../test_log.ts";
 import { checkLog } from "./log_checks.ts";
 import { type LogView, retainedFrom, viewLog } from "./log_view.ts";

@@ -1,6 +1,6 @@
 /** What a log knows of its producers: what the batches say that they wrote. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import type { ProducerEntry } from "../../producer_entry.ts";
+import type { ProducerEntry } from "../../producer/producer_entry.ts";
 import type { CheckedLog } from "./log_checks.ts";
 import { type ModelBatch, PRODUCER_EXPIRATION_MS } from "./model_log.ts";
 

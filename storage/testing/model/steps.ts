@@ -1,7 +1,7 @@
 /** What is done to a node and its logs at random, and how often each thing. */
 import { fc } from "../../../lib/testing/fast_check.ts";
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
-import type { LogConfig } from "../../log_config.ts";
+import type { LogConfig } from "../../log/log_config.ts";
 import { DELETE_RETENTION_MS, PRODUCER_EXPIRATION_MS } from "./model_log.ts";
 
 /** How much of a choice is asked for, as a fraction of what there is when it is made. */

@@ -1,8 +1,8 @@
 /** What holds of a stopped node's folders whoever wrote them. */
 import { METADATA_LOG_NAME, metadataImageIn } from "./metadata_image_in.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
-import { readPartitionMetadata } from "../../../storage/files_format.ts";
-import { readMetaProperties } from "../../../storage/meta_properties.ts";
+import { readPartitionMetadata } from "../../../storage/text_formats.ts";
+import { readMetaProperties } from "../../../storage/manager/meta_properties.ts";
 import { requireSame, requireTrue } from "../report.ts";
 
 /** What Kafka has in `log.dirs`: by the end of `KafkaRaftServer`'s and `LogManager`'s constants. */

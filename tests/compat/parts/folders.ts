@@ -6,7 +6,7 @@
 import { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, listOffset } from "../../../client/reader.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
-import { LOG_SUFFIX, offsetFileName } from "../../../storage/segment.ts";
+import { LOG_SUFFIX, offsetFileName } from "../../../storage/segment/segment.ts";
 import { eventually } from "../eventually.ts";
 import { showKafkaOnly, writeKafkaOnly } from "../folders/kafka_only.ts";
 import { KINDS_CONFIG, writeKinds } from "../folders/kinds.ts";

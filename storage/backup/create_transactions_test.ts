@@ -1,0 +1,72 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { keyedBatch, markerBatch } from "../testing/cleaning.ts";
+import { SNAPSHOT_FOLDER } from "../testing/snapshots.ts";
+import { TEST_DIRECTORY } from "../testing/test_log.ts";
+import { transactionIndexBytes } from "../segment/transaction_index.ts";
+import {
+  INDEX_NAME,
+  linkedAndCopied,
+  Living,
+  logName,
+  TRANSACTIONAL,
+} from "../testing/living_log.ts";
+
+linkedAndCopied("the cut is where a transaction is open, segments back", async (prepare) => {
+  const living = new Living();
+  const { compacted } = living;
+  compacted.segment("a=1");
+  compacted.append(keyedBatch(["b=1"], { ...TRANSACTIONAL, producerId: 1, ...compacted.now }));
+  compacted.segment("c=1").segment("d=1");
+  prepare(living);
+  const { texts, names, partition } = await living.take();
+  assertEquals(texts, ["0 a=1"]);
+  assertEquals(names, [logName(0)]);
+  assertEquals(partition.endOffset, 1);
+});
+
+linkedAndCopied("a transaction that is aborted at the last moment is known so", async (prepare) => {
+  const living = new Living();
+  const { compacted, log } = living;
+  compacted.segment("a=1");
+  compacted.append(keyedBatch(["b=1"], { ...TRANSACTIONAL, producerId: 1, ...compacted.now }));
+  const aborted = { producerId: 1, firstOffset: 1, lastOffset: 2, lastStableOffset: 3 };
+  living.source.beforeEnd = () => {
+    compacted.append(markerBatch("abort", 1, log.logEndOffset));
+    living.files.put(`${TEST_DIRECTORY}/${INDEX_NAME}`, transactionIndexBytes([aborted]));
+  };
+  prepare(living);
+  const { names, partition } = await living.take();
+  assertEquals(names, [logName(0), INDEX_NAME]);
+  assertEquals(partition.endOffset, 3);
+});
+
+linkedAndCopied("aborted transactions count up to the cut", async (prepare) => {
+  const living = new Living();
+  const { compacted, log } = living;
+  compacted.segment("a=1");
+  const open = (producerId: number, text: string) =>
+    compacted.append(keyedBatch([text], { ...TRANSACTIONAL, producerId, ...compacted.now }));
+  open(1, "b=1");
+  compacted.append(markerBatch("abort", 1, log.logEndOffset));
+  open(2, "c=1");
+  open(3, "d=1");
+  compacted.append(markerBatch("abort", 3, log.logEndOffset));
+  const [first, second] = [
+    { producerId: 1, firstOffset: 1, lastOffset: 2, lastStableOffset: 3 },
+    { producerId: 3, firstOffset: 4, lastOffset: 5, lastStableOffset: 3 },
+  ];
+  living.files.put(`${TEST_DIRECTORY}/${INDEX_NAME}`, transactionIndexBytes([first, second]));
+  prepare(living);
+  const { texts, partition, names } = await living.take();
+  assertEquals(texts, ["0 a=1", "1 b=1"]);
+  assertEquals([partition.endOffset, partition.records], [3, 2]);
+  assertEquals(names, [logName(0), INDEX_NAME]);
+  assertEquals(
+    living.files.readFile(`${SNAPSHOT_FOLDER}/topic-0/${INDEX_NAME}`),
+    transactionIndexBytes([first]),
+  );
+  assertEquals(
+    living.files.readFile(`${TEST_DIRECTORY}/${INDEX_NAME}`),
+    transactionIndexBytes([first, second]),
+  );
+});

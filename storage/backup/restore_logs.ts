@@ -1,0 +1,169 @@
+/**
+ * Making logs of a snapshot's partitions in a new data folder: their segments, an empty one behind
+ * them that begins at the cut, and what the storage engine makes of these: indexes, leader epochs,
+ * the state of producers, checkpoints.
+ *
+ * Segments are shared with the snapshot where the file system can: nobody writes to a segment again
+ * that another one follows. The last one with records is copied all the same, since a log that is to
+ * agree with another may be cut at its end.
+ */
+import type { Clock } from "../../lib/async/clock.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import type { Random } from "../../lib/random.ts";
+import {
+  CLEANER_CHECKPOINT,
+  HIGH_WATERMARK_CHECKPOINT,
+  LOG_START_CHECKPOINT,
+  RECOVERY_POINT_CHECKPOINT,
+  writeOffsetCheckpoint,
+} from "../text_formats.ts";
+import type { LogConfig } from "../log/log_config.ts";
+import { loadLog } from "../log/log_loader.ts";
+import { OpenFiles } from "../segment/open_files.ts";
+import { LOG_SUFFIX, offsetFileName } from "../segment/segment.ts";
+import { TailCache } from "../segment/tail_cache.ts";
+import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
+import { copyBytes, syncFile, tryLink } from "./copy_file.ts";
+import type { SnapshotFile, SnapshotPartition, SnapshotTopic } from "./manifest.ts";
+
+/** How many segments are open at one time; a log reads one after the other. */
+const OPEN_FILES_MAX = 8;
+/** Nothing is appended, so that hardly anything is kept in memory, in bytes. */
+const TAIL_BYTES_MAX = 64 * 1024;
+
+export interface RestoreLogsOptions {
+  readonly files: FileSystem;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly snapshotFolder: string;
+  /** Where the partitions' folders and the checkpoints go. */
+  readonly dataFolder: string;
+  /** Those of a snapshot that was verified. */
+  readonly topics: readonly SnapshotTopic[];
+  readonly configOf: (topic: SnapshotTopic) => LogConfig;
+  /** Told what is done next, in words. */
+  readonly onStep: (step: string) => void;
+}
+
+/** How much is shared with the snapshot and how much was copied, in bytes. */
+export interface RestoredBytes {
+  readonly linkedBytes: number;
+  readonly copiedBytes: number;
+}
+
+/** Makes the logs and their checkpoints; all of it is on the device afterwards. */
+export async function restoreLogs(options: RestoreLogsOptions): Promise<RestoredBytes> {
+  const { files, dataFolder, topics } = options;
+  let linkedBytes = 0;
+  let copiedBytes = 0;
+  for (const topic of topics) {
+    for (const partition of topic.partitions) {
+      const restored = await new LogRestoration(options, topic, partition).run();
+      linkedBytes += restored.linkedBytes;
+      copiedBytes += restored.copiedBytes;
+    }
+  }
+  const all = topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ partition, startOffset, endOffset, files }) => ({
+      partition: { topic: name, partition },
+      startOffset,
+      endOffset,
+      firstBase: files.length === 0 ? startOffset : Number(files[0].name.slice(0, 20)),
+    }))
+  );
+  const write = (
+    name: string,
+    offsets: Iterable<{ partition: TopicPartition; offset: number }>,
+  ) => writeOffsetCheckpoint(files, joinPath(dataFolder, name), offsets);
+  const ends = all.map(({ partition, endOffset }) => ({ partition, offset: endOffset }));
+  write(RECOVERY_POINT_CHECKPOINT, ends);
+  write(HIGH_WATERMARK_CHECKPOINT, ends);
+  write(
+    LOG_START_CHECKPOINT,
+    all.filter(({ startOffset, firstBase }) => startOffset > firstBase)
+      .map(({ partition, startOffset }) => ({ partition, offset: startOffset })),
+  );
+  write(CLEANER_CHECKPOINT, []);
+  return { linkedBytes, copiedBytes };
+}
+
+class LogRestoration {
+  private readonly name: string;
+  private readonly folder: string;
+  private linkedBytes = 0;
+  private copiedBytes = 0;
+
+  constructor(
+    private readonly options: RestoreLogsOptions,
+    private readonly topic: SnapshotTopic,
+    private readonly partition: SnapshotPartition,
+  ) {
+    this.name = partitionDirectoryName({ topic: topic.name, partition: partition.partition });
+    this.folder = joinPath(options.dataFolder, this.name);
+  }
+
+  async run(): Promise<RestoredBytes> {
+    const { files, onStep } = this.options;
+    onStep(`restoring ${this.name}`);
+    files.makeDirectory(this.folder);
+    const logs = this.partition.files.filter(({ name }) => name.endsWith(LOG_SUFFIX));
+    for (const file of this.partition.files) {
+      this.place(file, logs.includes(file) && file !== logs.at(-1));
+    }
+    const active = offsetFileName(this.partition.endOffset, LOG_SUFFIX);
+    files.openWrite(joinPath(this.folder, active)).close();
+    await this.complete();
+    for (const { name } of files.list(this.folder)) syncFile(files, joinPath(this.folder, name));
+    const { linkedBytes, copiedBytes } = this;
+    return { linkedBytes, copiedBytes };
+  }
+
+  private place({ name, length }: SnapshotFile, mayBeShared: boolean): void {
+    const { files, snapshotFolder } = this.options;
+    const from = joinPath(joinPath(snapshotFolder, this.name), name);
+    const to = joinPath(this.folder, name);
+    if (mayBeShared && tryLink(files, from, to)) {
+      this.linkedBytes += length;
+      return;
+    }
+    copyBytes(files, from, to, 0, length);
+    // Retention goes by it where records have no time.
+    files.setModified(to, files.status(from)!.modifiedMs);
+    this.copiedBytes += length;
+  }
+
+  /** Opens the log, which makes everything else that belongs to it, and closes it in order. */
+  private async complete(): Promise<void> {
+    const { files, clock, random, configOf } = this.options;
+    const { partition, startOffset, endOffset } = this.partition;
+    const failures: unknown[] = [];
+    const log = loadLog({
+      files,
+      clock,
+      random,
+      openFiles: new OpenFiles(files, OPEN_FILES_MAX),
+      tail: new TailCache(TAIL_BYTES_MAX),
+      onDirty() {},
+      onFailure: (_, error) => failures.push(error),
+    }, {
+      partition: { topic: this.topic.name, partition },
+      directory: this.folder,
+      topicId: this.topic.id,
+      config: configOf(this.topic),
+      // All its records were verified; it has no indexes, which are built anew all the same.
+      clean: true,
+      logStartOffset: startOffset,
+      recoveryPoint: endOffset,
+      highWatermark: endOffset,
+      report() {},
+    });
+    await log.close();
+    if (failures.length > 0) throw failures[0];
+    const { logStartOffset, logEndOffset } = log;
+    if (logStartOffset === startOffset && logEndOffset === endOffset) return;
+    throw new Error(
+      `${this.name} has offsets ${logStartOffset} to ${logEndOffset} instead of ${startOffset} ` +
+        `to ${endOffset}`,
+    );
+  }
+}

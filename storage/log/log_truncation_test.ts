@@ -1,0 +1,313 @@
+/** Cutting a log at its end, as followers do. */
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { NO_TIMESTAMP } from "../../protocol/records/batch.ts";
+import { FileSystemError } from "../../lib/testing/memory_files.ts";
+import { producerBatch, TEST_TIME_MS, textBatch } from "../testing/batches.ts";
+import { keyedBatch } from "../testing/cleaning.ts";
+import { settle } from "../testing/settle.ts";
+import { TestLog } from "../testing/test_log.ts";
+import { TestManager } from "../testing/test_manager.ts";
+import { readTransactionIndex, transactionIndexBytes } from "../segment/transaction_index.ts";
+
+/** Each batch of two records begins a segment. */
+const SMALL = { segmentBytes: 100, indexIntervalBytes: 0 };
+
+/** A log of so many batches of two records; `value n` is at offset n. */
+function logOf(batches: number, config = {}): TestLog {
+  const test = new TestLog(config);
+  for (let i = 0; i < batches; i++) test.append(`value ${2 * i}`, `value ${2 * i + 1}`);
+  test.log.raiseHighWatermark(Infinity);
+  return test;
+}
+
+const valuesTo = (end: number) => Array.from({ length: end }, (_, i) => `value ${i}`);
+
+Deno.test("truncation: the log ends where it is cut, and goes on there", async () => {
+  for (const config of [{}, SMALL]) {
+    const test = logOf(5, config);
+    assertEquals(await test.log.truncateTo(6), true);
+    assertEquals([test.log.logEndOffset, test.log.highWatermark], [6, 6]);
+    assertEquals(test.values(), valuesTo(6));
+    test.append("other");
+    assertEquals(test.values(), [...valuesTo(6), "other"]);
+    await test.reopen();
+    assertEquals(test.values(), [...valuesTo(6), "other"]);
+  }
+});
+
+Deno.test("truncation: a batch that holds the offset goes as a whole", async () => {
+  const test = logOf(3);
+  await test.log.truncateTo(3);
+  assertEquals([test.log.logEndOffset, test.values()], [3, valuesTo(2)]);
+  assertEquals(test.append("next").firstOffset, 3);
+});
+
+Deno.test("truncation: segments go from the last one back, so that a kill leaves no gap", async () => {
+  const test = logOf(4, SMALL);
+  const renamed: string[] = [];
+  test.files.failure = (operation, path) => {
+    if (operation === "rename" && path.endsWith(".log")) renamed.push(path.slice(-6));
+    return null;
+  };
+  await test.log.truncateTo(2);
+  assertEquals(renamed, ["06.log", "04.log"]);
+  assertEquals([test.log.activeSegmentOffset, test.values()], [2, valuesTo(2)]);
+});
+
+Deno.test("truncation: at the end or beyond it nothing is cut", async () => {
+  const test = logOf(2);
+  assertEquals(await test.log.truncateTo(4), false);
+  assertEquals(await test.log.truncateTo(9), false);
+  assertEquals([test.log.logEndOffset, test.values()], [4, valuesTo(4)]);
+  await assertRejects(() => test.log.truncateTo(-1), RangeError);
+});
+
+Deno.test("truncation: before the log's start the log begins where it is cut", async () => {
+  const test = logOf(5, SMALL);
+  test.log.raiseLogStart(5);
+  assertEquals(test.log.firstSegmentOffset, 4);
+  await test.log.truncateTo(4);
+  assertEquals([test.log.logStartOffset, test.log.logEndOffset, test.log.highWatermark], [4, 4, 4]);
+});
+
+Deno.test("truncation: before the first segment the log begins anew", async () => {
+  const test = logOf(5, SMALL);
+  test.log.raiseLogStart(6);
+  await test.log.truncateTo(1);
+  assertEquals([test.log.logStartOffset, test.log.logEndOffset], [1, 1]);
+  assertEquals(test.append("next").firstOffset, 1);
+  assertEquals((await test.reopen()).logStartOffset, 1);
+  assertEquals(test.values(), ["next"]);
+});
+
+Deno.test("truncation: all can be given up for another start", async () => {
+  for (const start of [0, 3, 10, 1000]) {
+    const test = logOf(5, SMALL);
+    await test.log.truncateFullyAndStartAt(start);
+    const { logStartOffset, logEndOffset, highWatermark } = test.log;
+    assertEquals([logStartOffset, logEndOffset, highWatermark], [start, start, start]);
+    assertEquals([test.values(), test.log.leaderEpochs.all], [[], []]);
+    test.append("next");
+    assertEquals(await test.reopen().then(() => test.values()), ["next"]);
+  }
+});
+
+Deno.test("truncation: epochs that begin at the new end or later are gone", async () => {
+  const test = new TestLog();
+  for (const epoch of [0, 3, 3, 7]) test.appendBatch(producerBatch(1, epoch, 0).bytes, epoch);
+  await test.log.truncateTo(2);
+  assertEquals(test.log.leaderEpochs.all.map(({ epoch }) => epoch), [0, 3]);
+  test.log.leaderEpochs.assign(9, 2);
+  await test.log.truncateTo(2);
+  assertEquals(test.log.leaderEpochs.latestEpoch, 3, "one that began to lead and wrote nothing");
+  assertEquals(test.crash().leaderEpochs.all.map(({ epoch }) => epoch), [0, 3]);
+});
+
+Deno.test("truncation: producers are known as they were at the new end", async () => {
+  const test = new TestLog(SMALL);
+  const append = (sequence: number) => test.appendBatch(producerBatch(1, 0, sequence).bytes);
+  for (let sequence = 0; sequence < 4; sequence++) append(sequence);
+  await test.log.truncateTo(2);
+  assertEquals(append(1).duplicate, true);
+  const { duplicate, firstOffset } = append(2);
+  assertEquals([duplicate, firstOffset], [false, 2]);
+});
+
+Deno.test("truncation: the largest timestamp is one of what is left", async () => {
+  const test = new TestLog({ indexIntervalBytes: 10_000 });
+  for (const later of [5, 20, 10, 30, 25]) test.appendAt(TEST_TIME_MS + later, "value");
+  await test.reopen();
+  await test.log.truncateTo(3);
+  assertEquals(test.log.findMaxTimestamp()?.offset, 1);
+  assertEquals(test.log.findByTimestamp(TEST_TIME_MS + 15)?.offset, 1);
+  await test.log.truncateTo(0);
+  assertEquals(test.log.findMaxTimestamp()?.timestamp ?? NO_TIMESTAMP, NO_TIMESTAMP);
+});
+
+Deno.test("truncation: aborted transactions whose marker is cut are forgotten", async () => {
+  const test = logOf(4);
+  const path = test.path("00000000000000000000.txnindex");
+  const aborted = [2, 5].map((lastOffset) => ({
+    producerId: 1,
+    firstOffset: 0,
+    lastOffset,
+    lastStableOffset: 0,
+  }));
+  test.files.put(path, transactionIndexBytes(aborted));
+  await test.log.truncateTo(4);
+  assertEquals(readTransactionIndex(test.files, path), aborted.slice(0, 1));
+});
+
+Deno.test("truncation: a power loss brings nothing back", async () => {
+  const test = logOf(4);
+  await test.log.sync();
+  await test.log.truncateTo(4);
+  test.append("other");
+  test.files.crash();
+  test.crash();
+  assertEquals(test.values(), valuesTo(4));
+});
+
+Deno.test("truncation: recovery begins with the segment that was cut", async () => {
+  const test = logOf(4, SMALL);
+  await test.log.sync();
+  assertEquals(test.log.recoveryPoint, 6);
+  await test.log.truncateTo(4);
+  assertEquals(test.log.recoveryPoint, 4);
+});
+
+Deno.test("truncation: a sync from before does not count for what comes after", async () => {
+  const test = logOf(4);
+  const device = Promise.withResolvers<void>();
+  test.files.slowness = device.promise;
+  const synced = test.log.sync();
+  await settle();
+  const cut = test.log.truncateTo(4);
+  test.append("other");
+  device.resolve();
+  test.files.slowness = null;
+  assertEquals(await synced, 0);
+  await cut;
+  assertEquals(await test.log.sync(), 5);
+});
+
+Deno.test("truncation: nothing that was cut is said to be safe afterwards", async () => {
+  const node = new TestManager();
+  const log = node.open("t", 0, { flushMessages: 1 });
+  const flushed: number[] = [];
+  node.manager.onFlushed((_, endOffset) => void flushed.push(endOffset));
+  node.append(log, "a");
+  await log.sync();
+  node.append(log, "b", "c");
+  await node.manager.truncateTo(log, 1);
+  await log.sync();
+  assertEquals(flushed, [1, 1]);
+});
+
+Deno.test("truncation: no checkpoint of the node knows what was cut", async () => {
+  const node = new TestManager();
+  const log = node.open("t", 0, { ...SMALL, segmentBytes: 160, compact: true, delete: false });
+  node.manager.start();
+  const directory = node.manager.directories[0];
+  for (let i = 0; i < 4; i++) {
+    log.appendAsLeader(keyedBatch(["a=1"]).bytes, 0, "client");
+    node.endTurn();
+  }
+  await log.sync();
+  log.raiseHighWatermark(4);
+  log.raiseLogStart(3);
+  directory.noteCleaned(log, 3);
+  await node.manager.io.checkpointsOf(directory).writeAll();
+  assertEquals(await node.manager.truncateTo(log, 2), true);
+  assertEquals(directory.cleanedOffset(log), 2);
+  const { state } = node.crashed().manager.directories[0];
+  assertEquals(state.cleanedOffsets.get("t-0")?.offset, 2);
+  assertEquals(state.highWatermarks.get("t-0")?.offset, 2);
+  assertEquals(state.recoveryPoints.get("t-0")?.offset, 2);
+  assertEquals(state.logStartOffsets.get("t-0"), undefined);
+  assert(!log.isOffline);
+});
+
+Deno.test("truncation: producers are known as they were without a look at the log", async () => {
+  const test = new TestLog();
+  const append = (producerId: number, sequence: number, transactional = false) =>
+    test.appendBatch(producerBatch(producerId, 0, sequence, { transactional }).bytes);
+  for (let sequence = 0; sequence < 3; sequence++) append(1, sequence);
+  append(2, 0, true);
+  test.log.producerState.keepJournal();
+  for (let sequence = 3; sequence < 8; sequence++) append(1, sequence);
+  test.endTransaction(2, 0, true);
+  append(3, 0);
+  const { producerState } = test.log;
+  test.files.failure = (operation, path) =>
+    operation === "read" ? new Error(`${path} is read`) : null;
+  await test.log.truncateTo(4);
+  test.files.failure = () => null;
+  const known = [...producerState.entries].map(([id, { batches }]) => [id, batches.length]);
+  assertEquals([known, producerState.firstOpenOffset], [[[1, 3], [2, 1]], 3]);
+  assertEquals(append(1, 0).duplicate, true);
+  assertEquals(append(1, 3).firstOffset, 4);
+  test.log.raiseHighWatermark(5);
+  await test.log.truncateTo(2);
+  assertEquals(producerState.entries.get(1)?.batches.length, 2, "found in the log again");
+});
+
+Deno.test("truncation: many segments go in many turns, and nothing is missing in between", async () => {
+  const test = logOf(200, SMALL);
+  let nowMs = 0;
+  // Each look at the clock takes a while.
+  test.clock.monotonic = () => nowMs += 3;
+  const cut = test.log.truncateTo(4);
+  for (let turns = 0, end = test.log.logEndOffset; end > 4; turns++) {
+    assert(turns < 10 && end > 4 || turns > 1, "it was done in one turn");
+    assertEquals(test.values().length, end);
+    test.clock.advance(0);
+    await settle();
+    end = test.log.logEndOffset;
+  }
+  assertEquals(await cut, true);
+  assertEquals(test.values(), valuesTo(4));
+});
+
+Deno.test("truncation: what is left of it can be done at once", async () => {
+  const test = logOf(200, SMALL);
+  let nowMs = 0;
+  test.clock.monotonic = () => nowMs += 3;
+  const cut = test.log.truncateTo(4);
+  assert(test.log.logEndOffset > 4);
+  test.log.finishTruncation();
+  assertEquals([test.log.logEndOffset, test.append("next").firstOffset], [4, 4]);
+  test.clock.advance(0);
+  await cut;
+  assertEquals(test.values(), [...valuesTo(4), "next"]);
+});
+
+for (const fully of [false, true]) {
+  Deno.test(`truncation: without descriptors a log is cut ${fully ? "fully " : ""}once there are some`, async () => {
+    for (let opened = 0; opened < 8; opened++) {
+      const test = logOf(5, SMALL);
+      let left = opened;
+      test.files.failure = (operation, path) =>
+        operation === "open" && left-- <= 0 ? new FileSystemError("EMFILE", path) : null;
+      const { log } = test;
+      const cut = fully ? log.truncateFullyAndStartAt(20) : log.truncateTo(3);
+      await settle();
+      test.files.failure = () => null;
+      test.clock.advance(100);
+      await settle();
+      test.clock.advance(100);
+      await cut;
+      assertEquals([log.logEndOffset, log.isOffline], [fully ? 20 : 3, false]);
+      const kept = fully ? [] : valuesTo(2);
+      assertEquals(test.append("next").firstOffset, fully ? 20 : 3);
+      assertEquals(test.values(), [...kept, "next"]);
+      await test.reopen();
+      assertEquals(test.values(), [...kept, "next"]);
+    }
+  });
+}
+
+Deno.test("truncation: where nobody waits for the device, no epoch takes over what comes back", async () => {
+  const test = logOf(4);
+  await test.log.sync();
+  const device = Promise.withResolvers<void>();
+  test.files.slowness = device.promise;
+  await test.log.truncateTo(4, false);
+  test.log.appendAsLeader(textBatch(["other"]), 7, "client");
+  test.log.flush();
+  const persisted = test.log.leaderEpochs.persistInBackground();
+  await settle();
+  const lost = test.files.copy();
+  lost.crash();
+  const found = new TestLog({}, { clean: false }, lost);
+  assertEquals(found.values(), valuesTo(8));
+  assertEquals(found.log.leaderEpochs.all, [{ epoch: 0, startOffset: 0 }]);
+  device.resolve();
+  await persisted;
+  await test.log.sync();
+  const kept = test.files.copy();
+  kept.crash();
+  const later = new TestLog({}, { clean: false }, kept);
+  assertEquals(later.values(), [...valuesTo(4), "other"]);
+  assertEquals(later.log.leaderEpochs.latestEpoch, 7);
+});

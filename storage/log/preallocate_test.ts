@@ -1,0 +1,110 @@
+/** `preallocate`: segment files have their full length from the beginning, and zeros at the end. */
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { DamagedLogError } from "../recovery/damage.ts";
+import { batchOfSize, TEST_TIME_MS } from "../testing/batches.ts";
+import { TestLog } from "../testing/test_log.ts";
+
+/** A log of segments with three batches of 100 bytes each, and of `batches` batches in all. */
+function preallocated(batches: number): TestLog {
+  const test = new TestLog({ segmentBytes: 300, indexIntervalBytes: 50, preallocate: true });
+  appendMore(test, batches);
+  return test;
+}
+
+function appendMore(test: TestLog, batches: number): void {
+  for (let i = 0; i < batches; i++) {
+    test.appendBatch(batchOfSize(100, TEST_TIME_MS + test.log.logEndOffset));
+  }
+}
+
+/** The lengths of the segment files, by base offset. */
+function lengths(test: TestLog): number[] {
+  return test.names.filter((name) => name.endsWith(".log"))
+    .map((name) => test.files.readFile(test.path(name)).length);
+}
+
+const offsets = (test: TestLog) => test.records().map(({ offset }) => offset);
+
+Deno.test("preallocate: the active segment has its full length, closed ones what they hold", () => {
+  const test = preallocated(0);
+  assertEquals(lengths(test), [300]);
+  appendMore(test, 1);
+  assertEquals([lengths(test), test.log.size], [[300], 100]);
+  appendMore(test, 3);
+  assertEquals([lengths(test), test.log.size], [[300, 300], 400]);
+  test.appendBatch(batchOfSize(250));
+  assertEquals([lengths(test), test.log.size], [[300, 100, 300], 650]);
+});
+
+Deno.test("preallocate: zeros are not read, nor looked for times", () => {
+  const test = preallocated(4);
+  assertEquals(offsets(test), [0, 1, 2, 3]);
+  assertEquals(test.log.findByTimestamp(TEST_TIME_MS + 3)?.offset, 3);
+  assertEquals(test.log.findByTimestamp(TEST_TIME_MS + 4), null);
+  assertEquals(test.read(4), null);
+});
+
+Deno.test("preallocate: an orderly stop cuts the active segment, and it is gone on with", async () => {
+  const test = preallocated(4);
+  await test.reopen();
+  assertEquals([lengths(test), test.log.logEndOffset, test.reports], [[300, 100], 4, []]);
+  appendMore(test, 1);
+  assertEquals(lengths(test), [300, 200], "its file is there already");
+  appendMore(test, 2);
+  assertEquals([lengths(test), offsets(test)], [[300, 300, 300], [0, 1, 2, 3, 4, 5, 6]]);
+});
+
+Deno.test("preallocate: a log that nothing was appended to is cut to nothing", async () => {
+  const test = preallocated(0);
+  await test.reopen();
+  assertEquals([lengths(test), test.log.logEndOffset], [[0], 0]);
+});
+
+Deno.test("preallocate: after a kill the zeros are cut off, all records are there", () => {
+  for (const batches of [0, 1, 3, 4]) {
+    const test = preallocated(batches);
+    test.crash();
+    assertEquals(offsets(test), Array.from({ length: batches }, (_, i) => i));
+    assertEquals(lengths(test).at(-1), test.log.size - 300 * (lengths(test).length - 1));
+    appendMore(test, 2);
+    assertEquals(test.log.logEndOffset, batches + 2);
+  }
+});
+
+Deno.test("preallocate: changed at run time it holds from the next segment on", () => {
+  const test = preallocated(0);
+  test.log.config = { ...test.config, preallocate: false };
+  appendMore(test, 3);
+  assertEquals(lengths(test), [300]);
+  appendMore(test, 1);
+  assertEquals(lengths(test), [300, 100]);
+  test.log.config = { ...test.config, segmentBytes: 200 };
+  appendMore(test, 2);
+  assertEquals(lengths(test), [300, 200, 200]);
+});
+
+Deno.test("preallocate: after a kill the zeros are not searched for batches", () => {
+  const sizeMiB = 64;
+  const test = new TestLog({ segmentBytes: sizeMiB << 20, preallocate: true });
+  appendMore(test, 50);
+  let reads = 0;
+  const files = test.files.copy();
+  files.failure = (operation) => {
+    if (operation === "read") reads++;
+    return null;
+  };
+  const later = new TestLog({ preallocate: true }, { clean: false }, files);
+  assertEquals(later.log.logEndOffset, 50);
+  assert(reads < sizeMiB, `${reads} reads, of a MiB at most`);
+});
+
+Deno.test("preallocate: a whole batch behind damage is found before the zeros", () => {
+  const test = preallocated(2);
+  const path = test.path(`${"0".repeat(20)}.log`);
+  const bytes = test.files.readFile(path);
+  bytes[70] ^= 1; // A value of the first batch.
+  const file = test.files.openExisting(path);
+  file.writeAt(bytes.subarray(0, 100), 0);
+  file.close();
+  assertThrows(() => test.crash(), DamagedLogError, "whole batches follow it");
+});

@@ -1,0 +1,228 @@
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import { producerBatch } from "../testing/batches.ts";
+import { TestLog } from "../testing/test_log.ts";
+import type { AbortedTransaction } from "../segment/transaction_index.ts";
+
+const A = 1000;
+const B = 2000;
+
+const errorOf = (run: () => unknown) => assertThrows(run, KafkaError).errorName;
+
+/** Writes one transactional record of a producer; sequences count up by themselves. */
+class Transactions {
+  readonly test: TestLog;
+  private readonly sequences = new Map<string, number>();
+
+  constructor(config: ConstructorParameters<typeof TestLog>[0] = {}) {
+    this.test = new TestLog(config);
+  }
+
+  get log() {
+    return this.test.log;
+  }
+
+  write(producerId: number, epoch = 0): number {
+    const key = `${producerId}/${epoch}`;
+    const sequence = this.sequences.get(key) ?? 0;
+    this.sequences.set(key, sequence + 1);
+    const batch = producerBatch(producerId, epoch, sequence, { transactional: true });
+    return this.test.appendBatch(batch.bytes).firstOffset;
+  }
+
+  /** What a reader of what is committed is told of the whole log. */
+  aborted(from = 0): [producerId: number, firstOffset: number][] {
+    const found: AbortedTransaction[] = [];
+    for (let offset = from; offset < this.log.logEndOffset;) {
+      const slice = this.log.read(offset, 1, Infinity, true);
+      if (slice === null) break;
+      found.push(...this.log.abortedTransactions(slice, offset));
+      offset++;
+    }
+    const seen = new Set<string>();
+    return found.filter(({ producerId, firstOffset }) => {
+      const key = `${producerId}/${firstOffset}`;
+      return seen.has(key) ? false : seen.add(key);
+    }).map(({ producerId, firstOffset }) => [producerId, firstOffset]);
+  }
+
+  abortedAt(offset: number): number[] {
+    const slice = this.log.read(offset, 1, Infinity, true)!;
+    return this.log.abortedTransactions(slice, offset).map(({ firstOffset }) => firstOffset);
+  }
+}
+
+Deno.test("transactions: the last stable offset is that of the oldest one that is not decided", () => {
+  const log = new Transactions();
+  log.write(A);
+  log.write(B);
+  log.write(A);
+  log.log.raiseHighWatermark(Infinity);
+  assertEquals(log.log.lastStableOffset, 0);
+  log.test.endTransaction(A, 0, true);
+  log.log.raiseHighWatermark(Infinity);
+  assertEquals(log.log.lastStableOffset, 1);
+  log.test.endTransaction(B, 0, false);
+  log.log.raiseHighWatermark(Infinity);
+  assertEquals(log.log.lastStableOffset, 5);
+});
+
+Deno.test("transactions: the last stable offset never lies before the log's start", () => {
+  for (const shorten of ["DeleteRecords", "retention"]) {
+    const log = new Transactions({ segmentBytes: 100, retentionBytes: 0 });
+    for (let i = 0; i < 3; i++) log.write(A);
+    log.log.raiseHighWatermark(Infinity);
+    if (shorten === "retention") log.log.enforceRetention();
+    else log.log.raiseLogStart(2);
+    const { logStartOffset, lastStableOffset } = log.log;
+    assertEquals([logStartOffset, lastStableOffset], shorten === "retention" ? [3, 3] : [2, 2]);
+    assertEquals(log.log.read(lastStableOffset, 1, lastStableOffset, true), null);
+  }
+});
+
+Deno.test("transactions: one whose marker is not committed yet is not decided for readers", () => {
+  const log = new Transactions();
+  log.write(A);
+  log.log.raiseHighWatermark(1);
+  log.test.endTransaction(A, 0, true);
+  assertEquals(log.log.lastStableOffset, 0);
+  log.log.raiseHighWatermark(2);
+  assertEquals(log.log.lastStableOffset, 2);
+});
+
+Deno.test("transactions: the aborted ones are told where their records may be", () => {
+  const log = new Transactions({ indexIntervalBytes: 1 });
+  log.write(A); // 0
+  log.write(B); // 1
+  log.test.endTransaction(A, 0, false); // 2
+  log.test.endTransaction(B, 0, true); // 3
+  log.write(A); // 4
+  log.test.endTransaction(A, 0, false); // 5
+  log.test.append("plain"); // 6
+  assertEquals(log.aborted(), [[A, 0], [A, 4]]);
+  assertEquals([0, 2, 3, 4].map((offset) => log.abortedAt(offset)), [[0], [0], [], [4]]);
+  assertEquals(log.abortedAt(6), []);
+});
+
+Deno.test("transactions: one that goes over segments stands in the index of its marker's", () => {
+  const log = new Transactions({ segmentBytes: 200 });
+  for (let i = 0; i < 6; i++) log.write(A);
+  log.test.endTransaction(A, 0, false);
+  assertEquals(log.log.segmentCount > 2, true);
+  assertEquals(log.aborted(), [[A, 0]]);
+  assertEquals(log.abortedAt(0), [0]);
+});
+
+Deno.test("transactions: restarts and crashes leave the aborted ones known, whatever became of the index", async () => {
+  const damages = [
+    (log: Transactions, path: string) => log.test.files.remove(path),
+    (log: Transactions, path: string) => log.test.files.put(path, new Uint8Array(5)),
+    (log: Transactions, path: string) => log.test.files.put(path, new Uint8Array(34).fill(7)),
+  ];
+  for (const damage of damages) {
+    const log = new Transactions({ segmentBytes: 200, indexIntervalBytes: 1 });
+    log.write(A);
+    log.write(B);
+    for (let i = 0; i < 4; i++) log.write(A);
+    log.test.endTransaction(A, 0, false);
+    log.test.endTransaction(B, 0, true);
+    await log.test.reopen();
+    assertEquals(log.aborted(), [[A, 0]]);
+    log.test.crash();
+    assertEquals(log.aborted(), [[A, 0]]);
+    const [path] = log.test.files.paths.filter((each) => each.endsWith(".txnindex"));
+    damage(log, path);
+    log.test.crash();
+    assertEquals(log.aborted(), [[A, 0]]);
+    log.log.raiseHighWatermark(Infinity);
+    assertEquals(log.log.lastStableOffset, log.log.logEndOffset);
+  }
+});
+
+Deno.test("transactions: without its coordinator's word none begins", () => {
+  const log = new Transactions();
+  const first = () => producerBatch(A, 0, 0, { transactional: true }).bytes;
+  assertEquals(errorOf(() => log.log.appendAsLeader(first(), 0, "client")), "INVALID_TXN_STATE");
+  const stale = log.log.beginVerification(
+    { producerId: A, producerEpoch: 0, baseSequence: 0 },
+    true,
+  );
+  log.test.endTransaction(A, 0, false); // It was aborted before the coordinator's word came.
+  const late = () =>
+    log.log.appendAsLeader(first(), 0, "client", { guard: stale, markerVersion: 0 });
+  assertEquals(errorOf(late), "INVALID_TXN_STATE");
+  const off = new Transactions({ transactionPartitionVerification: false });
+  off.log.appendAsLeader(first(), 0, "client");
+  assertEquals(off.log.logEndOffset, 1);
+});
+
+Deno.test("transactions: while it is open, the same producer needs no further word, and writes nothing else", () => {
+  const log = new Transactions();
+  log.write(A);
+  const producer = { producerId: A, producerEpoch: 0, baseSequence: 1 };
+  assertEquals(log.log.beginVerification(producer, true), null);
+  log.log.appendAsLeader(producerBatch(A, 0, 1, { transactional: true }).bytes, 0, "client");
+  const plain = () => log.log.appendAsLeader(producerBatch(A, 0, 2).bytes, 0, "client");
+  assertEquals(errorOf(plain), "INVALID_TXN_STATE");
+  const older = { producerId: A, producerEpoch: -1, baseSequence: 0 };
+  assertEquals(errorOf(() => log.log.beginVerification(older, true)), "INVALID_PRODUCER_EPOCH");
+});
+
+Deno.test("transactions: a sequence beyond one that waits for the coordinator is out of order", () => {
+  const log = new Transactions();
+  const at = (baseSequence: number) => ({ producerId: A, producerEpoch: 0, baseSequence });
+  log.log.beginVerification(at(0), false);
+  const guard = log.log.beginVerification(at(5), false);
+  const append = (sequence: number) =>
+    log.log.appendAsLeader(
+      producerBatch(A, 0, sequence, { transactional: true }).bytes,
+      0,
+      "client",
+      { guard, markerVersion: 0 },
+    );
+  assertEquals(errorOf(() => append(5)), "OUT_OF_ORDER_SEQUENCE_NUMBER");
+  append(0);
+  assertEquals(log.log.logEndOffset, 1);
+});
+
+Deno.test("transactions: a new one of version 2 begins with sequence 0", () => {
+  const log = new Transactions();
+  const batch = () => producerBatch(A, 0, 3, { transactional: true });
+  const guard = log.log.beginVerification(batch(), true);
+  const append = () =>
+    log.log.appendAsLeader(batch().bytes, 0, "client", { guard, markerVersion: 0 });
+  assertEquals(errorOf(append), "OUT_OF_ORDER_SEQUENCE_NUMBER");
+});
+
+Deno.test("markers: one of an older epoch is refused, with version 2 one of the same epoch too", () => {
+  const log = new Transactions();
+  log.write(A, 4);
+  const end = (epoch: number, markerVersion: number) => () =>
+    log.test.endTransaction(A, epoch, true, { markerVersion });
+  assertEquals(errorOf(end(3, 0)), "INVALID_PRODUCER_EPOCH");
+  assertEquals(errorOf(end(4, 2)), "INVALID_PRODUCER_EPOCH");
+  end(5, 2)();
+  // It is written again after a crash of the coordinator; that ends nothing.
+  end(5, 2)();
+  assertEquals(errorOf(end(4, 2)), "INVALID_PRODUCER_EPOCH");
+});
+
+Deno.test("markers: those of a coordinator that was replaced are refused", () => {
+  const log = new Transactions();
+  log.write(A);
+  log.test.endTransaction(A, 0, true, { coordinatorEpoch: 7 });
+  log.write(A);
+  const old = () => log.test.endTransaction(A, 0, true, { coordinatorEpoch: 6 });
+  assertEquals(errorOf(old), "TRANSACTION_COORDINATOR_FENCED");
+  log.test.endTransaction(A, 0, true, { coordinatorEpoch: 7 });
+});
+
+Deno.test("markers: a new epoch begins the sequence anew", () => {
+  const log = new Transactions();
+  log.write(A, 0);
+  log.test.endTransaction(A, 1, true, { markerVersion: 2 });
+  assertEquals(log.write(A, 1), 2);
+  const zombie = () =>
+    log.log.beginVerification({ producerId: A, producerEpoch: 0, baseSequence: 1 }, true);
+  assertEquals(errorOf(zombie), "INVALID_PRODUCER_EPOCH");
+});

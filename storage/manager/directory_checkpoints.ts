@@ -1,0 +1,179 @@
+/**
+ * The four offset checkpoints of a log directory.
+ *
+ * A checkpoint may lag behind its log, but must never be ahead of it once new records are
+ * acknowledged: after a crash, a stale recovery point would skip unsynced records, a stale log start
+ * offset would hide records, a stale high watermark would commit them, and a stale cleaner offset
+ * would exempt them from compaction. So only an offset that moves backward forces a write.
+ */
+import type { Clock } from "../../lib/async/clock.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import { CheckpointFile, type Offsets } from "./checkpoint_file.ts";
+import {
+  CLEANER_CHECKPOINT,
+  HIGH_WATERMARK_CHECKPOINT,
+  LOG_START_CHECKPOINT,
+  RECOVERY_POINT_CHECKPOINT,
+} from "../text_formats.ts";
+import type { PartitionLog } from "../log/log.ts";
+import type { LogDirectory } from "./log_directory.ts";
+
+const FILE_NAMES = {
+  recoveryPoints: RECOVERY_POINT_CHECKPOINT,
+  logStartOffsets: LOG_START_CHECKPOINT,
+  highWatermarks: HIGH_WATERMARK_CHECKPOINT,
+  cleanedOffsets: CLEANER_CHECKPOINT,
+};
+
+export type CheckpointKind = keyof typeof FILE_NAMES;
+
+/** Comparing one offset costs less than yielding does. */
+const LOGS_PER_STEP = 64;
+
+const KINDS = Object.keys(FILE_NAMES) as CheckpointKind[];
+
+export interface DirectoryCheckpointsOptions {
+  readonly files: FileSystem;
+  readonly clock: Clock;
+  readonly pacer: Pacer;
+  /** Takes the directory offline. */
+  readonly onFailure: (directory: LogDirectory, error: Error) => void;
+  /** Logs that a write has to wait for file descriptors. */
+  readonly onRetry: (directory: LogDirectory, error: Error) => void;
+}
+
+export class DirectoryCheckpoints {
+  private readonly checkpoints: Readonly<Record<CheckpointKind, CheckpointFile>>;
+
+  constructor(
+    private readonly directory: LogDirectory,
+    private readonly options: DirectoryCheckpointsOptions,
+  ) {
+    const entries = KINDS.map((kind) => [kind, this.open(kind)]);
+    this.checkpoints = Object.fromEntries(entries);
+  }
+
+  private open(kind: CheckpointKind): CheckpointFile {
+    const { directory, options } = this;
+    const loaded: Offsets = new Map();
+    for (const [name, { offset }] of directory.state[kind]) loaded.set(name, offset);
+    return new CheckpointFile({
+      ...options,
+      path: joinPath(directory.path, FILE_NAMES[kind]),
+      loaded,
+      collect: (offsets) => this.collect(kind, offsets),
+      isUnchanged: (offsets) => this.isUnchanged(kind, offsets),
+      isWritable: () => directory.isWritable,
+      onFailure: (error) => options.onFailure(directory, error),
+      onRetry: (error) => options.onRetry(directory, error),
+    });
+  }
+
+  /** Resolves once the current offsets are on disk. A failure takes the directory offline. */
+  write(kind: CheckpointKind): Promise<void> {
+    return this.checkpoints[kind].write();
+  }
+
+  /** Writes all four files. Resolves with false if that failed, which has been reported. */
+  async writeAll(): Promise<boolean> {
+    const results = await Promise.allSettled(KINDS.map((kind) => this.write(kind)));
+    return results.every(({ status }) => status === "fulfilled");
+  }
+
+  /** Whether the log would keep its log start offset after a crash. */
+  hasLogStart(log: PartitionLog): boolean {
+    const durable = this.checkpoints.logStartOffsets.durableOffset(log.name);
+    return Math.max(durable, log.firstSegmentOffset) >= log.logStartOffset;
+  }
+
+  /** Whether a restart could read a recovery point above the log end offset. */
+  isRecoveryPointBeyondEnd(log: PartitionLog): boolean {
+    return this.checkpoints.recoveryPoints.mayExceed(log.name, log.logEndOffset);
+  }
+
+  /** Resolves once the log's current recovery point is on disk. */
+  async writeRecoveryPoint(log: PartitionLog): Promise<void> {
+    const file = this.checkpoints.recoveryPoints;
+    if (file.durableOffset(log.name) < log.recoveryPoint) await file.write();
+  }
+
+  /** Rewrites the checkpoints that are ahead of a truncated or recovered log; null if none is. */
+  lower(log: PartitionLog, kinds: readonly CheckpointKind[] = KINDS): Promise<unknown> | null {
+    return this.rewriteAbove(log.name, kinds, (kind) => this.offsetOf(kind, log) ?? 0);
+  }
+
+  /** Removes the offsets of an earlier partition with this name; null if there are none. */
+  reset(name: string): Promise<unknown> | null {
+    for (const kind of KINDS) this.directory.state[kind].delete(name);
+    return this.rewriteAbove(name, KINDS, () => 0);
+  }
+
+  private rewriteAbove(
+    name: string,
+    kinds: readonly CheckpointKind[],
+    offsetOf: (kind: CheckpointKind) => number,
+  ): Promise<unknown> | null {
+    const stale = kinds.filter((kind) => this.checkpoints[kind].mayExceed(name, offsetOf(kind)));
+    if (stale.length === 0) return null;
+    const written = Promise.all(stale.map((kind) => this.write(kind)));
+    written.catch(() => {}); // The failure takes the directory offline.
+    return written;
+  }
+
+  private offsetOf(kind: CheckpointKind, log: PartitionLog): number | undefined {
+    switch (kind) {
+      case "recoveryPoints":
+        return log.recoveryPoint;
+      case "logStartOffsets":
+        return log.logStartOffset;
+      case "highWatermarks":
+        return log.highWatermark;
+      case "cleanedOffsets":
+        return this.directory.cleanedOffset(log);
+    }
+  }
+
+  /** The log's entry in a checkpoint, if it has one. */
+  private entryOf(kind: CheckpointKind, log: PartitionLog): number | undefined {
+    // The name of the first segment already records a log start offset that equals it.
+    const isImplied = kind === "logStartOffsets" && log.logStartOffset <= log.firstSegmentOffset;
+    return isImplied ? undefined : this.offsetOf(kind, log);
+  }
+
+  private *isUnchanged(kind: CheckpointKind, offsets: Offsets): Steps<boolean> {
+    const { logs, state } = this.directory;
+    if (state[kind].size > 0) return false; // Only `collect` handles logs that are not open.
+    let [visited, entries] = [0, 0];
+    for (const log of logs) {
+      const offset = this.entryOf(kind, log);
+      if (offset !== offsets.get(log.name)) return false;
+      if (offset !== undefined) entries++;
+      if (++visited % LOGS_PER_STEP === 0) yield;
+    }
+    return entries === offsets.size;
+  }
+
+  private *collect(kind: CheckpointKind, offsets: Offsets): Steps<void> {
+    const { logs, state } = this.directory;
+    for (const log of logs) {
+      if (kind !== "cleanedOffsets") state[kind].delete(log.name);
+      const offset = this.entryOf(kind, log);
+      if (offset !== undefined) offsets.set(log.name, offset);
+      yield;
+    }
+    yield* this.collectUnopened(kind, offsets);
+  }
+
+  /** Logs that are not open keep their offsets for as long as their directories exist. */
+  private *collectUnopened(kind: CheckpointKind, offsets: Offsets): Steps<void> {
+    const { state, path } = this.directory;
+    for (const [name, { offset }] of state[kind]) {
+      if (!offsets.has(name)) {
+        if (this.options.files.exists(joinPath(path, name))) offsets.set(name, offset);
+        else state[kind].delete(name);
+      }
+      yield;
+    }
+  }
+}

@@ -1,0 +1,370 @@
+import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
+import { inLaterTurn } from "../../lib/async/clock.ts";
+import {
+  type DiskOperation,
+  FileSystemError,
+  MemoryFiles,
+} from "../../lib/testing/memory_files.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import type { PartitionLog } from "../log/log.ts";
+import { DEFAULT_LOG_CONFIG, type LogConfig } from "../log/log_config.ts";
+import { textBatch } from "../testing/batches.ts";
+import { TEST_TOPIC_ID, valuesIn } from "../testing/test_log.ts";
+import {
+  CHECKPOINT_MS,
+  HIGH_WATERMARK_MS,
+  INITIAL_DELAY_MS,
+  START_CHECKPOINT_MS,
+  TestManager,
+} from "../testing/test_manager.ts";
+
+const OFFLINE =
+  "log directory is offline, the others go on; mend the disk or make room, and restart";
+
+const at = (topic: string, partition = 0) => ({ topic, partition });
+
+/** A node with logs in two directories: `a` and `c` in the first, `b` in the second. */
+class Node {
+  readonly test: TestManager;
+  readonly a: PartitionLog;
+  readonly b: PartitionLog;
+  readonly c: PartitionLog;
+  readonly told: string[] = [];
+
+  constructor(config: Partial<LogConfig> = {}) {
+    this.test = new TestManager(new MemoryFiles(), ["/one", "/two"]);
+    const { manager } = this.test;
+    manager.start();
+    [this.a, this.b, this.c] = ["a", "b", "c"].map((topic) => this.test.open(topic, 0, config));
+    manager.onOffline(({ name }) => void this.told.push(name));
+    manager.onDirectoryOffline(({ path }) => void this.told.push(path));
+    for (const log of [this.a, this.b, this.c]) {
+      for (const text of ["x", "y", "z"]) this.test.append(log, text);
+      log.raiseHighWatermark(3);
+    }
+  }
+
+  append(log: PartitionLog): void {
+    log.appendAsLeader(textBatch(["more"]), 0, "client");
+  }
+
+  get files(): MemoryFiles {
+    return this.test.files;
+  }
+
+  /** Lets what was begun in the background end. */
+  async settle(): Promise<void> {
+    await new Promise<void>((resolve) => inLaterTurn(resolve));
+    this.test.endTurn();
+  }
+}
+
+const valuesOf = (log: PartitionLog) =>
+  valuesIn(log.read(log.logStartOffset, 1 << 20, Infinity, true));
+
+const lastOf = (log: PartitionLog) =>
+  valuesIn(log.read(log.logEndOffset - 1, 1 << 20, Infinity, true)).at(-1);
+
+const errorOf = (run: () => unknown) => assertThrows(run, KafkaError).errorName;
+
+/** Segments are closed after each batch, and nothing stays in memory. */
+const SMALL: Partial<LogConfig> = { segmentBytes: 100 };
+
+interface Failure {
+  readonly operation: DiskOperation;
+  readonly part: string;
+  readonly code: string;
+  readonly config?: Partial<LogConfig>;
+  readonly work: (node: Node) => unknown;
+}
+
+/** Each class of work that touches the disk, and how it fails. */
+const FAILURES: Record<string, Failure> = {
+  "writing at the end of a turn": {
+    operation: "write",
+    part: "/a-0/",
+    code: "ENOSPC",
+    work: (node) => node.append(node.a),
+  },
+  "bringing records to the device": {
+    operation: "sync",
+    part: "/a-0/",
+    code: "EIO",
+    work: (node) => node.a.sync().catch(() => {}),
+  },
+  "making a segment": {
+    operation: "open",
+    part: "/a-0/00000000000000000003.log",
+    code: "EROFS",
+    config: SMALL,
+    work: (node) => errorOf(() => node.append(node.a)),
+  },
+  "noting a leader's epoch": {
+    operation: "write",
+    part: "/a-0/leader-epoch",
+    code: "EDQUOT",
+    config: SMALL,
+    work: async (node) => {
+      node.a.appendAsLeader(textBatch(["x"]), 5, "client");
+      await node.settle();
+    },
+  },
+  "bringing a segment to the device that was closed": {
+    operation: "sync",
+    part: "/a-0/",
+    code: "EIO",
+    config: SMALL,
+    work: (node) => node.append(node.a),
+  },
+  "deleting records": {
+    operation: "rename",
+    part: "/a-0/",
+    code: "EACCES",
+    config: SMALL,
+    work: (node) => errorOf(() => node.a.raiseLogStart(2)),
+  },
+  "removing what was deleted": {
+    operation: "remove",
+    part: ".deleted",
+    code: "EIO",
+    config: SMALL,
+    work: (node) => {
+      node.a.raiseLogStart(2);
+      node.test.clock.advance(DEFAULT_LOG_CONFIG.fileDeleteDelayMs);
+    },
+  },
+  "deleting a partition": {
+    operation: "rename",
+    part: "/a-0",
+    code: "ENOENT",
+    work: (node) => node.test.manager.delete(at("a")),
+  },
+  "removing a partition": {
+    operation: "remove",
+    part: "-delete",
+    code: "EIO",
+    work: (node) => {
+      node.test.manager.delete(at("a"));
+      node.test.clock.advance(DEFAULT_LOG_CONFIG.fileDeleteDelayMs);
+    },
+  },
+  "retention": {
+    operation: "rename",
+    part: "/a-0/",
+    code: "EIO",
+    config: { ...SMALL, retentionMs: 0 },
+    work: (node) => node.test.clock.advance(INITIAL_DELAY_MS),
+  },
+  "checkpointing high watermarks": {
+    operation: "write",
+    part: "/one/replication-offset-checkpoint",
+    code: "ENOSPC",
+    work: (node) => node.test.clock.advance(HIGH_WATERMARK_MS),
+  },
+  "checkpointing recovery points": {
+    operation: "write",
+    part: "/one/recovery-point-offset-checkpoint",
+    code: "ENOSPC",
+    work: (node) => node.test.clock.advance(CHECKPOINT_MS),
+  },
+  "checkpointing log starts": {
+    operation: "write",
+    part: "/one/log-start-offset-checkpoint",
+    code: "ENOSPC",
+    work: (node) => {
+      node.a.raiseLogStart(1);
+      node.test.clock.advance(START_CHECKPOINT_MS);
+    },
+  },
+  "checkpointing cleaner offsets": {
+    operation: "sync",
+    part: "/one/cleaner-offset-checkpoint",
+    code: "EIO",
+    work: ({ a, test: { manager } }) => {
+      manager.directories[0].noteCleaned(a, 1);
+      manager.io.checkpoint("cleanedOffsets");
+    },
+  },
+  "making a partition": {
+    operation: "open",
+    part: "/one/d-0/",
+    code: "ENOSPC",
+    work: (node) =>
+      errorOf(() =>
+        node.test.manager.open(
+          at("d"),
+          TEST_TOPIC_ID,
+          DEFAULT_LOG_CONFIG,
+          node.test.manager.directories[0],
+        )
+      ),
+  },
+};
+
+for (const [what, { operation, part, code, config, work }] of Object.entries(FAILURES)) {
+  Deno.test(`directory failure: ${what}`, async () => {
+    const node = new Node(config);
+    node.test.failOn(operation, part, code);
+    await work(node);
+    node.test.endTurn();
+    await node.settle();
+    const { manager, lines, released } = node.test;
+    assertEquals(manager.directories.map(({ isOffline }) => isOffline), [true, false]);
+    const errors = lines.filter(({ level }) => level === "error");
+    assertEquals(errors.map(({ message, fields }) => [message, fields?.directory]), [
+      [OFFLINE, "/one"],
+    ]);
+    assertMatch(String(errors[0].fields?.error), new RegExp(`^${code}: /one/`));
+    assertEquals(node.told.at(-1), "/one");
+    assert(node.told.includes("c-0"), "who waits for another log there is told");
+    assertEquals(released, ["/one"]);
+    assertEquals(errorOf(() => node.append(node.c)), "KAFKA_STORAGE_ERROR");
+    assertEquals(errorOf(() => valuesOf(node.c)), "KAFKA_STORAGE_ERROR");
+    node.append(node.b);
+    node.test.endTurn();
+    assertEquals(lastOf(node.b), "more");
+  });
+}
+
+Deno.test("directory failure: nothing touches the directory any more, and its files are closed", async () => {
+  const node = new Node(SMALL);
+  node.a.raiseLogStart(1);
+  node.test.manager.delete(at("c"));
+  valuesOf(node.a);
+  node.append(node.a);
+  node.test.failOn("write", "/one/a-0/", "ENOSPC");
+  node.test.endTurn();
+  const touched: string[] = [];
+  node.files.failure = (operation, path) => {
+    if (path.startsWith("/one/")) touched.push(`${operation} ${path}`);
+    return null;
+  };
+  node.test.clock.advance(24 * 60 * 60 * 1000);
+  await node.settle();
+  assertEquals(touched, []);
+  await node.test.manager.close(5);
+  assertEquals(touched, []);
+  assertEquals(node.files.openHandles, 0);
+  assertEquals(node.files.exists("/one/.kafka_cleanshutdown"), false);
+  assertEquals(node.files.exists("/two/.kafka_cleanshutdown"), true);
+});
+
+Deno.test("directory failure: whoever waits is told once the turn ends, not in the middle of it", () => {
+  const node = new Node(SMALL);
+  node.test.failOn("open", "/a-0/00000000000000000003.log");
+  errorOf(() => node.append(node.a));
+  assertEquals([node.c.isOffline, node.told], [true, []]);
+  node.test.endTurn();
+  assertEquals(node.told, ["a-0", "c-0", "/one"]);
+  errorOf(() => node.append(node.a));
+  node.test.endTurn();
+  assertEquals(node.told.length, 3, "they are told once");
+});
+
+Deno.test("directory failure: what is being brought to the device meanwhile is not acknowledged", async () => {
+  const node = new Node({ flushMessages: 1 });
+  await node.settle();
+  const flushed: string[] = [];
+  node.test.manager.onFlushed(({ name }) => void flushed.push(name));
+  node.append(node.b);
+  node.append(node.c);
+  node.test.endTurn();
+  node.test.failOn("write", "/one/replication", "EIO");
+  node.test.clock.advance(HIGH_WATERMARK_MS);
+  await node.settle();
+  assertEquals(flushed, ["b-0"]);
+});
+
+Deno.test("directory failure: a reader that is in the middle of it gets no more", async () => {
+  const node = new Node(SMALL);
+  const slice = node.a.read(0, 1 << 20, Infinity, true)!;
+  node.test.failOn("write", "/one/replication", "EIO");
+  node.test.clock.advance(HIGH_WATERMARK_MS);
+  await node.settle();
+  assertEquals(slice.copyTo(new Uint8Array(slice.byteLength), 0), 0);
+});
+
+Deno.test("directory failure: reading", () => {
+  for (const read of [valuesOf, (log: PartitionLog) => log.findByTimestamp(1)]) {
+    const again = new TestManager(new Node().files.copy(), ["/one", "/two"]);
+    const log = again.open("a");
+    again.failOn("read", "/a-0/");
+    assertEquals(errorOf(() => read(log)), "KAFKA_STORAGE_ERROR");
+    assertEquals(again.manager.directories.map(({ isOffline }) => isOffline), [true, false]);
+  }
+});
+
+Deno.test("directory failure: a read that fails as an answer is sent takes the directory offline", () => {
+  const node = new Node(SMALL);
+  const again = new TestManager(node.files.copy(), ["/one", "/two"]);
+  const slice = again.open("a").read(0, 1 << 20, Infinity, true)!;
+  again.failOn("read", "/a-0/");
+  assertThrows(() => slice.copyTo(new Uint8Array(10), 0), FileSystemError);
+  assertEquals(again.manager.directories[0].isOffline, true);
+});
+
+Deno.test("directory failure: a new log goes to the next directory where the first fails", () => {
+  const node = new Node();
+  node.test.open("d");
+  node.test.failOn("open", "/one/e-0/", "ENOSPC");
+  const log = node.test.open("e");
+  assertEquals(log.directory, "/two/e-0");
+  assertEquals(node.test.manager.directories[0].isOffline, true);
+  node.test.failOn("open", "/two/f-0/", "ENOSPC");
+  assertEquals(errorOf(() => node.test.open("f")), "KAFKA_STORAGE_ERROR");
+  assertEquals(node.test.manager.directories[1].isOffline, true);
+});
+
+Deno.test("directory failure: a partition is given up without its folder being touched", async () => {
+  const node = new Node();
+  node.test.failOn("write", "/one/replication", "EIO");
+  node.test.clock.advance(HIGH_WATERMARK_MS);
+  await node.settle();
+  node.test.manager.delete(at("a"));
+  node.test.endTurn();
+  assert(node.files.exists("/one/a-0"));
+  assertEquals(
+    node.test.open("a").directory,
+    "/two/a-0",
+    "a topic of the same name goes on elsewhere",
+  );
+});
+
+Deno.test("directory failure: a mistake takes one log offline, and no directory", () => {
+  const node = new Node();
+  node.append(node.a);
+  node.test.failOn("write", "/a-0/", "");
+  node.test.endTurn();
+  assertEquals([node.a.isOffline, node.c.isOffline], [true, false]);
+  assertEquals(node.test.manager.directories[0].isOffline, false);
+  node.test.endTurn();
+  assertEquals(node.told, ["a-0"]);
+});
+
+Deno.test("directory failure: too few descriptors are not the disk's failure", async () => {
+  const node = new Node();
+  node.test.failOn("write", "/one/replication", "EMFILE");
+  node.test.clock.advance(HIGH_WATERMARK_MS);
+  await node.settle();
+  assertEquals(node.test.manager.directories[0].isOffline, false);
+  assertEquals(node.test.lines.at(-1)?.message, "work in a log directory failed");
+  node.files.failure = () => null;
+  node.test.clock.advance(HIGH_WATERMARK_MS);
+  await node.settle();
+  assertMatch(node.files.readText("/one/replication-offset-checkpoint"), /a 0 3/);
+});
+
+Deno.test("directory failure: mended, it has what was acknowledged, and is recovered; the other is not", async () => {
+  const node = new Node();
+  node.append(node.a);
+  node.test.failOn("write", "/a-0/", "ENOSPC");
+  node.test.endTurn();
+  node.append(node.b);
+  node.test.endTurn();
+  const { manager } = node.test;
+  await manager.close(7);
+  const again = new TestManager(node.files.copy(), ["/one", "/two"]);
+  assertEquals(again.manager.directories.map(({ state }) => state.clean), [false, true]);
+  const values = ["a", "b", "c"].map((topic) => valuesOf(again.open(topic)));
+  assertEquals(values, [["x", "y", "z"], ["x", "y", "z", "more"], ["x", "y", "z"]]);
+});

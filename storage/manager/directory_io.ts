@@ -1,0 +1,125 @@
+/** The background I/O of a node's log directories: checkpoints, markers and the limit on fsyncs. */
+import { pause } from "../../lib/async/clock.ts";
+import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
+import { isOutOfDescriptors, joinPath } from "../../lib/fs/files.ts";
+import {
+  type CheckpointKind,
+  DirectoryCheckpoints,
+  type DirectoryCheckpointsOptions,
+} from "./directory_checkpoints.ts";
+import type { PartitionLog } from "../log/log.ts";
+import type { LogDirectory } from "./log_directory.ts";
+
+/**
+ * How many logs are fsynced concurrently. Deno's blocking thread pool has 32 threads; the rest stay
+ * available for the metadata log and for checkpoints. Each directory gets an equal share, so that a
+ * hung disk does not stall the others.
+ */
+export const CONCURRENT_SYNCS_MAX = 16;
+
+/** The backoff after running out of file descriptors, in milliseconds. */
+const RETRY_MS = 100;
+
+export interface DirectoryIoOptions extends DirectoryCheckpointsOptions {
+  readonly directories: readonly LogDirectory[];
+}
+
+export class DirectoryIo {
+  private readonly checkpoints = new Map<LogDirectory, DirectoryCheckpoints>();
+  private readonly limits = new Map<LogDirectory | undefined, ConcurrencyLimit>();
+
+  constructor(private readonly options: DirectoryIoOptions) {
+    const share = Math.max(1, Math.floor(CONCURRENT_SYNCS_MAX / options.directories.length));
+    for (const directory of options.directories) {
+      this.checkpoints.set(directory, new DirectoryCheckpoints(directory, options));
+      this.limits.set(directory, new ConcurrencyLimit(share, options.clock));
+    }
+  }
+
+  readonly checkpointsOf = (directory: LogDirectory): DirectoryCheckpoints =>
+    this.checkpoints.get(directory)!;
+
+  /** See `LogEnvironment`. */
+  readonly syncLimitOf = (path: string): ConcurrencyLimit | undefined =>
+    this.limits.get(this.parentOf(path));
+
+  /** See `LogEnvironment`. */
+  readonly onCreate = (path: string, name: string): Promise<unknown> | null => {
+    const directory = this.parentOf(path);
+    return directory === undefined ? null : this.checkpointsOf(directory).reset(name);
+  };
+
+  private parentOf(logPath: string): LogDirectory | undefined {
+    const parent = logPath.slice(0, logPath.lastIndexOf("/") + 1);
+    return this.options.directories.find(({ path }) => joinPath(path, "") === parent);
+  }
+
+  /**
+   * Adds a log that was just opened to its directory. If a crash or recovery has left the log behind
+   * its checkpoints, it acknowledges nothing until they are lowered.
+   */
+  add(log: PartitionLog, directory: LogDirectory): void {
+    directory.logs.add(log);
+    if ((directory.cleanedOffset(log) ?? 0) > log.logEndOffset) directory.forgetCleaned(log.name);
+    directory.lowerCleaned(log, log.activeSegmentOffset);
+    const written = this.checkpointsOf(directory).lower(log);
+    if (written !== null) log.syncs.blockAcksUntil(written);
+  }
+
+  /** Starts writing one checkpoint in every directory that is online. */
+  checkpoint(kind: CheckpointKind): void {
+    for (const [directory, checkpoints] of this.checkpoints) {
+      if (directory.isWritable) void checkpoints.write(kind);
+    }
+  }
+
+  /** Fsyncs the entries of a directory. Never rejects: a failure takes it offline. */
+  sync(directory: LogDirectory): Promise<void> {
+    const { files, clock } = this.options;
+    return this.attempt(directory, async ({ path }) => {
+      while (directory.isWritable) {
+        try {
+          return await files.syncDirectoryInBackground(path);
+        } catch (error) {
+          if (!isOutOfDescriptors(error)) throw error;
+          await pause(clock, RETRY_MS);
+        }
+      }
+    });
+  }
+
+  /** Removes the clean-shutdown markers. Never rejects: a failure takes its directory offline. */
+  async markInUse(): Promise<void> {
+    await this.inEach((directory) => directory.markInUse());
+  }
+
+  /** The same, and writes all checkpoints. */
+  async start(): Promise<void> {
+    await Promise.all([
+      this.markInUse(),
+      this.inEach((directory) => this.checkpointsOf(directory).writeAll()),
+    ]);
+  }
+
+  /** Writes all checkpoints of a directory whose logs are closed, and then its marker. */
+  async markClean(directory: LogDirectory, brokerEpoch: number): Promise<void> {
+    if (!await this.checkpointsOf(directory).writeAll()) return;
+    await this.attempt(directory, () => directory.markClean(brokerEpoch));
+  }
+
+  private inEach(run: (directory: LogDirectory) => Promise<unknown>): Promise<unknown> {
+    return Promise.all(this.options.directories.map((each) => this.attempt(each, run)));
+  }
+
+  private async attempt(
+    directory: LogDirectory,
+    run: (directory: LogDirectory) => Promise<unknown>,
+  ): Promise<void> {
+    if (!directory.isWritable) return;
+    try {
+      await run(directory);
+    } catch (error) {
+      this.options.onFailure(directory, error as Error);
+    }
+  }
+}

@@ -1,0 +1,231 @@
+import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
+import type { LogFolder } from "./partition_directories.ts";
+import { textBatch } from "../testing/batches.ts";
+import { TEST_TOPIC_ID } from "../testing/test_log.ts";
+import { START_CHECKPOINT_MS, TestManager } from "../testing/test_manager.ts";
+
+const OTHER_TOPIC_ID = "5L6g3nShT-eMCtK--X86sw";
+
+const at = (topic: string, partition = 0) => ({ topic, partition });
+
+/** The only folder of a partition. */
+function folderOf(node: TestManager): LogFolder {
+  const [folder, ...others] = node.manager.folders.current();
+  assertEquals(others, []);
+  return folder;
+}
+
+Deno.test("directories: a new log goes where the fewest are", () => {
+  const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
+  for (let i = 0; i < 4; i++) node.open("demo", i);
+  assertEquals([node.folderNames("/one"), node.folderNames("/two")], [
+    ["demo-0", "demo-2"],
+    ["demo-1", "demo-3"],
+  ]);
+  node.manager.delete(at("demo", 3));
+  node.open("demo", 4);
+  assertEquals(node.folderNames("/two").includes("demo-4"), true);
+});
+
+Deno.test("directories: a new log does not go to one that is offline", () => {
+  const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
+  node.manager.directories[0].fail(new Error("gone"));
+  for (let i = 0; i < 3; i++) node.open("demo", i);
+  assertEquals(node.folderNames("/one"), []);
+  node.manager.directories[1].fail(new Error("gone"));
+  const error = assertThrows(() => node.open("demo", 3), KafkaError);
+  assertEquals(error.errorName, "KAFKA_STORAGE_ERROR");
+});
+
+Deno.test("directories: a new log does not go to one that is cordoned, unless all are", () => {
+  const node = new TestManager(new MemoryFiles(), ["/one", "/two", "/three"]);
+  const [one, two, three] = node.manager.directories;
+  two.isCordoned = true;
+  for (let i = 0; i < 4; i++) node.open("demo", i);
+  assertEquals(node.folderNames("/two"), []);
+  assertEquals([one.logs.size, three.logs.size], [2, 2]);
+  one.isCordoned = three.isCordoned = true;
+  one.fail(new Error("gone"));
+  for (let i = 4; i < 6; i++) node.open("demo", i);
+  assertEquals(node.folderNames("/two"), ["demo-4", "demo-5"], "the first that is online");
+});
+
+Deno.test("directories: folders are found where they lie", () => {
+  const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
+  for (let i = 0; i < 2; i++) node.open("demo", i);
+  const again = new TestManager(node.files, ["/one", "/two"]);
+  const found = again.manager.folders.current().map((
+    { name, directory },
+  ) => [name, directory.path]);
+  assertEquals(found, [["demo-0", "/one"], ["demo-1", "/two"]]);
+});
+
+Deno.test("deleting: the folder is renamed at once, as Kafka does, and removed later", () => {
+  const node = new TestManager();
+  node.append(node.open("demo"), "a");
+  node.manager.delete(at("demo"));
+  node.manager.delete(at("demo"));
+  assertEquals(node.manager.get(at("demo")), undefined);
+  assertEquals(node.folderNames().length, 1);
+  assertMatch(node.folderNames()[0], /^demo-0\.[0-9a-f]{32}-delete$/);
+  node.clock.advance(DEFAULT_LOG_CONFIG.fileDeleteDelayMs - 1);
+  assertEquals(node.folderNames().length, 1);
+  node.clock.advance(1);
+  assertEquals(node.folderNames(), []);
+  assertEquals(node.files.openHandles, 0);
+});
+
+Deno.test("deleting: what was appended but not flushed is not written any more", () => {
+  const node = new TestManager();
+  const log = node.open("demo");
+  log.appendAsLeader(textBatch(["a"]), 0, "client");
+  node.manager.delete(at("demo"));
+  node.endTurn();
+  assertEquals(log.isOffline, false);
+  assertEquals(node.files.paths.some((path) => path.startsWith("/data/demo-0/")), false);
+});
+
+Deno.test("deleting: a topic of the same name begins anew, whatever checkpoints say", async () => {
+  const node = new TestManager();
+  node.manager.start();
+  const log = node.open("demo");
+  node.append(log, "a", "b", "c");
+  log.raiseHighWatermark(3);
+  log.raiseLogStart(2);
+  const again = await node.restarted();
+  again.manager.start();
+  again.open("demo");
+  again.manager.delete(at("demo"));
+  const anew = again.manager.open(at("demo"), OTHER_TOPIC_ID, DEFAULT_LOG_CONFIG);
+  assertEquals([anew.logStartOffset, anew.logEndOffset, anew.highWatermark], [0, 0, 0]);
+});
+
+Deno.test("deleting: a topic of the same name keeps what was written to it over a kill", () => {
+  const node = new TestManager();
+  node.manager.start();
+  const log = node.open("demo");
+  node.append(log, "a", "b", "c");
+  log.raiseHighWatermark(3);
+  log.raiseLogStart(2);
+  node.clock.advance(START_CHECKPOINT_MS);
+  node.manager.delete(at("demo"));
+  node.append(node.open("demo"), "new");
+  const again = node.crashed().open("demo");
+  assertEquals([again.logStartOffset, again.logEndOffset, again.recoveryPoint], [0, 1, 0]);
+});
+
+Deno.test("deleting: checkpoints are not written for it, which would hold up everybody", () => {
+  const node = new TestManager();
+  node.manager.start();
+  for (let i = 0; i < 10; i++) node.append(node.open("demo", i), "a");
+  const written: string[] = [];
+  node.files.failure = (operation, path) => {
+    if (operation === "write") written.push(path);
+    return null;
+  };
+  for (let i = 0; i < 10; i++) node.manager.delete(at("demo", i));
+  node.endTurn();
+  assertEquals(written, []);
+});
+
+Deno.test("deleting: the longest topic's folder keeps a name that Kafka understands", () => {
+  const node = new TestManager();
+  const topic = "t".repeat(249);
+  node.open(topic, 12);
+  node.manager.delete(at(topic, 12));
+  const [name] = node.folderNames();
+  assertMatch(name, /^t+-12\.[0-9a-f]{32}-delete$/);
+  assert(name.length <= 255, `${name.length} characters`);
+});
+
+Deno.test("deleting: a disk that fails takes its directory out of use", () => {
+  const node = new TestManager();
+  node.open("demo");
+  node.failOn("rename", "/data/demo-0");
+  node.manager.delete(at("demo"));
+  assertEquals(node.manager.directories[0].isOffline, true);
+  node.clock.advance(DEFAULT_LOG_CONFIG.fileDeleteDelayMs);
+  assertEquals(node.files.openHandles, 0);
+});
+
+Deno.test("deleting: what an earlier run had renamed is removed after a while", () => {
+  const node = new TestManager();
+  const kept = ["a-delete", "a-0.0123-stray", "b-0.0123-future", "c-0"];
+  for (const name of [...kept, "a-0.0123-delete"]) node.files.putText(`/data/${name}/file`, "x");
+  node.files.putText("/data/file-0.0123-delete", "no folder");
+  node.manager.removeDeletedFolders(1000);
+  node.clock.advance(999);
+  assertEquals(node.folderNames().length, 5);
+  node.clock.advance(1);
+  assertEquals(node.folderNames().sort(), kept.sort());
+  assertEquals(node.files.exists("/data/file-0.0123-delete"), true);
+});
+
+Deno.test("deleting: what an earlier run had renamed stays where the node stops before", async () => {
+  const node = new TestManager();
+  node.files.putText("/data/a-0.0123-delete/file", "x");
+  node.manager.removeDeletedFolders(1000);
+  await node.manager.close(1);
+  node.clock.advance(1000);
+  assertEquals(node.folderNames(), ["a-0.0123-delete"]);
+});
+
+Deno.test("folders are told apart by their names", () => {
+  const node = new TestManager();
+  const kinds = {
+    partition: ["a-0", "a-b.c-12"],
+    delete: ["a-0.0123-delete"],
+    stray: ["b-0.0123-stray"],
+    foreign: ["__cluster_metadata-0", "remote-log-index-cache"],
+    unknown: ["lost+found", "a-delete", "a-b.0123-delete"],
+  } as const;
+  for (const names of [...Object.values(kinds), ["b-1.0123-future"]]) {
+    for (const name of names) node.files.putText(`/data/${name}/file`, "x");
+  }
+  for (const [kind, names] of Object.entries(kinds)) {
+    const found = node.manager.folders.ofKind(kind as keyof typeof kinds).map(({ name }) => name);
+    assertEquals(found.sort(), [...names].sort(), kind);
+  }
+});
+
+Deno.test("strays: a folder that no partition claims is kept under another name", () => {
+  const node = new TestManager();
+  node.append(node.open("demo"), "a");
+  const fresh = node.crashed();
+  const kept = fresh.manager.folders.putAside(folderOf(fresh));
+  assertMatch(kept, /^demo-0\.[0-9a-f]{32}-stray$/);
+  assertEquals(fresh.folderNames(), [kept]);
+  assert(fresh.files.exists(`/data/${kept}/00000000000000000000.log`));
+  assertEquals(fresh.manager.folders.current(), []);
+});
+
+Deno.test("strays: the partition begins anew beside its old folder", async () => {
+  const node = new TestManager();
+  node.manager.start();
+  const log = node.open("demo");
+  node.append(log, "a", "b");
+  log.raiseHighWatermark(2);
+  log.raiseLogStart(1);
+  const again = await node.restarted();
+  again.manager.folders.putAside(folderOf(again));
+  assertEquals(again.open("demo").logStartOffset, 0);
+});
+
+Deno.test("strays: a folder says whose it is", () => {
+  const node = new TestManager();
+  node.open("demo");
+  const folder = folderOf(node);
+  const belongs = (topicId: string) => node.manager.folders.belongsTo(folder, topicId);
+  assertEquals([belongs(TEST_TOPIC_ID), belongs(OTHER_TOPIC_ID)], [true, false]);
+  node.files.putText("/data/demo-0/partition.metadata", "?");
+  assertEquals(belongs(OTHER_TOPIC_ID), true, "opening it tells what is wrong");
+  node.files.remove("/data/demo-0/partition.metadata");
+  assertEquals(belongs(TEST_TOPIC_ID), false, "nothing was ever written to it");
+  node.failOn("read", "/demo-0");
+  node.files.put("/data/demo-0/partition.metadata", new Uint8Array(0));
+  assertEquals(belongs(OTHER_TOPIC_ID), true);
+  assertEquals(node.manager.directories[0].isOffline, true);
+});

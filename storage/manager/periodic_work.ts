@@ -1,0 +1,117 @@
+/**
+ * What is done for all logs of a node from time to time: checkpoints, retention, idle producers,
+ * what has waited for `flush.ms`. Nothing of it touches a directory that is offline.
+ */
+import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { CheckpointKind } from "./directory_checkpoints.ts";
+import type { PartitionLog } from "../log/log.ts";
+import { RetentionWork } from "./retention_work.ts";
+
+/** A visit usually costs less than yielding does. */
+const LOGS_PER_STEP = 16;
+
+/** How often what is done, in milliseconds. */
+export interface WorkIntervals {
+  readonly checkpointIntervalMs: number;
+  readonly startCheckpointIntervalMs: number;
+  readonly highWatermarkIntervalMs: number;
+  readonly producerExpiryIntervalMs: number;
+  /** How often is looked for logs that have waited for `flush.ms`. */
+  readonly flushCheckIntervalMs: number;
+  readonly retentionCheckIntervalMs: number;
+  /** How long after the start retention is enforced for the first time. */
+  readonly initialTaskDelayMs: number;
+}
+
+export interface PeriodicWorkContext {
+  readonly clock: Clock;
+  readonly logger: LogOutput;
+  readonly pacer: Pacer;
+  readonly logs: () => Iterable<PartitionLog>;
+  readonly logsAndFutures: () => Iterable<PartitionLog>;
+  /** Starts writing a checkpoint in every directory that is online. */
+  readonly checkpoint: (kind: CheckpointKind) => void;
+  /** Fsyncs the log if it has waited for `flush.ms`. */
+  readonly syncIfDue: (log: PartitionLog) => void;
+}
+
+export class PeriodicWork {
+  private timers: Timer[] = [];
+  private isStopped = false;
+  private readonly retention: RetentionWork;
+
+  constructor(
+    private readonly intervals: WorkIntervals,
+    private readonly context: PeriodicWorkContext,
+  ) {
+    this.retention = new RetentionWork(context.clock, context.logger);
+  }
+
+  start(): void {
+    const { clock, logs, logsAndFutures, syncIfDue } = this.context;
+    const { intervals } = this;
+    this.timers = [
+      this.checkpoint(intervals.checkpointIntervalMs, "recoveryPoints"),
+      this.checkpoint(intervals.startCheckpointIntervalMs, "logStartOffsets"),
+      this.checkpoint(intervals.highWatermarkIntervalMs, "highWatermarks"),
+      this.scan(intervals.producerExpiryIntervalMs, logs, (log) => log.expireProducers()),
+      this.scan(intervals.flushCheckIntervalMs, logsAndFutures, syncIfDue),
+      clock.schedule(intervals.initialTaskDelayMs, () => {
+        this.enforceRetention();
+        const { retentionCheckIntervalMs } = intervals;
+        this.timers.push(every(clock, retentionCheckIntervalMs, () => this.enforceRetention()));
+      }),
+    ];
+  }
+
+  private checkpoint(intervalMs: number, kind: CheckpointKind): Timer {
+    return every(this.context.clock, intervalMs, () => this.context.checkpoint(kind));
+  }
+
+  /** Visits all logs periodically and incrementally. A scan is skipped while the last one runs. */
+  private scan(
+    intervalMs: number,
+    logs: () => Iterable<PartitionLog>,
+    visit: (log: PartitionLog) => void,
+  ): Timer {
+    const { clock, pacer } = this.context;
+    let isRunning = false;
+    return every(clock, intervalMs, () => {
+      if (isRunning) return;
+      const running = pacer.run(this.visitAll(logs(), visit));
+      isRunning = running instanceof Promise;
+      if (running instanceof Promise) running.finally(() => isRunning = false);
+    });
+  }
+
+  private *visitAll(logs: Iterable<PartitionLog>, visit: (log: PartitionLog) => void): Steps<void> {
+    let visited = 0;
+    for (const log of logs) {
+      visit(log);
+      if (++visited % LOGS_PER_STEP !== 0) continue;
+      yield;
+      if (this.isStopped) return;
+    }
+  }
+
+  /** Deletes what the logs no longer keep; that of compacted ones is deleted by their cleaner. */
+  private enforceRetention(): void {
+    this.retention.enforce(this.uncompacted());
+  }
+
+  private *uncompacted(): Generator<PartitionLog> {
+    for (const log of this.context.logs()) if (!log.config.compact) yield log;
+  }
+
+  /** Deletes what a log no longer keeps. */
+  enforceRetentionOf(log: PartitionLog): void {
+    this.retention.enforceOn(log);
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    for (const timer of this.timers) timer.cancel();
+  }
+}

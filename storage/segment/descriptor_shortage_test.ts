@@ -1,0 +1,120 @@
+/** Logs of a process that has as many files and connections open as it may. */
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { FileSystemError } from "../../lib/testing/memory_files.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
+import type { PartitionLog } from "../log/log.ts";
+import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
+import { batchOfSize, producerBatch } from "../testing/batches.ts";
+import { settle } from "../testing/settle.ts";
+import { TestLog, valuesIn } from "../testing/test_log.ts";
+import { TestManager } from "../testing/test_manager.ts";
+
+const LONG_MS = 10_000;
+const ONE_OPEN_FILE = 1;
+
+/** Nothing can be opened on this disk until what is returned is called. */
+function exhaust(files: TestLog["files"]): () => void {
+  files.failure = (operation, path) =>
+    operation === "open" ? new FileSystemError("EMFILE", path) : null;
+  return () => files.failure = () => null;
+}
+
+const errorOf = (run: () => unknown) => assertThrows(run, KafkaError).errorName;
+
+for (const flushMessages of [Infinity, 1]) {
+  Deno.test(`without descriptors nothing is acknowledged, later all is (flush.messages=${flushMessages})`, async () => {
+    const test = new TestManager();
+    const flushed: number[] = [];
+    test.manager.onFlushed((_, endOffset) => void flushed.push(endOffset));
+    const log = test.open("t", 0, { flushMessages });
+    const refill = exhaust(test.files);
+    test.append(log, "a");
+    await settle();
+    test.clock.advance(LONG_MS);
+    test.endTurn();
+    await settle();
+    assertEquals([flushed, log.isOffline], [[], false]);
+
+    refill();
+    test.clock.advance(LONG_MS);
+    test.endTurn();
+    await settle();
+    test.clock.advance(LONG_MS);
+    await settle();
+    assertEquals([flushed, log.isOffline], [[1], false]);
+    assertEquals(test.crashed().open("t").logEndOffset, 1);
+  });
+}
+
+Deno.test("without descriptors no segment is rolled, and the log goes on where it was", () => {
+  const test = new TestLog({ segmentBytes: 100 });
+  test.appendBatch(batchOfSize(100));
+  const refill = exhaust(test.files);
+  for (let i = 0; i < 3; i++) {
+    assertEquals(errorOf(() => test.appendBatch(batchOfSize(100))), "KAFKA_STORAGE_ERROR");
+  }
+  assertEquals([test.log.logEndOffset, test.log.isOffline], [1, false]);
+  refill();
+  for (let i = 1; i < 4; i++) assertEquals(test.appendBatch(batchOfSize(100)).firstOffset, i);
+  test.crash();
+  assertEquals(test.records().map(({ offset }) => offset), [0, 1, 2, 3]);
+});
+
+Deno.test("without descriptors what is appended to an open file keeps its offsets and can be found", () => {
+  const test = new TestLog({ indexIntervalBytes: 0 });
+  test.append("0");
+  const refill = exhaust(test.files);
+  for (let i = 1; i < 3000; i++) assertEquals(test.append(`${i}`).firstOffset, i);
+  refill();
+  test.append("3000");
+  for (const offset of [0, 1, 1500, 3000]) {
+    assertEquals(valuesIn(test.read(offset, 1)), [`${offset}`]);
+  }
+});
+
+Deno.test("without descriptors a transaction is not aborted by half", () => {
+  const test = new TestLog();
+  test.appendBatch(producerBatch(1, 0, 0, { transactional: true }).bytes);
+  const refill = exhaust(test.files);
+  const marker = () =>
+    endTxnMarkerBatch({ committed: false, coordinatorEpoch: 0, timestamp: 1 }, 1, 0);
+  const abort = () => test.log.appendAsLeader(marker(), 0, "coordinator");
+  assertEquals(errorOf(abort), "KAFKA_STORAGE_ERROR");
+  assertEquals([test.log.logEndOffset, test.log.producerState.firstOpenOffset], [1, 0]);
+  refill();
+  abort();
+  test.log.flush();
+  assertEquals([test.log.logEndOffset, test.log.producerState.firstOpenOffset], [2, undefined]);
+  const aborted = test.log.abortedTransactions(test.read(0)!, 0);
+  assertEquals(aborted.map(({ producerId, lastOffset }) => [producerId, lastOffset]), [[1, 1]]);
+});
+
+Deno.test("without descriptors the folder of a deleted partition stays, and is removed later", async () => {
+  const test = new TestManager();
+  test.append(test.open("t"), "a");
+  test.manager.delete({ topic: "t", partition: 0 });
+  test.endTurn();
+  const fail = (path: string) => new FileSystemError("EMFILE", path);
+  test.files.failure = (operation, path) => operation === "remove" ? fail(path) : null;
+  test.clock.advance(DEFAULT_LOG_CONFIG.fileDeleteDelayMs);
+  await settle();
+  assertEquals(test.folderNames().length, 1);
+  test.files.failure = () => null;
+  test.clock.advance(DEFAULT_LOG_CONFIG.fileDeleteDelayMs);
+  await settle();
+  assertEquals([test.folderNames(), test.manager.directories[0].isOffline], [[], false]);
+});
+
+Deno.test("without descriptors a reader is refused, and may come again", async () => {
+  const filled = new TestManager(undefined, undefined, ONE_OPEN_FILE);
+  for (const topic of ["a", "b"]) filled.append(filled.open(topic), topic);
+  const test = await filled.restarted();
+  const [a, b] = ["a", "b"].map((topic) => test.open(topic));
+  const read = (log: PartitionLog) => valuesIn(log.read(0, 1000, 1, true));
+  assertEquals(read(a), ["a"]);
+  const refill = exhaust(test.files);
+  assertEquals([errorOf(() => read(b)), b.isOffline], ["KAFKA_STORAGE_ERROR", false]);
+  refill();
+  assertEquals([read(a), read(b)], [["a"], ["b"]]);
+});

@@ -1,0 +1,158 @@
+/**
+ * The aborted transactions of a segment (`.txnindex`, KIP-98), in the order of their markers. A
+ * segment without any has no such file.
+ */
+import type { FileSystem } from "../../lib/fs/files.ts";
+import { getInt64, setInt64 } from "../../protocol/records/batch.ts";
+import { MalformedFileError } from "../text_formats.ts";
+import { CorruptIndexError, type EntryKind, IndexEntries } from "./index_entries.ts";
+import type { IndexPages } from "./index_pages.ts";
+
+const VERSION = 0;
+const ENTRY_BYTES = 34;
+
+/** A transaction that was aborted, by the offsets of its first record and of its marker. */
+export interface AbortedTransaction {
+  readonly producerId: number;
+  readonly firstOffset: number;
+  readonly lastOffset: number;
+  /** The last stable offset once the marker was written. */
+  readonly lastStableOffset: number;
+}
+
+/**
+ * Reads an index; a file that is not there has no entries, a torn one at its end does not count.
+ * Throws `MalformedFileError` for a version that is not known.
+ */
+export function readTransactionIndex(files: FileSystem, path: string): AbortedTransaction[] {
+  if (files.status(path) === null) return [];
+  const bytes = files.readFile(path);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const count = Math.floor(bytes.length / ENTRY_BYTES);
+  return Array.from({ length: count }, (_, i) => {
+    const at = i * ENTRY_BYTES;
+    const version = view.getInt16(at);
+    if (version > VERSION) {
+      throw new MalformedFileError(`Cannot read ${path}: version ${version} is not known`);
+    }
+    return readEntry(view, at);
+  });
+}
+
+function readEntry(view: DataView, at: number): AbortedTransaction {
+  return {
+    producerId: getInt64(view, at + 2),
+    firstOffset: getInt64(view, at + 10),
+    lastOffset: getInt64(view, at + 18),
+    lastStableOffset: getInt64(view, at + 26),
+  };
+}
+
+function writeEntry(view: DataView, at: number, entry: AbortedTransaction): void {
+  view.setInt16(at, VERSION);
+  setInt64(view, at + 2, entry.producerId);
+  setInt64(view, at + 10, entry.firstOffset);
+  setInt64(view, at + 18, entry.lastOffset);
+  setInt64(view, at + 26, entry.lastStableOffset);
+}
+
+/** The entries as they stand in an index. */
+export function transactionIndexBytes(entries: readonly AbortedTransaction[]): Uint8Array {
+  const bytes = new Uint8Array(entries.length * ENTRY_BYTES);
+  const view = new DataView(bytes.buffer);
+  entries.forEach((entry, i) => writeEntry(view, i * ENTRY_BYTES, entry));
+  return bytes;
+}
+
+const TRANSACTION_ENTRIES: EntryKind = {
+  bytes: ENTRY_BYTES,
+  fault(entries) {
+    let marker = -1;
+    for (let at = 0; at < entries.byteLength; at += ENTRY_BYTES) {
+      const version = entries.getInt16(at);
+      if (version > VERSION) return `an entry has version ${version}, which is not known`;
+      const { firstOffset, lastOffset } = readEntry(entries, at);
+      if (lastOffset <= marker) return `a marker at offset ${lastOffset} follows one at ${marker}`;
+      if (firstOffset >= lastOffset) {
+        return `the marker of offset ${firstOffset} is at ${lastOffset}`;
+      }
+      marker = lastOffset;
+    }
+    return null;
+  },
+};
+
+/** The index of one segment. Its file is written at once: few transactions are aborted. */
+export class TransactionIndex extends IndexEntries {
+  constructor(files: FileSystem, path: string, pages: IndexPages) {
+    super(files, path, pages, TRANSACTION_ENTRIES);
+  }
+
+  append(entry: AbortedTransaction): void {
+    const at = this.addEntry();
+    writeEntry(this.added, at, entry);
+    this.persist();
+  }
+
+  /**
+   * Adds to `found` the transactions of which records lie between `offset` and `upperOffset`. Returns
+   * whether later segments have none of them.
+   */
+  collect(offset: number, upperOffset: number, found: AbortedTransaction[]): boolean {
+    const { count } = this;
+    if (count === 0) return false;
+    for (let i = this.countBefore(offset); i < count; i++) {
+      const entry = this.read(i, readEntry);
+      if (entry.firstOffset < upperOffset) found.push(entry);
+      if (entry.lastStableOffset >= upperOffset) return true;
+    }
+    return false;
+  }
+
+  /** How many transactions have their markers before `offset`. */
+  private countBefore(offset: number): number {
+    return this.countWhile((entries, at) => getInt64(entries, at + 18) < offset);
+  }
+
+  /** Forgets transactions whose markers lie at or after `offset`. */
+  truncateTo(offset: number): void {
+    const { count } = this;
+    if (count === 0) return;
+    const kept = this.countBefore(offset);
+    if (kept === count) return;
+    this.truncate(kept);
+    if (kept > 0) this.persist();
+    else this.files.remove(this.path);
+  }
+
+  /** Lets the index hold these, and brings them to the device where the file does not. */
+  replace(entries: readonly AbortedTransaction[]): void {
+    const bytes = transactionIndexBytes(entries);
+    if (this.holds(bytes)) return;
+    this.reset();
+    if (entries.length === 0) return this.files.remove(this.path);
+    const file = this.files.openWrite(this.path);
+    try {
+      file.truncate(0);
+      file.writeAt(bytes, 0);
+      file.sync();
+    } finally {
+      file.close();
+    }
+    this.forget();
+  }
+
+  private holds(expected: Uint8Array): boolean {
+    const status = this.files.status(this.path);
+    if (status === null) return expected.length === 0;
+    if (status.size !== expected.length) return false;
+    return this.files.readFile(this.path).every((byte, i) => byte === expected[i]);
+  }
+
+  /** Throws `CorruptIndexError` for a file that cannot be the index of a segment from `baseOffset` on. */
+  check(baseOffset: number): void {
+    this.checkFile();
+    if (this.countBefore(baseOffset) === 0) return;
+    throw new CorruptIndexError(`${this.path} holds a marker from before offset ${baseOffset}`);
+  }
+}
