@@ -1,13 +1,13 @@
 /** `cluster recover` with a broker-only node that followed the lost majority further than the survivor did. */
-import { recoverMetadata } from "../cluster/metadata_recovery.ts";
-import { readStoredImage } from "../cluster/stored_image.ts";
+import { recoverMetadata } from "../cluster/metadata/metadata_recovery.ts";
+import { readStoredImage } from "../cluster/metadata/stored_image.ts";
 import { assert, assertEquals, assertStringIncludes } from "../lib/testing/assert.ts";
 import { systemClock } from "../lib/async/clock.ts";
 import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
 import { InitProducerId } from "../protocol/messages/22_init_producer_id.ts";
-import { listSnapshots } from "../raft/snapshot.ts";
+import { listSnapshots } from "../raft/log/snapshot.ts";
 import { LogRecorder } from "./testing/log_recorder.ts";
 import { batchOf, produceBatch, readValues } from "./testing/records.ts";
 import { type Configs, describeTopics } from "./testing/test_broker.ts";

@@ -1,4 +1,4 @@
-import { ReplicaManager } from "../cluster/replica_manager.ts";
+import { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import { assertEquals } from "../lib/testing/assert.ts";
 import { patchMethod } from "../lib/testing/patches.ts";
 import { ErrorCode } from "../protocol/errors.ts";

@@ -1,7 +1,7 @@
 /** `snapshot create|verify|restore`: topics as they are at one moment, kept in a folder. */
 import type { ClusterClient } from "../client/cluster.ts";
-import { restoreSnapshot } from "../cluster/snapshot/restore.ts";
-import { StoppedNode } from "../cluster/snapshot/stopped_node.ts";
+import { restoreSnapshot } from "../cluster/backup/restore.ts";
+import { StoppedNode } from "../cluster/backup/stopped_node.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../config/broker_config.ts";
 import { type NodeSettings, nodeSettings } from "../config/node_settings.ts";
 import { ConfigError } from "../config/parse.ts";

@@ -3,7 +3,7 @@ import { type Clock, pause } from "../lib/async/clock.ts";
 import { type FileSystem, isOutOfDescriptors } from "../lib/fs/files.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { ElectionState } from "./consensus/effects.ts";
-import type { QuorumHistory } from "./quorum_history.ts";
+import type { QuorumHistory } from "./log/voter_history.ts";
 import { type StoredElectionState, writeElectionState } from "./quorum_state.ts";
 
 /** The backoff after a write that found no free file descriptor, in milliseconds. */

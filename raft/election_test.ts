@@ -11,7 +11,7 @@ import { readRecords } from "../protocol/records/read.ts";
 import { MalformedFileError } from "../storage/text_formats.ts";
 import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import { readElectionState, writeElectionState } from "./quorum_state.ts";
-import { snapshotBytes, snapshotPath } from "./snapshot.ts";
+import { snapshotBytes, snapshotPath } from "./log/snapshot.ts";
 import { DIRECTORY_ID, METADATA_DIRECTORY as DIRECTORY, TestVoter } from "./testing/test_voter.ts";
 
 const LOG = `${DIRECTORY}/00000000000000000000.log`;

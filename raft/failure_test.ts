@@ -4,8 +4,8 @@ import { FileSystemError } from "../lib/testing/memory_files.ts";
 import { patchMethod } from "../lib/testing/patches.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { readElectionState } from "./quorum_state.ts";
-import { RaftLog } from "./raft_log.ts";
-import { listSnapshots } from "./snapshot.ts";
+import { RaftLog } from "./log/raft_log.ts";
+import { listSnapshots } from "./log/snapshot.ts";
 import { type TestMember, TestQuorum } from "./testing/test_quorum.ts";
 import { METADATA_DIRECTORY, TestVoter } from "./testing/test_voter.ts";
 

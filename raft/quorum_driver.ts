@@ -20,12 +20,12 @@ import type {
   ReplicaKey,
 } from "./consensus/messages.ts";
 import { Quorum } from "./consensus/quorum.ts";
-import type { Endpoint, MemberAddresses } from "./member_addresses.ts";
-import type { PeerAnswer } from "./peer_messages.ts";
-import { askPeer, OpenRequests, type QuorumPeers } from "./peers.ts";
-import { MetadataQuorumLog } from "./quorum_log.ts";
-import type { ReplicatedLog } from "./replicated_log.ts";
-import { copySnapshot, SnapshotTransferError } from "./snapshot_exchange.ts";
+import type { Endpoint, MemberAddresses } from "./transport/member_addresses.ts";
+import type { PeerAnswer } from "./transport/peer_messages.ts";
+import { askPeer, OpenRequests, type QuorumPeers } from "./transport/peers.ts";
+import { MetadataQuorumLog } from "./log/quorum_log.ts";
+import type { ReplicatedLog } from "./log/replicated_log.ts";
+import { copySnapshot, SnapshotTransferError } from "./transport/snapshot_exchange.ts";
 
 /** Kafka's defaults, in milliseconds. A voter that is alone waits for nobody. */
 const TIMEOUTS = { electionTimeoutMs: 1000, fetchTimeoutMs: 2000 };

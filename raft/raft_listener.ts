@@ -1,7 +1,7 @@
 /** What whoever follows the metadata log is told. */
 import type { BatchView } from "../protocol/records/batch.ts";
 import { readRecords } from "../protocol/records/read.ts";
-import type { SnapshotId } from "./snapshot.ts";
+import type { SnapshotId } from "./log/snapshot.ts";
 
 export interface LeaderAndEpoch {
   /** -1 where no leader is known. */

@@ -2,7 +2,7 @@
 import { markRecovered } from "../cluster/controller/partitions.ts";
 import { requireKnownLevels } from "../cluster/features.ts";
 import { isActive, type MetadataImage } from "../cluster/image/metadata_image.ts";
-import { ReplicaManager } from "../cluster/replica_manager.ts";
+import { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";
 import { afterSockets, inLaterTurn } from "../lib/async/clock.ts";

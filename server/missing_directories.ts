@@ -2,7 +2,7 @@
  * A log directory that is gone while an empty one is there in its stead: most likely a disk that is
  * not mounted.
  */
-import { isReservedDirectory } from "../cluster/directories.ts";
+import { isReservedDirectory } from "../cluster/directory_ids.ts";
 import { hasOtherCopy, type MetadataImage } from "../cluster/image/metadata_image.ts";
 import { DirectoryUnusableError, type LogDirectory } from "../storage/manager/log_directory.ts";
 

@@ -1,6 +1,6 @@
 /** How a node and the active controller meet, be that another node or this one. */
 import { BrokerWatch } from "../cluster/controller/broker_watch.ts";
-import { RegularWork } from "../cluster/controller/regular_work.ts";
+import { RegularWork } from "../cluster/controller/periodic_work.ts";
 import { isActive } from "../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { randomUuid } from "../protocol/codec/uuid.ts";

@@ -1,7 +1,7 @@
 /** The coordinators of a node, of groups and of transactions, and what they need of its other parts. */
 import type { ImageChanges } from "../cluster/image/apply.ts";
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
-import type { ReplicaManager } from "../cluster/replica_manager.ts";
+import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { GroupCoordinator } from "../coordinator/group/group_coordinator.ts";
 import { TransactionCoordinator } from "../coordinator/transaction/transaction_coordinator.ts";

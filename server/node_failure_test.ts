@@ -1,7 +1,7 @@
 import { assertRejects, assertStringIncludes } from "../lib/testing/assert.ts";
 import { FileSystemError, MemoryFiles } from "../lib/testing/memory_files.ts";
 import { patchMethod } from "../lib/testing/patches.ts";
-import { MetadataLoader } from "../cluster/metadata_loader.ts";
+import { MetadataLoader } from "../cluster/metadata/metadata_loader.ts";
 import { ConfigError } from "../config/parse.ts";
 import { LogRecorder } from "../broker/testing/log_recorder.ts";
 import { TestCluster } from "../broker/testing/test_cluster.ts";

@@ -1,14 +1,14 @@
 /** The cluster's metadata at this node: its log, the controller that writes it, and what it comes to. */
 import { Controller } from "../cluster/controller/controller.ts";
-import { MetadataLoader } from "../cluster/metadata_loader.ts";
-import { spansRecovery } from "../cluster/metadata_recovery.ts";
-import { SnapshotGenerator } from "../cluster/snapshot_generator.ts";
+import { MetadataLoader } from "../cluster/metadata/metadata_loader.ts";
+import { spansRecovery } from "../cluster/metadata/metadata_recovery.ts";
+import { SnapshotGenerator } from "../cluster/metadata/snapshot_generator.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";
 import { bootstrapServers, quorumVoters } from "../config/quorum_voters.ts";
 import type { Pacer } from "../lib/async/pacer.ts";
-import { metadataLogConfigOf } from "../raft/metadata_log_config.ts";
-import type { PeerTransport, QuorumPeers } from "../raft/peers.ts";
+import { metadataLogConfigOf } from "../raft/log/metadata_log_config.ts";
+import type { PeerTransport, QuorumPeers } from "../raft/transport/peers.ts";
 import { RaftNode } from "../raft/raft_node.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import { metadataFailure, restartAfterRecovery } from "./node_failure.ts";

@@ -2,7 +2,7 @@
 import type { Controller } from "../cluster/controller/controller.ts";
 import { sweepTokens } from "../cluster/controller/delegation_tokens.ts";
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
-import type { MetadataLoader } from "../cluster/metadata_loader.ts";
+import type { MetadataLoader } from "../cluster/metadata/metadata_loader.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { ListenerConfig } from "../config/listener_config.ts";
 import { ConfigError } from "../config/parse.ts";

@@ -1,5 +1,5 @@
 /** Puts together what request handlers work with. */
-import type { ReplicaManager } from "../cluster/replica_manager.ts";
+import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import type { Pacer } from "../lib/async/pacer.ts";
 import type { QuotaManagers } from "../quota/quota_managers.ts";

@@ -13,7 +13,7 @@ import {
   type MetadataRecord,
 } from "../protocol/metadata_records/mod.ts";
 import { bootstrapRecords } from "../cluster/controller/bootstrap.ts";
-import { BOOTSTRAP_FILE, readSnapshot, snapshotBytes } from "../raft/snapshot.ts";
+import { BOOTSTRAP_FILE, readSnapshot, snapshotBytes } from "../raft/log/snapshot.ts";
 import {
   DirectoryUnusableError,
   lockDirectory,

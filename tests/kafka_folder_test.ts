@@ -11,7 +11,7 @@ import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { DescribeConfigs } from "../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../protocol/messages/44_incremental_alter_configs.ts";
 import { encodeMetadataRecord, metadataRecord } from "../protocol/metadata_records/mod.ts";
-import { snapshotBytes } from "../raft/snapshot.ts";
+import { snapshotBytes } from "../raft/log/snapshot.ts";
 import {
   listOffsetAt,
   READ_COMMITTED,

@@ -1,6 +1,6 @@
 /** Most controllers have lost their disks for good: the one that is left goes on alone, and the others come anew. */
 import { requireNoError } from "../client/cluster.ts";
-import { readStoredImage } from "../cluster/stored_image.ts";
+import { readStoredImage } from "../cluster/metadata/stored_image.ts";
 import { assertEquals, assertStringIncludes } from "../lib/testing/assert.ts";
 import { systemFiles } from "../lib/fs/files.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";

@@ -1,6 +1,6 @@
 /** Requests about delegation tokens (KIP-48): who may ask at all, and what becomes of a token that is shown. */
 import type { TokenAsker } from "../../cluster/controller/delegation_tokens.ts";
-import type { ControllerContext, Decision } from "../../cluster/controller/decision.ts";
+import type { ControllerContext, Decision } from "../../cluster/controller/operation.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type {
   RenewDelegationToken,

@@ -1,6 +1,6 @@
 /** A request has no effect before it is authorized. */
 import { Controller } from "../../cluster/controller/controller.ts";
-import { ReplicaManager } from "../../cluster/replica_manager.ts";
+import { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { patchMethod } from "../../lib/testing/patches.ts";
 import { ErrorCode } from "../../protocol/errors.ts";

@@ -4,7 +4,7 @@
  * (`ConfigAdminManager.preprocess`).
  */
 import type { ResourceChange, ResourceResult } from "../../cluster/controller/configs.ts";
-import { type ApiError, requireBounded } from "../../cluster/controller/decision.ts";
+import { type ApiError, requireBounded } from "../../cluster/controller/operation.ts";
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";

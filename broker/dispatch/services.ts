@@ -2,7 +2,7 @@
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerWatch } from "../../cluster/controller/broker_watch.ts";
 import type { Controller } from "../../cluster/controller/controller.ts";
-import type { ReplicaManager } from "../../cluster/replica_manager.ts";
+import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { GroupCoordinator } from "../../coordinator/group/group_coordinator.ts";
 import type { TransactionCoordinator } from "../../coordinator/transaction/transaction_coordinator.ts";
 import type { WriteMarker } from "../../coordinator/transaction/transaction_markers.ts";

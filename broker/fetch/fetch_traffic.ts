@@ -1,5 +1,5 @@
 /** Counts what a fetch reads and sends, for each of its partitions. */
-import type { ReplicaManager } from "../../cluster/replica_manager.ts";
+import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { TopicTraffics } from "../../metrics/topic_traffic.ts";
 import type { Client } from "../network/client.ts";
 import type { PartitionRead } from "./read_partitions.ts";

@@ -5,9 +5,9 @@
 import type { Steps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import type { Partition } from "../../cluster/partition.ts";
-import type { Isolation, ReadInfo, ReadOptions } from "../../cluster/partition_reading.ts";
-import type { ReplicaManager } from "../../cluster/replica_manager.ts";
+import type { Partition } from "../../cluster/replicas/partition.ts";
+import type { Isolation, ReadInfo, ReadOptions } from "../../cluster/replicas/partition_reading.ts";
+import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { ReplicationThrottle } from "../../cluster/replication/replication_throttle.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
 import { NO_PREFERRED_REPLICA } from "./replica_selector.ts";

@@ -1,6 +1,6 @@
 /** Which replica a consumer is to read from: one in its own rack, where there is one (KIP-392). */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import type { Partition } from "../../cluster/partition.ts";
+import type { Partition } from "../../cluster/replicas/partition.ts";
 import type { Follower } from "../../cluster/replication/follower.ts";
 import { nodeEndpoint } from "../handlers/shared/leader_hints.ts";
 

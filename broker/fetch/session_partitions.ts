@@ -4,7 +4,7 @@
  * A partition becomes idle when a read finds that the client is up to date with it. Fetches skip it until the
  * partition changes or a request names it, so a fetch costs in proportion to the partitions that changed.
  */
-import type { Partition, PartitionWatcher } from "../../cluster/partition.ts";
+import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import { FetchTimes, type Follower } from "../../cluster/replication/follower.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
 

@@ -1,6 +1,6 @@
 /** Fetch sessions skip idle partitions, and still notice everything that happens to them. */
-import { Partition } from "../../cluster/partition.ts";
-import type { ReadOptions } from "../../cluster/partition_reading.ts";
+import { Partition } from "../../cluster/replicas/partition.ts";
+import type { ReadOptions } from "../../cluster/replicas/partition_reading.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { patchMethod } from "../../lib/testing/patches.ts";
 import { requestOf } from "../../cluster/testing/test_cluster.ts";

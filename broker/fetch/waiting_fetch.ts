@@ -3,8 +3,8 @@
  * by anything that makes waiting pointless, or by the end of their time.
  */
 import type { Clock } from "../../lib/async/clock.ts";
-import type { Partition, PartitionWatcher } from "../../cluster/partition.ts";
-import type { ReplicaManager } from "../../cluster/replica_manager.ts";
+import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
+import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { Awaited, Client } from "../network/client.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
 import { type FetchParams, type FetchReads, probePartition } from "./read_partitions.ts";

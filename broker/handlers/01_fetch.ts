@@ -1,5 +1,5 @@
 /** API 1, Fetch: reads records for consumers and followers (KIP-74, KIP-227, KIP-320, KIP-951). */
-import type { Isolation } from "../../cluster/partition_reading.ts";
+import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
 import { topicNameOf } from "../../cluster/image/metadata_image.ts";
 import { atOnce, type Steps } from "../../lib/async/pacer.ts";
 import { encodeInSteps } from "../../protocol/codec/codec.ts";

@@ -1,6 +1,6 @@
 /** API 2, ListOffsets: finds offsets by time (KIP-33, KIP-320, KIP-734, KIP-1005, KIP-1023). */
-import type { Partition } from "../../cluster/partition.ts";
-import type { Isolation } from "../../cluster/partition_reading.ts";
+import type { Partition } from "../../cluster/replicas/partition.ts";
+import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {

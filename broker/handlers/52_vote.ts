@@ -1,5 +1,5 @@
 /** API 52, Vote: a voter of the metadata quorum stands for election (KIP-595, KIP-996). */
-import { DIALECTS } from "../../raft/peer_messages.ts";
+import { DIALECTS } from "../../raft/transport/peer_messages.ts";
 import { quorumHandler } from "./shared/quorum_handler.ts";
 
 export const vote = quorumHandler(DIALECTS.vote);

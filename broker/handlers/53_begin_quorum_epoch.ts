@@ -1,5 +1,5 @@
 /** API 53, BeginQuorumEpoch: a new leader of the metadata quorum tells the other voters (KIP-595). */
-import { DIALECTS } from "../../raft/peer_messages.ts";
+import { DIALECTS } from "../../raft/transport/peer_messages.ts";
 import { quorumHandler } from "./shared/quorum_handler.ts";
 
 export const beginQuorumEpoch = quorumHandler(DIALECTS.beginEpoch);

@@ -1,5 +1,5 @@
 /** API 61, DescribeProducers (KIP-664): the producers that a partition knows. */
-import { NO_LEADER_EPOCH } from "../../cluster/partition.ts";
+import { NO_LEADER_EPOCH } from "../../cluster/replicas/partition.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type { ProducerEntry } from "../../storage/producer/producer_entry.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";

@@ -1,6 +1,6 @@
 /** API 80, AddRaftVoter: a controller becomes a voter of the metadata quorum (KIP-853). */
 import { AddRaftVoter } from "../../protocol/messages/80_add_raft_voter.ts";
-import { answerAddVoter } from "../../raft/voter_requests.ts";
+import { answerAddVoter } from "../../raft/membership/voter_requests.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 import { requireOwnCluster } from "./shared/quorum_handler.ts";
 

@@ -5,7 +5,7 @@ import { Vote } from "../../protocol/messages/52_vote.ts";
 import { BeginQuorumEpoch } from "../../protocol/messages/53_begin_quorum_epoch.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
-import { METADATA_TOPIC_ID } from "../../raft/raft_log.ts";
+import { METADATA_TOPIC_ID } from "../../raft/log/raft_log.ts";
 import { TestBroker } from "../testing/test_broker.ts";
 import { WireClient } from "../testing/wire_client.ts";
 

@@ -4,8 +4,8 @@
  */
 import { SUPPORTED_FEATURES } from "../../cluster/features.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import { silenceMsMax } from "../../cluster/silence.ts";
-import type { DirectoryAssignment } from "../../cluster/directory_reports.ts";
+import { silenceMsMax } from "../../cluster/failure_detector.ts";
+import type { DirectoryAssignment } from "../../cluster/log_dirs/directory_reports.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type Clock, every, pause, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";

@@ -3,7 +3,11 @@
  * replica in sync has it, or when its time is over.
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
-import { ACKS_ALL, type Partition, type PartitionWatcher } from "../../cluster/partition.ts";
+import {
+  ACKS_ALL,
+  type Partition,
+  type PartitionWatcher,
+} from "../../cluster/replicas/partition.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 

@@ -1,6 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/async/clock.ts";
-import type { Partition, PartitionWatcher } from "../../cluster/partition.ts";
+import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 import { acknowledged } from "./acknowledgement.ts";

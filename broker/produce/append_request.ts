@@ -3,7 +3,7 @@
  * makes before and around the log.
  */
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
-import type { Partition } from "../../cluster/partition.ts";
+import type { Partition } from "../../cluster/replicas/partition.ts";
 import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type { TopicTraffic } from "../../metrics/topic_traffic.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";

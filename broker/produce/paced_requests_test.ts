@@ -1,5 +1,5 @@
 /** Produce and Fetch requests with many partitions yield to the event loop. */
-import { Partition } from "../../cluster/partition.ts";
+import { Partition } from "../../cluster/replicas/partition.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";

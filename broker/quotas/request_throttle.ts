@@ -3,7 +3,7 @@
  * for how long the client is throttled. The answer leaves at once; then the connection is muted, that
  * is, nothing is read from it, for that time (KIP-219). Made only while there are quotas.
  */
-import { type MutationQuota, UNLIMITED } from "../../cluster/controller/decision.ts";
+import { type MutationQuota, UNLIMITED } from "../../cluster/controller/operation.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {

@@ -2,8 +2,8 @@
  * Writing the markers that end transactions to partitions that this node leads: for the transaction
  * coordinator, and for WriteTxnMarkers (27).
  */
-import { ACKS_ALL, type Partition } from "../../cluster/partition.ts";
-import type { ReplicaManager } from "../../cluster/replica_manager.ts";
+import { ACKS_ALL, type Partition } from "../../cluster/replicas/partition.ts";
+import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import {
   GROUP_METADATA_TOPIC,
   type GroupCoordinator,

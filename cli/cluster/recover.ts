@@ -1,5 +1,5 @@
 /** `cluster recover`: makes one controller the only voter after the majority has lost its disks. */
-import { MetadataRecovery } from "../../cluster/metadata_recovery.ts";
+import { MetadataRecovery } from "../../cluster/metadata/metadata_recovery.ts";
 import { ArgumentError } from "../../lib/text/args.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { lockFile } from "../../lib/fs/file_lock.ts";

@@ -27,7 +27,7 @@ import {
   type Decision,
   NO_ERROR,
   requireBounded,
-} from "./decision.ts";
+} from "./operation.ts";
 
 type Creation = CreateAclsRequest["creations"][number];
 

@@ -10,7 +10,7 @@ import type {
   AlterPartitionRequest,
   AlterPartitionResponse,
 } from "../../protocol/messages/56_alter_partition.ts";
-import { isInOnlineDirectory } from "../directories.ts";
+import { isInOnlineDirectory } from "../directory_ids.ts";
 import {
   candidatesOf,
   LeaderRecoveryState,
@@ -22,7 +22,7 @@ import {
 import { changedPartition } from "../image/partition_image.ts";
 import { changePartition } from "../partition_change.ts";
 import { requireBroker } from "./brokers.ts";
-import type { ControllerContext, Decision } from "./decision.ts";
+import type { ControllerContext, Decision } from "./operation.ts";
 import { changeContext } from "./partition_updates.ts";
 import { isUncleanElectionEnabled } from "./topic_config_values.ts";
 

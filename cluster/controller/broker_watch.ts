@@ -9,7 +9,7 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { HeardLeader, LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
-import { Silence, silenceMsMax } from "../silence.ts";
+import { Silence, silenceMsMax } from "../failure_detector.ts";
 import { fenceBroker } from "./brokers.ts";
 import type { Controller } from "./controller.ts";
 

@@ -5,7 +5,7 @@ import { KafkaError } from "../../protocol/errors.ts";
 import type { HeardLeader } from "../../raft/raft_listener.ts";
 import { TestCluster } from "../testing/test_cluster.ts";
 import { BrokerWatch } from "./broker_watch.ts";
-import type { Decide } from "./decision.ts";
+import type { Decide } from "./operation.ts";
 
 const SESSION_MS = 9_000;
 

@@ -18,8 +18,8 @@ import {
   registerBrokerRecordVersion,
 } from "../features.ts";
 import { type BrokerImage, NO_LEADER, type PartitionImage } from "../image/metadata_image.ts";
-import type { ControllerContext, Decision } from "./decision.ts";
-import { isReservedDirectory, LOST_DIRECTORY } from "../directories.ts";
+import type { ControllerContext, Decision } from "./operation.ts";
+import { isReservedDirectory, LOST_DIRECTORY } from "../directory_ids.ts";
 import { offlineDirectoryRecords } from "./offline_directories.ts";
 import { type BrokerTransition, partitionsOf, partitionUpdates } from "./partition_updates.ts";
 

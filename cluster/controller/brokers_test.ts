@@ -13,7 +13,7 @@ import {
   TestCluster,
 } from "../testing/test_cluster.ts";
 import { processHeartbeat, registerController, unregisterBroker } from "./brokers.ts";
-import { LOST_DIRECTORY, MIGRATING_DIRECTORY, UNASSIGNED_DIRECTORY } from "../directories.ts";
+import { LOST_DIRECTORY, MIGRATING_DIRECTORY, UNASSIGNED_DIRECTORY } from "../directory_ids.ts";
 
 const errorOf = (run: () => unknown): ErrorName => assertThrows(run, KafkaError).errorName;
 

@@ -15,7 +15,7 @@ import {
   type Decision,
   NO_ERROR,
   requireBounded,
-} from "./decision.ts";
+} from "./operation.ts";
 
 type Entry = AlterClientQuotasRequest["entries"][number];
 type Entity = Entry["entity"];

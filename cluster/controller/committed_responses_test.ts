@@ -11,7 +11,7 @@ import { type TestMember, TestQuorum } from "../../raft/testing/test_quorum.ts";
 import { CLUSTER_ID, directoryOf, FEATURES, idOf, requestOf } from "../testing/test_cluster.ts";
 import { bootstrapRecords } from "./bootstrap.ts";
 import { Controller } from "./controller.ts";
-import type { Decide } from "./decision.ts";
+import type { Decide } from "./operation.ts";
 
 /** Like a config change, this writes no record if the value is already set. */
 const setValue = (nextProducerId: number): Decide<string> => ({ image }) => ({

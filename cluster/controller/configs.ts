@@ -21,7 +21,7 @@ import {
   type Decision,
   NO_ERROR,
   requireBounded,
-} from "./decision.ts";
+} from "./operation.ts";
 import { internalConfigValue } from "./internal_topics.ts";
 import { minIsrChangeRecords } from "./min_isr_change.ts";
 

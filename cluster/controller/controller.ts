@@ -24,13 +24,13 @@ import type { BrokerHeartbeatRequest } from "../../protocol/messages/63_broker_h
 import type { BrokerRegistrationRequest } from "../../protocol/messages/62_broker_registration.ts";
 import type { CommittedBatch, LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";
-import type { SnapshotId } from "../../raft/snapshot.ts";
+import type { SnapshotId } from "../../raft/log/snapshot.ts";
 import { applyInSteps, applyRecords } from "../image/apply.ts";
 import { EMPTY_IMAGE, isActive, type MetadataImage } from "../image/metadata_image.ts";
-import { MetadataTransaction } from "../metadata_transaction.ts";
+import { MetadataTransaction } from "../metadata/metadata_transaction.ts";
 import { activationRecords } from "./bootstrap.ts";
 import { type HeartbeatReply, processHeartbeat, registerBroker } from "./brokers.ts";
-import { type ControllerContext, type Decide, decideInSteps, type Decision } from "./decision.ts";
+import { type ControllerContext, type Decide, decideInSteps, type Decision } from "./operation.ts";
 
 export interface ControllerOptions {
   readonly raft: Pick<

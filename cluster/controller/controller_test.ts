@@ -13,13 +13,13 @@ import {
 } from "../../protocol/metadata_records/mod.ts";
 import { BrokerHeartbeatRequest } from "../../protocol/messages/63_broker_heartbeat.ts";
 import { BrokerRegistrationRequest } from "../../protocol/messages/62_broker_registration.ts";
-import { snapshotBytes, snapshotPath } from "../../raft/snapshot.ts";
+import { snapshotBytes, snapshotPath } from "../../raft/log/snapshot.ts";
 import { METADATA_DIRECTORY, TestVoter } from "../../raft/testing/test_voter.ts";
-import { MetadataLoader } from "../metadata_loader.ts";
+import { MetadataLoader } from "../metadata/metadata_loader.ts";
 import { CLUSTER_ID, directoryOf, FEATURES, idOf, requestOf } from "../testing/test_cluster.ts";
 import { bootstrapRecords } from "./bootstrap.ts";
 import { Controller } from "./controller.ts";
-import type { Decision } from "./decision.ts";
+import type { Decision } from "./operation.ts";
 
 /** A controller over a quorum of its own node, with the image of what is committed. */
 class TestController {

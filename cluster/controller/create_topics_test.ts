@@ -12,7 +12,7 @@ import {
   TestCluster,
   type TestClusterOptions,
 } from "../testing/test_cluster.ts";
-import { UNASSIGNED_DIRECTORY } from "../directories.ts";
+import { UNASSIGNED_DIRECTORY } from "../directory_ids.ts";
 import { createTopics } from "./topics.ts";
 
 type Topic = Draft<typeof CreateTopicsRequest>["topics"] extends readonly (infer T)[] | undefined

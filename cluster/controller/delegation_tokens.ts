@@ -17,7 +17,7 @@ import type {
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { type Principal, principalText } from "../../security/principal.ts";
 import type { DelegationToken } from "../image/access.ts";
-import type { ControllerContext, Decision } from "./decision.ts";
+import type { ControllerContext, Decision } from "./operation.ts";
 
 /** Who asks, and when, in milliseconds since 1970. */
 export interface TokenAsker {

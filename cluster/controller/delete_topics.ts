@@ -16,7 +16,7 @@ import {
   NO_ERROR,
   requireBounded,
   UNLIMITED,
-} from "./decision.ts";
+} from "./operation.ts";
 import { countNames } from "./topics.ts";
 
 type DeletedTopic = NonNullable<DeleteTopicsResponse["responses"]>[number];

@@ -11,7 +11,7 @@ import {
   SUPPORTED_FEATURES,
 } from "../features.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
-import type { ControllerContext, Decision } from "./decision.ts";
+import type { ControllerContext, Decision } from "./operation.ts";
 
 /** What a request may do to a level (`FeatureUpdate.UpgradeType`). */
 export const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const;

@@ -7,7 +7,7 @@ import {
 } from "../../config/internal_topics.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { CreateTopicsRequest } from "../../protocol/messages/19_create_topics.ts";
-import type { ControllerContext } from "./decision.ts";
+import type { ControllerContext } from "./operation.ts";
 
 type CreatableTopic = CreateTopicsRequest["topics"][number];
 

@@ -6,7 +6,7 @@ import { CreatePartitionsRequest } from "../../protocol/messages/37_create_parti
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
 import { requestOf, TestCluster } from "../testing/test_cluster.ts";
-import { TopicLogConfigs } from "../topic_log_configs.ts";
+import { TopicLogConfigs } from "../replicas/topic_log_configs.ts";
 import { type ConfigOperation, incrementalAlterConfigs, legacyAlterConfigs } from "./configs.ts";
 import { createPartitions, createTopics } from "./topics.ts";
 

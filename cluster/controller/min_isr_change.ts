@@ -15,7 +15,7 @@ import {
   NO_LEADER,
   type PartitionImage,
 } from "../image/metadata_image.ts";
-import type { ControllerContext } from "./decision.ts";
+import type { ControllerContext } from "./operation.ts";
 import { minIsrOf, resolveTopicConfig } from "./topic_config_values.ts";
 
 const MIN_ISR = "min.insync.replicas";

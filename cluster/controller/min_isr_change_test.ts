@@ -5,7 +5,7 @@ import { candidatesOf, ConfigResourceType, NO_LEADER } from "../image/metadata_i
 import { requestOf, TestCluster } from "../testing/test_cluster.ts";
 import { alterPartition } from "./alter_partition.ts";
 import { type ConfigResource, incrementalAlterConfigs, legacyAlterConfigs } from "./configs.ts";
-import { RECORDS_PER_REQUEST_MAX } from "./decision.ts";
+import { RECORDS_PER_REQUEST_MAX } from "./operation.ts";
 
 const MIN_ISR = "min.insync.replicas";
 const CLUSTER: ConfigResource = { type: ConfigResourceType.BROKER, name: "" };

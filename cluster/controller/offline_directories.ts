@@ -3,7 +3,7 @@ import type { Steps } from "../../lib/async/pacer.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { areDirectoriesAssigned } from "../features.ts";
 import type { BrokerImage } from "../image/metadata_image.ts";
-import type { ControllerContext } from "./decision.ts";
+import type { ControllerContext } from "./operation.ts";
 import { partitionUpdates } from "./partition_updates.ts";
 
 /** The version of BrokerRegistrationChangeRecord that has directories. */

@@ -23,8 +23,8 @@ import {
   type PartitionChangeContext,
   type PartitionTarget,
 } from "../partition_change.ts";
-import type { ControllerContext } from "./decision.ts";
-import { defaultDirectory, isInOnlineDirectory } from "../directories.ts";
+import type { ControllerContext } from "./operation.ts";
+import { defaultDirectory, isInOnlineDirectory } from "../directory_ids.ts";
 import { isUncleanElectionEnabled, minIsrOf } from "./topic_config_values.ts";
 
 /** Facts about a partition's topic and cluster that deciding a change needs. */

@@ -34,7 +34,7 @@ import {
   type Decision,
   NO_ERROR,
   requireBounded,
-} from "./decision.ts";
+} from "./operation.ts";
 import { changeContext, partitionsOf } from "./partition_updates.ts";
 import { checkManualAssignment } from "./topics.ts";
 import { isUncleanElectionEnabled } from "./topic_config_values.ts";

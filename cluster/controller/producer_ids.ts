@@ -2,7 +2,7 @@
 import { KafkaError } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { requireBroker } from "./brokers.ts";
-import type { ControllerContext, Decision } from "./decision.ts";
+import type { ControllerContext, Decision } from "./operation.ts";
 
 /** How many producer ids a broker gets at once (`ProducerIdsBlock.PRODUCER_ID_BLOCK_SIZE`). */
 const PRODUCER_IDS_PER_BLOCK = 1000;

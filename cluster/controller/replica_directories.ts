@@ -6,11 +6,11 @@ import type {
   AssignReplicasToDirsRequest,
   AssignReplicasToDirsResponse,
 } from "../../protocol/messages/73_assign_replicas_to_dirs.ts";
-import { isOnlineDirectory } from "../directories.ts";
+import { isOnlineDirectory } from "../directory_ids.ts";
 import type { PartitionImage } from "../image/metadata_image.ts";
 import { changePartition } from "../partition_change.ts";
 import { requireBroker } from "./brokers.ts";
-import type { ControllerContext, Decision } from "./decision.ts";
+import type { ControllerContext, Decision } from "./operation.ts";
 import { changeContext, partitionUpdates } from "./partition_updates.ts";
 
 /**

@@ -9,7 +9,7 @@ import {
   LOST_DIRECTORY,
   MIGRATING_DIRECTORY,
   UNASSIGNED_DIRECTORY,
-} from "../directories.ts";
+} from "../directory_ids.ts";
 import { assignReplicasToDirs } from "./replica_directories.ts";
 
 type Assignment = [directoryId: string, topicId: string, partitionIndex: number];

@@ -19,7 +19,7 @@ import {
   type Decision,
   NO_ERROR,
   requireBounded,
-} from "./decision.ts";
+} from "./operation.ts";
 
 type Upsertion = AlterUserScramCredentialsRequest["upsertions"][number];
 type Result = NonNullable<AlterUserScramCredentialsResponse["results"]>[number];

@@ -13,7 +13,7 @@ import { TOPIC_SYNONYMS, type TopicConfigName } from "../../config/topic/topic_c
 import { numberOf } from "../../config/parse.ts";
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
-import type { ControllerContext } from "./decision.ts";
+import type { ControllerContext } from "./operation.ts";
 
 export interface ResolvedConfig {
   readonly name: string;

@@ -27,8 +27,8 @@ import {
   NO_ERROR,
   requireBounded,
   UNLIMITED,
-} from "./decision.ts";
-import { defaultDirectory } from "../directories.ts";
+} from "./operation.ts";
+import { defaultDirectory } from "../directory_ids.ts";
 import { checkInternalPartitions, withInternalDefaults } from "./internal_topics.ts";
 import { placeReplicas } from "./placement.ts";
 import { resolveTopicConfigs } from "./topic_config_values.ts";

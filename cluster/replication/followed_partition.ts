@@ -1,7 +1,7 @@
 /** A partition that this node follows in one epoch of its leader, as that one is asked for it. */
 import type { FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
-import type { Partition } from "../partition.ts";
+import type { Partition } from "../replicas/partition.ts";
 
 type RequestedPartition = FetchRequest["topics"][number]["partitions"][number];
 

@@ -3,7 +3,7 @@ import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView, CorruptBatchError, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import { UNDEFINED_EPOCH_OFFSET } from "../../storage/log/leader_epochs.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
-import type { EpochEnd } from "../partition_reading.ts";
+import type { EpochEnd } from "../replicas/partition_reading.ts";
 
 /** What a leader has sent of one partition. */
 export interface FetchedData {

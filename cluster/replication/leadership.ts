@@ -4,12 +4,7 @@
  */
 import type { PartitionImage } from "../image/metadata_image.ts";
 import { Follower, type FollowerFetch } from "./follower.ts";
-import {
-  type CommittedSet,
-  type InSyncProposal,
-  InSyncSet,
-  type ReplicaInSync,
-} from "./in_sync_set.ts";
+import { type CommittedSet, type InSyncProposal, InSyncSet, type ReplicaInSync } from "./isr.ts";
 
 /** What a leader must know of its cluster, and asks of it. */
 export interface LeadershipHost {

@@ -18,9 +18,9 @@ import {
   NO_LEADER,
   type PartitionImage,
 } from "../image/metadata_image.ts";
-import type { EpochEnd } from "../partition_reading.ts";
+import type { EpochEnd } from "../replicas/partition_reading.ts";
 import { Backoff } from "./backoff.ts";
-import type { InSyncProposal, ReplicaInSync } from "./in_sync_set.ts";
+import type { InSyncProposal, ReplicaInSync } from "./isr.ts";
 import { byRecency, contains, isLongest } from "./log_ends.ts";
 
 /** The maximum number of partitions in one request. */

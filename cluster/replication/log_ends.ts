@@ -1,5 +1,5 @@
 /** How the ends of two replicas' logs compare when there is no leader to decide (ADR 11). */
-import type { EpochEnd } from "../partition_reading.ts";
+import type { EpochEnd } from "../replicas/partition_reading.ts";
 
 /**
  * Whether no other log may have a committed record that this one lacks. A log without an epoch is

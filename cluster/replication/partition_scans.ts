@@ -1,6 +1,6 @@
 /** Runs an action on all partitions of a node incrementally, yielding to the event loop. */
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
-import type { Partition } from "../partition.ts";
+import type { Partition } from "../replicas/partition.ts";
 
 type Action = (partition: Partition) => void;
 

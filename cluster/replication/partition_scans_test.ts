@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/async/clock.ts";
 import { Pacer } from "../../lib/async/pacer.ts";
-import type { Partition } from "../partition.ts";
+import type { Partition } from "../replicas/partition.ts";
 import { PartitionScans } from "./partition_scans.ts";
 
 const COUNT = 100;

@@ -16,7 +16,7 @@ import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
-import type { Partition, PartitionWatcher } from "../partition.ts";
+import type { Partition, PartitionWatcher } from "../replicas/partition.ts";
 import { Backoff } from "./backoff.ts";
 import { FollowedPartition } from "./followed_partition.ts";
 import { earlierStart, truncationOffset } from "./follower_log.ts";

@@ -1,7 +1,7 @@
 /** The fetchers of a node, one for each leader that it follows (`ReplicaFetcherManager` in Kafka). */
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { NO_LEADER } from "../image/metadata_image.ts";
-import type { Partition } from "../partition.ts";
+import type { Partition } from "../replicas/partition.ts";
 import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica_fetcher.ts";
 
 export interface ReplicaFetchersOptions extends Omit<ReplicaFetcherOptions, "leaderId" | "ask"> {

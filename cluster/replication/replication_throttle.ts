@@ -5,8 +5,8 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
-import type { Partition } from "../partition.ts";
-import { type QuotaSettings, ReplicationQuota } from "../replication_quota.ts";
+import type { Partition } from "../replicas/partition.ts";
+import { type QuotaSettings, ReplicationQuota } from "./replication_quota.ts";
 
 const MS_PER_SECOND = 1000;
 

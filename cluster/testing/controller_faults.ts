@@ -1,6 +1,6 @@
 /** Ways in which controllers have led clusters astray, done on purpose. */
 import { type Patch, replace } from "../../lib/testing/patches.ts";
-import type { ControllerContext } from "../controller/decision.ts";
+import type { ControllerContext } from "../controller/operation.ts";
 import { TestCluster } from "./test_cluster.ts";
 
 /** The controller decides as if all brokers lived, fenced or not. */

@@ -22,7 +22,7 @@ import { BrokerHeartbeatRequest } from "../../protocol/messages/63_broker_heartb
 import type { Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { bootstrapRecords } from "../controller/bootstrap.ts";
 import { processHeartbeat, registerBroker } from "../controller/brokers.ts";
-import { type ControllerContext, type Decide, decideInSteps } from "../controller/decision.ts";
+import { type ControllerContext, type Decide, decideInSteps } from "../controller/operation.ts";
 import { createTopics } from "../controller/topics.ts";
 import { ELR_VERSION, METADATA_VERSION, SUPPORTED_FEATURES } from "../features.ts";
 import { applyRecords } from "../image/apply.ts";

@@ -1,6 +1,6 @@
 /** What a partition of a test asks of its node: every broker may be in sync, and proposals are kept. */
-import type { PartitionHost } from "../partition.ts";
-import type { InSyncProposal } from "../replication/in_sync_set.ts";
+import type { PartitionHost } from "../replicas/partition.ts";
+import type { InSyncProposal } from "../replication/isr.ts";
 
 /** `replica.lag.time.max.ms` of tests. */
 export const LAG_MS_MAX = 30_000;

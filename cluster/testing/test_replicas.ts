@@ -14,9 +14,9 @@ import { valuesIn } from "../../storage/testing/test_log.ts";
 import { TestManager } from "../../storage/testing/test_manager.ts";
 import { applyRecords } from "../image/apply.ts";
 import { EMPTY_IMAGE } from "../image/metadata_image.ts";
-import type { PartitionWatcher } from "../partition.ts";
-import type { DirectoryAssignment } from "../directory_reports.ts";
-import { ReplicaManager } from "../replica_manager.ts";
+import type { PartitionWatcher } from "../replicas/partition.ts";
+import type { DirectoryAssignment } from "../log_dirs/directory_reports.ts";
+import { ReplicaManager } from "../replicas/replica_manager.ts";
 import { idOf } from "./test_cluster.ts";
 
 export const NODE = 1;

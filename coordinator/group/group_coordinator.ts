@@ -5,7 +5,7 @@
 import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import type { ReplicaManager } from "../../cluster/replica_manager.ts";
+import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";

@@ -1,6 +1,6 @@
 /** The log under a shard, as the runtime sees it: a partition while this node leads it in one epoch. */
-import type { Partition, PartitionWatcher } from "../../cluster/partition.ts";
-import { NO_LEADER_EPOCH } from "../../cluster/partition.ts";
+import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
+import { NO_LEADER_EPOCH } from "../../cluster/replicas/partition.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { ProducedBy, TransactionContext } from "../../storage/producer/producer_checks.ts";
 import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";

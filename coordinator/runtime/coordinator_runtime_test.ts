@@ -1,6 +1,6 @@
 import { applyRecords } from "../../cluster/image/apply.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../cluster/image/metadata_image.ts";
-import { Partition } from "../../cluster/partition.ts";
+import { Partition } from "../../cluster/replicas/partition.ts";
 import { TestHost } from "../../cluster/testing/test_host.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { hashOf } from "../../lib/crypto/java_hash.ts";

@@ -5,7 +5,7 @@
 import { TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
-import type { ReplicaManager } from "../../cluster/replica_manager.ts";
+import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type Clock, pause } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";

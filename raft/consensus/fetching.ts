@@ -5,7 +5,7 @@
 import type { HeardLeader } from "../raft_listener.ts";
 import type { Random } from "../../lib/random.ts";
 import type { ElectionState, QuorumEffect, QuorumLog } from "./effects.ts";
-import { cutBefore } from "./log_agreement.ts";
+import { cutBefore } from "./log_divergence.ts";
 import {
   type FetchOutcome,
   type FetchRequest,

@@ -1,8 +1,8 @@
 /** The leader's part: what a majority has is committed, and replicas are told what is new. */
 import type { QuorumEffect, QuorumLog, ReplyToken } from "./effects.ts";
 import { Followers } from "./followers.ts";
-import { HeldFetches } from "./held_fetches.ts";
-import { outcomeFor } from "./log_agreement.ts";
+import { HeldFetches } from "./delayed_fetches.ts";
+import { outcomeFor } from "./log_divergence.ts";
 import { type FetchRequest, isSameReplica, type ReplicaKey } from "./messages.ts";
 
 /** How long a leader does without a majority, as a part of the fetch time-out. */

@@ -20,7 +20,7 @@ import {
   type VoteRequest,
 } from "./messages.ts";
 import { hasLostLeader, hearsLeader, type Role, roleAtStart, stateAtStart } from "./roles.ts";
-import { hasSay, refusalOf } from "./strangers.ts";
+import { hasSay, refusalOf } from "./non_voters.ts";
 import { Candidacy, mayStand, wouldVote } from "./voting.ts";
 
 export interface QuorumOptions extends FetchingOptions {

@@ -8,10 +8,14 @@ import { FetchSnapshot } from "../../protocol/messages/59_fetch_snapshot.ts";
 import { AddRaftVoter } from "../../protocol/messages/80_add_raft_voter.ts";
 import { RemoveRaftVoter } from "../../protocol/messages/81_remove_raft_voter.ts";
 import { UpdateRaftVoter } from "../../protocol/messages/82_update_raft_voter.ts";
-import { DIALECTS } from "../peer_messages.ts";
-import { answerPeer } from "../peers.ts";
+import { DIALECTS } from "../transport/peer_messages.ts";
+import { answerPeer } from "../transport/peers.ts";
 import type { RaftNode, ReplicaProgress } from "../raft_node.ts";
-import { answerAddVoter, answerRemoveVoter, answerUpdateVoter } from "../voter_requests.ts";
+import {
+  answerAddVoter,
+  answerRemoveVoter,
+  answerUpdateVoter,
+} from "../membership/voter_requests.ts";
 
 /** A failure as its code. */
 async function coded(answer: Promise<unknown>): Promise<unknown> {

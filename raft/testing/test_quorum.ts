@@ -10,10 +10,10 @@ import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
-import type { Endpoint } from "../member_addresses.ts";
-import { DEFAULT_METADATA_LOG_CONFIG, type MetadataLogConfig } from "../metadata_log_config.ts";
+import type { Endpoint } from "../transport/member_addresses.ts";
+import { DEFAULT_METADATA_LOG_CONFIG, type MetadataLogConfig } from "../log/metadata_log_config.ts";
 import { RaftNode } from "../raft_node.ts";
-import type { SnapshotId } from "../snapshot.ts";
+import type { SnapshotId } from "../log/snapshot.ts";
 import { answerAny } from "./answer_any.ts";
 import { voterOptions } from "./test_voter.ts";
 

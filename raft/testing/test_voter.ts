@@ -7,9 +7,9 @@ import { BatchView } from "../../protocol/records/batch.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 import { OpenFiles } from "../../storage/segment/open_files.ts";
 import { TailCache } from "../../storage/segment/tail_cache.ts";
-import { DEFAULT_METADATA_LOG_CONFIG, type MetadataLogConfig } from "../metadata_log_config.ts";
+import { DEFAULT_METADATA_LOG_CONFIG, type MetadataLogConfig } from "../log/metadata_log_config.ts";
 import { RaftNode, type RaftNodeOptions } from "../raft_node.ts";
-import type { SnapshotId } from "../snapshot.ts";
+import type { SnapshotId } from "../log/snapshot.ts";
 
 export const METADATA_DIRECTORY = "/data/__cluster_metadata-0";
 export const DIRECTORY_ID = "wKNRWo4DhcPg8WH6I9Erew";

@@ -1,6 +1,6 @@
 /** `/health/in-sync`: whether a rolling update may move on from this node to the next. */
 import { type MetadataImage, NO_LEADER } from "../../cluster/image/metadata_image.ts";
-import { silenceMsMax } from "../../cluster/silence.ts";
+import { silenceMsMax } from "../../cluster/failure_detector.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { NodeView } from "./node_view.ts";
 import { unreadiness } from "./health_facts.ts";

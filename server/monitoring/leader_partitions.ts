@@ -1,5 +1,5 @@
 /** How the partitions are that a node leads. */
-import type { ReplicaManager } from "../../cluster/replica_manager.ts";
+import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 
 export interface LedPartitions {

@@ -1,5 +1,5 @@
 /** What a node counts of itself, and shows by HTTP where that is asked for. */
-import type { MetadataLoader } from "../../cluster/metadata_loader.ts";
+import type { MetadataLoader } from "../../cluster/metadata/metadata_loader.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { NodeHttp } from "../http/node_http.ts";

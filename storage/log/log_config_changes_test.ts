@@ -272,7 +272,7 @@ const ELSEWHERE: { readonly [N in TopicConfigName]?: string } = {
   "delete.retention.ms": "cleaner/log_cleaner_test.ts",
   "follower.replication.throttled.replicas": "broker/fetch/replication_test.ts",
   "leader.replication.throttled.replicas": "broker/fetch/replication_test.ts",
-  "min.insync.replicas": "cluster/partition_test.ts",
+  "min.insync.replicas": "cluster/replicas/partition_test.ts",
   "takhin.encryption": "storage/encryption/encrypted_log_test.ts",
   "takhin.schemas.first.id": "services/registry/store/write_safety_test.ts",
   "unclean.leader.election.enable": "cluster/controller/partitions_test.ts",

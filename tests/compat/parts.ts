@@ -160,7 +160,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: snapshots,
     lane: "beside",
     seconds: { small: 20, full: 75 },
-    protects: ["raft/", "cluster/snapshot/", "cluster/stored_image.ts"],
+    protects: ["raft/", "cluster/backup/", "cluster/metadata/stored_image.ts"],
   },
   topic_snapshots: {
     run: topicSnapshots,

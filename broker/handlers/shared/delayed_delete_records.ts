@@ -2,7 +2,7 @@
  * Deleting records is done once no replica has them any more whose broker lives (`DelayedDeleteRecords`): followers
  * hear of it with their next fetch, and say so with the one after that.
  */
-import type { Partition, PartitionWatcher } from "../../../cluster/partition.ts";
+import type { Partition, PartitionWatcher } from "../../../cluster/replicas/partition.ts";
 import type { Clock, Timer } from "../../../lib/async/clock.ts";
 
 /** A partition whose records before an offset were deleted here. */

@@ -4,7 +4,7 @@ import type {
   MetadataImage,
   PartitionImage,
 } from "../../../cluster/image/metadata_image.ts";
-import { isInOnlineDirectory } from "../../../cluster/directories.ts";
+import { isInOnlineDirectory } from "../../../cluster/directory_ids.ts";
 
 /** Whether clients of a listener can reach a broker that is alive. */
 export function isReachable(broker: BrokerImage | undefined, listener: string): boolean {

@@ -6,7 +6,7 @@ import {
   type PartitionImage,
   type TopicImage,
 } from "../../../cluster/image/metadata_image.ts";
-import type { ReplicaManager } from "../../../cluster/replica_manager.ts";
+import type { ReplicaManager } from "../../../cluster/replicas/replica_manager.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { LeaderHints } from "./leader_hints.ts";
 import { leaderFor, offlineReplicas } from "./partition_metadata.ts";

@@ -8,8 +8,8 @@ import {
 import type { Api, Fields } from "../../../protocol/schema/schema.ts";
 import { parseVersions } from "../../../protocol/schema/versions.ts";
 import type { PeerRequest } from "../../../raft/consensus/messages.ts";
-import { type Dialect, DIALECTS } from "../../../raft/peer_messages.ts";
-import { answerPeer } from "../../../raft/peers.ts";
+import { type Dialect, DIALECTS } from "../../../raft/transport/peer_messages.ts";
+import { answerPeer } from "../../../raft/transport/peers.ts";
 import { type ApiHandler, apiHandler } from "../../dispatch/api_handler.ts";
 import type { Services } from "../../dispatch/services.ts";
 

@@ -6,8 +6,8 @@
 import { Controller } from "../../../cluster/controller/controller.ts";
 import type { ImageChanges } from "../../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import { ReplicaManager } from "../../../cluster/replica_manager.ts";
-import { Partition } from "../../../cluster/partition.ts";
+import { ReplicaManager } from "../../../cluster/replicas/replica_manager.ts";
+import { Partition } from "../../../cluster/replicas/partition.ts";
 import { ConsumerGroup } from "../../../coordinator/group/consumer/consumer_group.ts";
 import { TransactionShard } from "../../../coordinator/transaction/transaction_shard.ts";
 import { BrokerLifecycle } from "../../lifecycle/lifecycle.ts";

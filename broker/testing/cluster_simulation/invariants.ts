@@ -1,10 +1,10 @@
 /** Conditions that must hold under any fault, checked by inspecting the nodes. */
 import type { Controller } from "../../../cluster/controller/controller.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import type { MetadataLoader } from "../../../cluster/metadata_loader.ts";
-import type { Partition } from "../../../cluster/partition.ts";
-import type { ReplicaManager } from "../../../cluster/replica_manager.ts";
-import { TopicLogConfigs } from "../../../cluster/topic_log_configs.ts";
+import type { MetadataLoader } from "../../../cluster/metadata/metadata_loader.ts";
+import type { Partition } from "../../../cluster/replicas/partition.ts";
+import type { ReplicaManager } from "../../../cluster/replicas/replica_manager.ts";
+import { TopicLogConfigs } from "../../../cluster/replicas/topic_log_configs.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../../config/broker_config.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
 import type { RaftNode } from "../../../raft/raft_node.ts";

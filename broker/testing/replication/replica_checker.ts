@@ -3,7 +3,7 @@
  * node that has it for committed, and high watermarks do not go back.
  */
 import { batchesOf } from "../../../protocol/records/read.ts";
-import type { Partition } from "../../../cluster/partition.ts";
+import type { Partition } from "../../../cluster/replicas/partition.ts";
 import type { PartitionLog } from "../../../storage/log/log.ts";
 import { bytesOf } from "../../../storage/testing/test_log.ts";
 import type { ReplicaCluster } from "./replica_cluster.ts";

@@ -3,7 +3,7 @@
  * once, and a network that takes its time, loses connections and is cut.
  */
 import { alterPartition } from "../../../cluster/controller/alter_partition.ts";
-import type { Decide } from "../../../cluster/controller/decision.ts";
+import type { Decide } from "../../../cluster/controller/operation.ts";
 import { requestOf, TestCluster } from "../../../cluster/testing/test_cluster.ts";
 import { ManualClock } from "../../../lib/async/clock.ts";
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";

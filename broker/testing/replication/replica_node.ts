@@ -4,8 +4,8 @@
  */
 import { applyRecords } from "../../../cluster/image/apply.ts";
 import { EMPTY_IMAGE } from "../../../cluster/image/metadata_image.ts";
-import type { Partition } from "../../../cluster/partition.ts";
-import { ReplicaManager } from "../../../cluster/replica_manager.ts";
+import type { Partition } from "../../../cluster/replicas/partition.ts";
+import { ReplicaManager } from "../../../cluster/replicas/replica_manager.ts";
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import type { ManualClock } from "../../../lib/async/clock.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";

@@ -2,7 +2,7 @@
  * An idempotent producer with several batches on their way, as Kafka's clients have it: what was not acknowledged
  * is sent again in order, to whoever leads by then.
  */
-import { ACKS_ALL, type Partition } from "../../../cluster/partition.ts";
+import { ACKS_ALL, type Partition } from "../../../cluster/replicas/partition.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { textBatch } from "../../../storage/testing/batches.ts";
 import type { ReplicaCluster } from "./replica_cluster.ts";

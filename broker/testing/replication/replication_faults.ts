@@ -1,9 +1,9 @@
 /** Ways in which clusters have lost data, done on purpose, by what random histories must then see. */
-import { Partition } from "../../../cluster/partition.ts";
-import type { ReadOptions } from "../../../cluster/partition_reading.ts";
+import { Partition } from "../../../cluster/replicas/partition.ts";
+import type { ReadOptions } from "../../../cluster/replicas/partition_reading.ts";
 import { FollowedPartition } from "../../../cluster/replication/followed_partition.ts";
 import { Follower } from "../../../cluster/replication/follower.ts";
-import { InSyncSet } from "../../../cluster/replication/in_sync_set.ts";
+import { InSyncSet } from "../../../cluster/replication/isr.ts";
 import { Leadership } from "../../../cluster/replication/leadership.ts";
 import { ReplicaFetcher } from "../../../cluster/replication/replica_fetcher.ts";
 import { Replication } from "../../../cluster/replication/replication.ts";

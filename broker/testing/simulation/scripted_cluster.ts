@@ -1,5 +1,5 @@
 /** Three whole nodes on virtual time, for tests that inject one specific sequence of faults. */
-import type { Partition } from "../../../cluster/partition.ts";
+import type { Partition } from "../../../cluster/replicas/partition.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";

@@ -1,6 +1,6 @@
 /** Logs, offsets and replicas of partitions. Never opens a log that waits after a start. */
 import type { PartitionImage } from "../../../cluster/image/metadata_image.ts";
-import type { Partition } from "../../../cluster/partition.ts";
+import type { Partition } from "../../../cluster/replicas/partition.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { type Family, labels, rows } from "../../../metrics/family.ts";
 import type { NodeView } from "../node_view.ts";

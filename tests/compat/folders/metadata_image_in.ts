@@ -1,9 +1,9 @@
 /** The metadata image that the files of a stopped node's metadata log come to. */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import { MetadataLoader } from "../../../cluster/metadata_loader.ts";
+import { MetadataLoader } from "../../../cluster/metadata/metadata_loader.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { batchesOf, readRecords } from "../../../protocol/records/read.ts";
-import { listSnapshots, readSnapshot, snapshotPath } from "../../../raft/snapshot.ts";
+import { listSnapshots, readSnapshot, snapshotPath } from "../../../raft/log/snapshot.ts";
 
 export const METADATA_LOG_NAME = "__cluster_metadata-0";
 

@@ -1,9 +1,9 @@
 /** Bugs that are planted on purpose, to prove that the operator histories find them. */
-import { MetadataRecovery } from "../../../../cluster/metadata_recovery.ts";
+import { MetadataRecovery } from "../../../../cluster/metadata/metadata_recovery.ts";
 import { ClusterClient } from "../../../../client/cluster.ts";
 import { type Patch, patchMethod } from "../../../../lib/testing/patches.ts";
 import { IncrementalAlterConfigs } from "../../../../protocol/messages/44_incremental_alter_configs.ts";
-import { VoterChanges } from "../../../../raft/voter_changes.ts";
+import { VoterChanges } from "../../../../raft/membership/voter_changes.ts";
 import type { OperatorAction } from "./simulation.ts";
 
 interface OperatorFault {

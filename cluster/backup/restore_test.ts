@@ -1,0 +1,185 @@
+import { BrokerConfig } from "../../config/broker_config.ts";
+import {
+  assertEquals,
+  assertRejects,
+  assertStringIncludes,
+  assertThrows,
+} from "../../lib/testing/assert.ts";
+import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { atOnce } from "../../lib/async/pacer.ts";
+import { SeededRandom } from "../../lib/random.ts";
+import { readCleanShutdown, removeCleanShutdown } from "../../storage/text_formats.ts";
+import { readMetaProperties } from "../../storage/manager/meta_properties.ts";
+import { writeProducerSnapshot } from "../../storage/producer/producer_snapshot.ts";
+import { createSnapshot, SnapshotError } from "../../storage/backup/create.ts";
+import { readManifest } from "../../storage/backup/manifest.ts";
+import { verifySnapshot } from "../../storage/backup/verify.ts";
+import { CompactedLog } from "../../storage/testing/cleaning.ts";
+import { LogSource, SNAPSHOT_FOLDER, takeSnapshot } from "../../storage/testing/snapshots.ts";
+import { TEST_TOPIC_ID } from "../../storage/testing/test_log.ts";
+import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
+import { registerBroker } from "../controller/brokers.ts";
+import { FEATURES, idOf } from "../testing/test_cluster.ts";
+import { readStoredImage } from "../metadata/stored_image.ts";
+import { restoreSnapshot } from "./restore.ts";
+import { StoppedNode } from "./stopped_node.ts";
+
+const DATA = "/restored";
+const NODE = 4;
+
+/** A snapshot of one topic, and what it is restored with. */
+async function snapshot(prepare = (_: LogSource) => {}) {
+  const compacted = new CompactedLog().segment("a=1", "b=1").segment("c=1");
+  const { files, clock } = compacted.test;
+  const source = new LogSource(() => compacted.log);
+  source.configs = { "cleanup.policy": "compact", "retention.ms": "77" };
+  source.leaderEpoch = 3;
+  prepare(source);
+  await takeSnapshot(files, source);
+  const { topics, nextProducerId } = readManifest(files, SNAPSHOT_FOLDER);
+  const restore = () =>
+    restoreSnapshot({
+      files,
+      clock,
+      random: new SeededRandom(1),
+      snapshotFolder: SNAPSHOT_FOLDER,
+      topics,
+      nextProducerId,
+      dataFolder: DATA,
+      nodeId: NODE,
+      clusterId: "the-cluster",
+      onStep() {},
+    });
+  return { files, topics, restore };
+}
+
+const imageOf = (files: MemoryFiles) => readStoredImage(files, `${DATA}/__cluster_metadata-0`);
+
+Deno.test("restore: the metadata log knows the topic as it was, on the new node alone", async () => {
+  const { files, restore } = await snapshot();
+  await restore();
+  const properties = readMetaProperties(files, DATA)!;
+  assertEquals([properties.nodeId, properties.clusterId], [NODE, "the-cluster"]);
+  const image = imageOf(files);
+  const topic = image.topicsByName.get("topic")!;
+  assertEquals([topic.id, image.topicsByName.size], [TEST_TOPIC_ID, 1]);
+  const [{ replicas, isr, directories, leaderEpoch }] = topic.partitions;
+  assertEquals([replicas, isr, directories], [[NODE], [NODE], [properties.directoryId!]]);
+  assertEquals(leaderEpoch, 3);
+  assertEquals(
+    [...configsOf(image, ConfigResourceType.TOPIC, "topic")].sort(),
+    [["cleanup.policy", "compact"], ["retention.ms", "77"]],
+  );
+});
+
+Deno.test("restore: no new producer gets the id of one that is in the logs", async () => {
+  const { files, restore } = await snapshot();
+  await restore();
+  assertEquals(imageOf(files).nextProducerId, 7);
+});
+
+Deno.test("restore: the node starts as one that was stopped in order", async () => {
+  const { files, restore } = await snapshot();
+  await restore();
+  const { clean, brokerEpoch } = readCleanShutdown(files, DATA);
+  assertEquals(clean, true);
+  const image = imageOf(files);
+  const { records } = atOnce(registerBroker(
+    {
+      brokerId: NODE,
+      clusterId: "the-cluster",
+      incarnationId: idOf(1),
+      listeners: [],
+      features: FEATURES,
+      rack: null,
+      isMigratingZkBroker: false,
+      logDirs: [readMetaProperties(files, DATA)!.directoryId!],
+      previousBrokerEpoch: brokerEpoch,
+    },
+    "the-cluster",
+    100,
+    false,
+    { image, config: new BrokerConfig(new Map()), nodeId: NODE, random: new SeededRandom(1) },
+  ));
+  const changes = records.flatMap(({ type, data }) =>
+    type === "PartitionChangeRecord" ? [data.eligibleLeaderReplicas] : []
+  );
+  // One that was lost would not be eligible.
+  assertEquals(changes, [[NODE]]);
+});
+
+Deno.test("restore: a folder with anything in it is refused and left as it is", async () => {
+  const { files, restore } = await snapshot();
+  files.putText(`${DATA}/mine`, "");
+  const error = await assertRejects(restore, SnapshotError);
+  assertStringIncludes(error.message, "is not empty");
+  assertEquals(files.list(DATA).length, 1);
+});
+
+Deno.test("restore: what fails leaves nothing that a node could start on", async () => {
+  for (const last of ["00000000000000000002.log", "quorum-state", "meta.properties"]) {
+    const { files, restore } = await snapshot();
+    files.failure = (operation, path) =>
+      operation === "write" && path.startsWith(DATA) && path.endsWith(last)
+        ? new FileSystemError("ENOSPC", path)
+        : null;
+    const error = await assertRejects(restore);
+    assertEquals((error as FileSystemError).code, "ENOSPC");
+    assertEquals(files.list(DATA), []);
+  }
+});
+
+/** What a stopped node is asked for its topics with. */
+function stopped(files: MemoryFiles, chosen: readonly string[] | null) {
+  return new StoppedNode({ files, nodeId: NODE, logDirs: [DATA], metadataLogDir: DATA, chosen });
+}
+
+Deno.test("a snapshot of a restored folder is the same one", async () => {
+  const { files, topics, restore } = await snapshot();
+  await restore();
+  const folder = "/again";
+  await createSnapshot({
+    files,
+    source: stopped(files, null),
+    logDirs: [DATA],
+    folder,
+    about: { createdAt: "now", clusterId: "the-cluster", nodeId: NODE, programVersion: "test" },
+    pause: () => Promise.resolve(),
+    onStep() {},
+  });
+  assertEquals(verifySnapshot(files, folder).problems, []);
+  const again = readManifest(files, folder);
+  assertEquals(again.topics, topics);
+  assertEquals(again.nextProducerId, 7);
+});
+
+Deno.test("of a stopped node, a snapshot ends where a transaction is open", async () => {
+  const { files, restore } = await snapshot();
+  await restore();
+  const entry = {
+    producerId: 1,
+    epoch: 0,
+    lastSequence: 0,
+    lastOffset: 2,
+    offsetDelta: 0,
+    timestamp: 0,
+    coordinatorEpoch: 0,
+  };
+  writeProducerSnapshot(files, `${DATA}/topic-0/00000000000000000003.snapshot`, [
+    { ...entry, currentTxnFirstOffset: -1 },
+    { ...entry, producerId: 2, currentTxnFirstOffset: 2 },
+  ]);
+  const node = stopped(files, null);
+  assertEquals(await node.endOffsets(await node.topics()), new Map([["topic-0", 2]]));
+});
+
+Deno.test("a stopped node knows its topics only after an orderly stop", async () => {
+  const { files, restore } = await snapshot();
+  await restore();
+  const unknown = stopped(files, ["other"]);
+  const error = await assertRejects(async () => await unknown.topics(), SnapshotError);
+  assertEquals(error.message, "there is no topic other");
+  removeCleanShutdown(files, DATA);
+  const refused = assertThrows(() => stopped(files, null), SnapshotError);
+  assertStringIncludes(refused.message, "start it and stop it again");
+});

@@ -1,0 +1,115 @@
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { BrokerConfig } from "../../config/broker_config.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
+import { SeededRandom } from "../../lib/random.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import {
+  encodeMetadataRecord,
+  type MetadataRecord,
+  metadataRecord,
+} from "../../protocol/metadata_records/mod.ts";
+import { CLUSTER_ID } from "../testing/test_cluster.ts";
+import { bootstrapRecords } from "./bootstrap.ts";
+import { Controller } from "./controller.ts";
+import type { Decision } from "./operation.ts";
+
+const decisionOf = (...records: MetadataRecord[]): Decision<string> => ({
+  records,
+  response: "done",
+});
+
+const feature = (featureLevel: number) =>
+  metadataRecord("FeatureLevelRecord", 0, { name: "group.version", featureLevel });
+
+/** The log as a node sees it that may lose the lead: what is committed is told as the test says. */
+class OtherLog {
+  readonly controller: Controller;
+  leaderAndEpoch = { leaderId: -1, epoch: 0 };
+  logEndOffset = 0;
+  readonly isOnlyVoter = false;
+
+  constructor() {
+    this.controller = new Controller({
+      raft: this,
+      config: new BrokerConfig(new Map()),
+      nodeId: 1,
+      clusterId: CLUSTER_ID,
+      random: new SeededRandom(1),
+      logger: silentLog,
+      bootstrap: bootstrapRecords(),
+    });
+  }
+
+  /** What is appended is never committed by itself. */
+  describe(): null {
+    return null;
+  }
+
+  append(values: readonly Uint8Array[]) {
+    const baseOffset = this.logEndOffset;
+    this.logEndOffset += values.length;
+    return { baseOffset, committed: new Promise<void>(() => {}) };
+  }
+
+  commit(baseOffset: number, ...records: MetadataRecord[]): void {
+    this.controller.handleCommit({
+      baseOffset,
+      lastOffset: baseOffset + records.length - 1,
+      epoch: this.leaderAndEpoch.epoch,
+      values: records.map(encodeMetadataRecord),
+      sizeBytes: 100,
+      timestampMs: 0,
+    });
+    this.logEndOffset = Math.max(this.logEndOffset, baseOffset + records.length);
+  }
+
+  lead(leaderId: number, logEndOffset: number): void {
+    this.leaderAndEpoch = { leaderId, epoch: this.leaderAndEpoch.epoch + 1 };
+    this.logEndOffset = logEndOffset;
+    this.controller.handleLeaderChange(this.leaderAndEpoch);
+  }
+
+  get level(): number | undefined {
+    return this.controller.ask(({ image }) => image.features.get("group.version"));
+  }
+}
+
+Deno.test("controller: what was decided and never committed is forgotten with the lead", () => {
+  const log = new OtherLog();
+  log.commit(0, ...bootstrapRecords(), feature(1));
+  const end = log.logEndOffset;
+  log.lead(1, end + 1);
+  void log.controller.decide(() => decisionOf(feature(5)));
+  assertEquals(log.level, 5);
+  log.lead(2, end + 1);
+  log.lead(1, end + 2);
+  assertEquals(log.level, 1);
+});
+
+Deno.test("controller: what another leader wrote at the offsets of such a decision counts", () => {
+  const log = new OtherLog();
+  log.commit(0, ...bootstrapRecords(), feature(1));
+  const end = log.logEndOffset;
+  log.lead(1, end + 1);
+  void log.controller.decide(() => decisionOf(feature(5), feature(6), feature(7)));
+  log.lead(2, end + 1);
+  log.commit(end + 1, feature(2));
+  log.lead(1, end + 3);
+  assertEquals(log.level, 2);
+});
+
+Deno.test("controller: a long decision counts for nothing where the lead was lost meanwhile", async () => {
+  const log = new OtherLog();
+  log.commit(0, ...bootstrapRecords());
+  const end = log.logEndOffset;
+  log.lead(1, end + 1);
+  const late = log.controller.decide(function* (): Steps<Decision<string>> {
+    log.lead(2, end + 2);
+    log.lead(1, end + 3);
+    yield;
+    return decisionOf(feature(5));
+  });
+  assertEquals((await assertRejects(() => late, KafkaError)).errorName, "NOT_CONTROLLER");
+  assertEquals([log.logEndOffset, log.level], [end + 3, 1]);
+});

@@ -1,0 +1,71 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { inLaterTurn, ManualClock } from "../../lib/async/clock.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
+import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { TestCluster } from "../testing/test_cluster.ts";
+import { electPreferredLeaders, electUncleanLeaders } from "./periodic_elections.ts";
+import { RegularWork } from "./periodic_work.ts";
+
+/** Topic `t` has three partitions that 1 is to lead; it was away, and is back in sync with the first two. */
+function imbalancedCluster(): TestCluster {
+  const cluster = new TestCluster({ brokers: [1, 2] });
+  const topicId = cluster.createTopic("t", [[1, 2], [1, 2], [1, 2]]);
+  cluster.fence(1);
+  cluster.heartbeat(1);
+  for (const partitionId of [0, 1]) {
+    cluster.apply([
+      metadataRecord("PartitionChangeRecord", 2, { topicId, partitionId, isr: [2, 1] }),
+    ]);
+  }
+  return cluster;
+}
+
+const leadersOf = ({ image }: TestCluster) =>
+  image.topicsByName.get("t")!.partitions.map(({ leader }) => leader);
+
+Deno.test("regular elections: preferred replicas lead again once they are in sync", () => {
+  const cluster = imbalancedCluster();
+  assertEquals(leadersOf(cluster), [2, 2, 2]);
+  assertEquals(cluster.decide(electPreferredLeaders), 2);
+  assertEquals(leadersOf(cluster), [1, 1, 2]);
+  assertEquals(cluster.decide(electPreferredLeaders), 0);
+});
+
+Deno.test("regular elections: who is out of sync leads where the topic allows it, and only there", () => {
+  const cluster = new TestCluster({ brokers: [1, 2], elr: false });
+  cluster.createTopic("t", [[1, 2]], { "unclean.leader.election.enable": "false" });
+  cluster.fence(2);
+  cluster.fence(1);
+  cluster.heartbeat(2);
+  assertEquals(cluster.decide(electUncleanLeaders), 0);
+  cluster.apply([metadataRecord("ConfigRecord", 0, {
+    resourceType: 2,
+    resourceName: "t",
+    name: "unclean.leader.election.enable",
+    value: "true",
+  })]);
+  assertEquals(cluster.decide(electUncleanLeaders), 1);
+  assertEquals(leadersOf(cluster), [2]);
+});
+
+Deno.test("regular work: the active controller does it, others do not", async () => {
+  const cluster = imbalancedCluster();
+  const clock = new ManualClock();
+  const controller = {
+    isActive: false,
+    decide: <R>(decide: Parameters<typeof cluster.decide<R>>[0]) =>
+      Promise.resolve(cluster.decide(decide)),
+  };
+  const work = new RegularWork({ controller, config: cluster.config, clock, logger: silentLog });
+  const pass = async (isActive: boolean) => {
+    controller.isActive = isActive;
+    work.handleLeaderChange();
+    clock.advance(300_000);
+    await new Promise<void>(inLaterTurn);
+  };
+  await pass(false);
+  assertEquals(leadersOf(cluster), [2, 2, 2]);
+  await pass(true);
+  assertEquals(leadersOf(cluster), [1, 1, 2]);
+  work.stop();
+});

@@ -1,0 +1,260 @@
+import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { buildBatch } from "../../protocol/records/builder.ts";
+import { COPY_BYTES_MAX } from "../../storage/manager/future_log.ts";
+import { textRecord } from "../../storage/testing/batches.ts";
+import { CLEANER_BACKOFF_MS } from "../../storage/testing/test_manager.ts";
+import { STEP_BYTES_MAX } from "./replica_moves.ts";
+import { idOf } from "../testing/test_cluster.ts";
+import {
+  DELETED,
+  errorOf,
+  fill,
+  foldersOf,
+  FUTURE,
+  isMoved,
+  logOf,
+  move,
+  nodeWith,
+  placed,
+} from "../testing/test_moves.ts";
+import { partition, removal, topic } from "../testing/test_replicas.ts";
+
+Deno.test("moves: the event loop is held for some bytes at most", async () => {
+  const node = nodeWith();
+  const size = 500_000;
+  const count = Math.ceil(3 * STEP_BYTES_MAX / size);
+  fill(node, count, size);
+  move(node, "/b");
+  const future = node.logs.manager.futures.of({ topic: "t", partition: 0 })!.log;
+  for (let copied = 0; future.logEndOffset < count;) {
+    await node.endTurn();
+    const { size: now } = future;
+    assert(now > copied && now - copied <= STEP_BYTES_MAX + Math.max(size, COPY_BYTES_MAX));
+    copied = now;
+  }
+});
+
+Deno.test("moves: as many go on at one time as may, by name", async () => {
+  const node = nodeWith({}, { "num.replica.alter.log.dirs.threads": "1" });
+  node.commit(placed("/a", 1), placed("/a", 2));
+  const order: number[] = [];
+  for (const index of [2, 0, 1]) move(node, "/b", index);
+  await node.until(() => {
+    for (const index of [0, 1, 2]) {
+      const { directory } = node.replicas.require("t", index).log;
+      if (directory.startsWith("/b") && !order.includes(index)) order.push(index);
+    }
+    return order.length === 3;
+  });
+  assertEquals(order, [2, 0, 1], "what has begun goes on first");
+});
+
+Deno.test("moves: the throttle holds, and can be changed while they go on", async () => {
+  const rate = "replica.alter.log.dirs.io.max.bytes.per.second";
+  const node = nodeWith({}, {
+    [rate]: "100000",
+    "alter.log.dirs.replication.quota.window.num": "2",
+  });
+  fill(node, 10, 500_000);
+  move(node, "/b");
+  const future = node.logs.manager.futures.of({ topic: "t", partition: 0 })!.log;
+  const copied: number[] = [];
+  for (let second = 0; second < 12; second++) {
+    await node.endTurn();
+    copied.push(future.logEndOffset);
+    node.logs.clock.advance(1000);
+  }
+  assertEquals(copied, [1, 1, 2, 2, 3, 3, 4, 4, 5, 5, 6, 6]);
+  node.config.setDynamic(new Map(), new Map([[rate, "1000000000"]]));
+  node.logs.clock.advance(1000);
+  await node.until(isMoved(node, "/b"));
+  assertEquals(logOf(node).logEndOffset, 10);
+});
+
+Deno.test("moves: asked for again nothing changes, for another directory the first copy goes", async () => {
+  const node = nodeWith();
+  fill(node, 20, 500_000);
+  move(node, "/b");
+  await node.endTurn();
+  const [future] = node.folders("/b");
+  move(node, "/b");
+  assertEquals(node.folders("/b"), [future]);
+  move(node, "/c");
+  assertMatch(node.folders("/b")[0], DELETED);
+  assertMatch(node.folders("/c")[0], FUTURE);
+  await node.until(isMoved(node, "/c"));
+  assertEquals(logOf(node).logEndOffset, 20);
+  assertEquals(node.assigned.flat().map(({ directoryId }) => directoryId), ["id-of-/c"]);
+});
+
+Deno.test("moves: to where the log lies is the end of a move, and the controller hears of it", async () => {
+  const node = nodeWith();
+  node.append("t", "a");
+  const log = logOf(node);
+  move(node, "/a");
+  assertEquals(foldersOf(node), [["t-0"], [], []]);
+  let asked = 0;
+  node.beforeAssignment = () => {
+    if (asked++ === 0) move(node, "/a");
+  };
+  move(node, "/b");
+  await node.until(() => asked === 2);
+  for (let i = 0; i < 5; i++) await node.endTurn();
+  assert(logOf(node) === log);
+  assertEquals(node.assignedDirectory, "id-of-/a");
+  assertEquals(node.assigned.flat().map(({ directoryId }) => directoryId), [
+    "id-of-/b",
+    "id-of-/a",
+  ]);
+  node.logs.clock.advance(60_000);
+  assertEquals(foldersOf(node), [["t-0"], [], []]);
+});
+
+Deno.test("moves: a controller that does not answer is asked again", async () => {
+  const node = nodeWith();
+  node.append("t", "a");
+  let refused = 0;
+  node.beforeAssignment = () => {
+    if (refused++ < 2) throw new Error("not now");
+  };
+  move(node, "/b");
+  for (let i = 0; i < 5; i++) await node.endTurn();
+  assertEquals(refused, 1);
+  node.logs.clock.advance(1000);
+  await node.until(() => refused === 2);
+  await node.endTurn();
+  node.logs.clock.advance(1000);
+  await node.until(isMoved(node, "/b"));
+  const problems = node.said.filter((line) => line.includes("failed to report"));
+  assertEquals(problems.length, 1, "the same is said once");
+});
+
+Deno.test("moves: a deleted topic takes the copy with it", async () => {
+  const node = nodeWith();
+  fill(node, 20, 500_000);
+  move(node, "/b");
+  await node.endTurn();
+  node.commit(removal());
+  for (let i = 0; i < 5; i++) await node.endTurn();
+  assertMatch(node.folders("/a")[0], DELETED);
+  assertMatch(node.folders("/b")[0], DELETED);
+  node.logs.clock.advance(60_000);
+  assertEquals(foldersOf(node), [[], [], []]);
+  assertEquals(node.files.openHandles, 0);
+});
+
+Deno.test("moves: a disk that fails under the copy is of no concern to the log", async () => {
+  for (const operation of ["write", "rename", "sync"] as const) {
+    const node = nodeWith({ "flush.messages": "1" });
+    node.append("t", "a");
+    await node.endTurn();
+    move(node, "/b");
+    node.logs.failOn(operation, "-future");
+    await node.until(() => node.logs.manager.directories[1].isOffline);
+    for (let i = 0; i < 5; i++) await node.endTurn();
+    node.files.failure = () => null;
+    assertEquals(node.logs.manager.futures.of({ topic: "t", partition: 0 }), undefined);
+    node.append("t", "b");
+    node.logs.clock.advance(10_000);
+    for (let i = 0; i < 5; i++) await node.endTurn();
+    assertEquals([node.values("t"), logOf(node).directory], [["a", "b"], "/a/t-0"], operation);
+    assertEquals(node.assignedDirectory, "id-of-/a", "also where it had been told of the other");
+    const later = node.crashed().start(...node.committed);
+    await later.until(isMoved(later, "/b"));
+    assertEquals(later.values("t"), ["a", "b"], "the move goes on after the next start");
+  }
+});
+
+Deno.test("moves: a disk that fails under the log ends its move, until the next start", async () => {
+  const node = nodeWith();
+  node.append("t", "a");
+  node.logs.failOn("rename", "/a/t-0");
+  move(node, "/b");
+  await node.until(() => node.logs.manager.directories[0].isOffline);
+  for (let i = 0; i < 5; i++) await node.endTurn();
+  node.files.failure = () => null;
+  assertEquals(node.errorOf("t"), "KAFKA_STORAGE_ERROR");
+  assertMatch(node.folders("/b")[0], FUTURE);
+  assertEquals(errorOf(() => move(node, "/c")), "KAFKA_STORAGE_ERROR");
+  const later = node.crashed().start(...node.committed);
+  await later.until(isMoved(later, "/b"));
+  assertEquals(later.values("t"), ["a"]);
+});
+
+Deno.test("moves: damaged batches are not copied", async () => {
+  const node = nodeWith();
+  node.append("t", "a");
+  const log = logOf(node);
+  log.flush(false);
+  const file = node.files.openWrite("/a/t-0/00000000000000000000.log");
+  file.writeAt(new Uint8Array([1, 2, 3]), 65);
+  file.close();
+  move(node, "/b");
+  for (let i = 0; i < 5; i++) await node.endTurn();
+  assert(logOf(node) === log);
+  assert(node.said.some((line) => line.includes("does not get on")));
+});
+
+Deno.test("moves: a log is not compacted while it is moved, but afterwards", async () => {
+  const node = nodeWith({
+    "cleanup.policy": "compact",
+    "segment.bytes": "1048576",
+    "min.cleanable.dirty.ratio": "0",
+  }, { "replica.alter.log.dirs.io.max.bytes.per.second": "100000" });
+  for (let i = 0; i < 9; i++) {
+    const record = textRecord("x".repeat(300_000), undefined, "key");
+    node.replicas.require("t", 0).append(buildBatch([record]), "client", 1);
+    node.logs.endTurn();
+  }
+  const compacted = () =>
+    node.logs.lines.filter(({ message }) => message === "log compacted").length;
+  const cleanerLooks = async () => {
+    node.logs.clock.advance(CLEANER_BACKOFF_MS);
+    for (let i = 0; i < 5; i++) await node.endTurn();
+  };
+  node.logs.manager.start();
+  move(node, "/b");
+  await cleanerLooks();
+  assertEquals([compacted(), isMoved(node, "/b")()], [0, false]);
+  while (!isMoved(node, "/b")()) {
+    await cleanerLooks();
+    assertEquals(compacted(), 0);
+  }
+  await cleanerLooks();
+  assertEquals(compacted(), 1);
+  const [directory] = node.logs.manager.directories;
+  assertEquals(directory.cleanedOffset(logOf(node)), undefined);
+  node.logs.manager.abandon();
+});
+
+Deno.test("alter log dirs: what is refused, in Kafka's order", () => {
+  const node = nodeWith();
+  const ask = (name: string, index: number, path: string) =>
+    errorOf(() => node.replicas.alterLogDirectory(name, index, path));
+  assertEquals(ask("x".repeat(214), 0, "/nowhere"), "INVALID_TOPIC_EXCEPTION");
+  assertEquals(ask("x".repeat(213), 0, "/nowhere"), "LOG_DIR_NOT_FOUND");
+  assertEquals(ask("t", 0, "/nowhere"), "LOG_DIR_NOT_FOUND");
+  assertEquals(ask("t", 0, "b"), "LOG_DIR_NOT_FOUND");
+  assertEquals(ask("t", 1, "/b"), "UNKNOWN_TOPIC_OR_PARTITION");
+  assertEquals(ask("none", 0, "/b"), "UNKNOWN_TOPIC_OR_PARTITION");
+  node.commit(partition(1, 1, { replicas: [2] }));
+  assertEquals(ask("t", 1, "/b"), "REPLICA_NOT_AVAILABLE");
+  node.logs.manager.directories[1].isCordoned = true;
+  assertEquals(ask("t", 0, "/b"), "INVALID_REPLICA_ASSIGNMENT");
+  assertEquals(ask("none", 0, "/b"), "INVALID_REPLICA_ASSIGNMENT");
+  node.logs.manager.directories[1].isCordoned = false;
+  node.logs.manager.directories[2].fail(new Error("gone"));
+  assertEquals(ask("t", 0, "/c"), "KAFKA_STORAGE_ERROR");
+  assertEquals(ask("t", 0, "/b"), "KAFKA_STORAGE_ERROR", "nothing moves while one is offline");
+  assertEquals(ask("t", 0, "/a"), undefined);
+});
+
+Deno.test("alter log dirs: a replica that comes later is made where it was asked for", () => {
+  const node = nodeWith();
+  assertEquals(errorOf(() => move(node, "/c", 1)), "UNKNOWN_TOPIC_OR_PARTITION");
+  node.commit(placed("/b", 1));
+  assertEquals(node.folders("/c"), ["t-1"]);
+  assertEquals(node.assigned, [[{ topicId: idOf(1), partition: 1, directoryId: "id-of-/c" }]]);
+  node.commit(removal(), topic("t", 2), partition(1, 2, { directory: "id-of-/b" }));
+  assertEquals(node.folders("/b"), ["t-1"], "a wish is fulfilled once");
+});

@@ -1,0 +1,55 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+
+import { silentLog } from "../../lib/logging/log_output.ts";
+import { type DirectoryAssignment, DirectoryReports } from "./directory_reports.ts";
+
+const to = (directoryId: string, partition = 0) => ({ topicId: "t", partition, directoryId });
+
+/** Reports to a controller whose first `failures` requests fail. */
+function reportsWith(failures: number) {
+  const clock = new ManualClock();
+  const sent: (readonly DirectoryAssignment[])[] = [];
+  const assign = (assignments: readonly DirectoryAssignment[]) =>
+    sent.push(assignments) <= failures ? Promise.reject(new Error("timeout")) : Promise.resolve();
+  const reports = new DirectoryReports({ clock, logger: silentLog, assign });
+  const passTime = async () => {
+    for (let i = 0; i < 5; i++) {
+      await reports.settled();
+      clock.advance(1000);
+    }
+  };
+  return { reports, sent, passTime };
+}
+
+Deno.test("directory reports: a failed request is retried until it succeeds", async () => {
+  const { reports, sent, passTime } = reportsWith(2);
+  const committed = reports.assign(to("a"));
+  await passTime();
+  await committed;
+  assertEquals(sent, [[to("a")], [to("a")], [to("a")]]);
+});
+
+Deno.test("directory reports: a retry sends only the latest assignment of a partition", async () => {
+  const { reports, sent, passTime } = reportsWith(1);
+  void reports.assign(to("a"));
+  void reports.assign(to("b"));
+  await passTime();
+  assertEquals(sent, [[to("a")], [to("b")]]);
+});
+
+Deno.test("directory reports: many assignments are split into bounded requests", async () => {
+  const { reports, sent, passTime } = reportsWith(0);
+  for (let partition = 0; partition < 5000; partition++) reports.add(to("a", partition));
+  reports.send();
+  await passTime();
+  assertEquals(sent.map(({ length }) => length), [2250, 2250, 500]);
+});
+
+Deno.test("directory reports: nothing is retried after the stop", async () => {
+  const { reports, sent, passTime } = reportsWith(1);
+  void reports.assign(to("a"));
+  reports.stop();
+  await passTime();
+  assertEquals(sent.length, 1);
+});

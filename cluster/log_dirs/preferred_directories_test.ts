@@ -1,0 +1,21 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { TestManager } from "../../storage/testing/test_manager.ts";
+import { PREFERRED_DIRECTORIES_MAX, PreferredDirectories } from "./preferred_directories.ts";
+
+Deno.test("preferred directories: the last wish for a partition counts, until it is fulfilled", () => {
+  const [a, b] = new TestManager(undefined, ["/a", "/b"]).manager.directories;
+  const preferred = new PreferredDirectories();
+  preferred.set("t-0", a);
+  preferred.set("t-0", b);
+  assertEquals(preferred.get("t-0")?.path, "/b");
+  preferred.delete("t-0");
+  assertEquals(preferred.get("t-0"), undefined);
+});
+
+Deno.test("preferred directories: the oldest wish is forgotten for one too many", () => {
+  const [a] = new TestManager().manager.directories;
+  const preferred = new PreferredDirectories();
+  for (let i = 0; i <= PREFERRED_DIRECTORIES_MAX; i++) preferred.set(`t-${i}`, a);
+  assertEquals(preferred.get("t-0"), undefined);
+  assertEquals(preferred.get("t-1"), a);
+});

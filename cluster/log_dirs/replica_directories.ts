@@ -1,0 +1,113 @@
+/**
+ * Which log directory holds each of this broker's replicas (KIP-113, KIP-858): moves between
+ * directories, and keeping the controller's view current.
+ */
+import type { BrokerConfig } from "../../config/broker_config.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
+import type { LogDirectory } from "../../storage/manager/log_directory.ts";
+import { folderPath, type LogFolder } from "../../storage/manager/partition_directories.ts";
+import type { LogManager } from "../../storage/manager/log_manager.ts";
+import type { CorruptReplica } from "../replicas/corrupt_replica.ts";
+import { LOST_DIRECTORY } from "../directory_ids.ts";
+import { DirectoryReports, type DirectoryReportsOptions } from "./directory_reports.ts";
+import type { PartitionImage } from "../image/metadata_image.ts";
+import type { Partition } from "../replicas/partition.ts";
+import { ReplicaMoves } from "./replica_moves.ts";
+import { alterLogDirsQuota, ReplicationQuota } from "../replication/replication_quota.ts";
+
+export interface ReplicaDirectoriesOptions extends DirectoryReportsOptions {
+  readonly nodeId: number;
+  readonly config: BrokerConfig;
+  readonly logs: LogManager;
+  /** Runs a function after pending socket events. */
+  readonly later: (run: () => void) => void;
+}
+
+export class ReplicaDirectories {
+  readonly reports: DirectoryReports;
+  readonly moves: ReplicaMoves;
+
+  /** @param onReplaced Called when a move completes and the copy replaces the log. */
+  constructor(
+    private readonly options: ReplicaDirectoriesOptions,
+    onReplaced: (old: PartitionLog, log: PartitionLog) => void,
+  ) {
+    const { logs, config, clock } = options;
+    this.reports = new DirectoryReports(options);
+    this.moves = new ReplicaMoves({
+      ...options,
+      quota: new ReplicationQuota(clock, () => alterLogDirsQuota(config)),
+      movesMax: () =>
+        config.number("num.replica.alter.log.dirs.threads") || logs.directories.length,
+      backoffMs: () => config.number("replica.fetch.backoff.ms"),
+      assign: (assignment) => this.reports.assign(assignment),
+      report: (assignment) => void this.reports.assign(assignment),
+      onReplaced,
+    });
+  }
+
+  /** Queues a correction if `image` has the replica in another directory than its log is in. */
+  check(partition: Partition, image: PartitionImage): void {
+    const { log } = partition;
+    // During a move the controller learns the target directory first.
+    if (log.isOffline || this.moves.targetOf(log) !== undefined) return;
+    this.correct(partition, image, this.options.logs.directoryIdOf(log));
+  }
+
+  /** Queues the report that a replica is unusable. The controller then never elects it. */
+  markLost(replica: Partition | CorruptReplica): void {
+    const { image } = replica;
+    if (image !== null && image.replicas.length > 1) this.correct(replica, image, LOST_DIRECTORY);
+  }
+
+  private correct(
+    { topicId, index: partition }: Partition | CorruptReplica,
+    { replicas, directories }: PartitionImage,
+    directoryId: string,
+  ): void {
+    if (directories[replicas.indexOf(this.options.nodeId)] === directoryId) return;
+    this.reports.add({ topicId, partition, directoryId });
+  }
+
+  /** Handles a log that has gone offline. Heartbeats report the failure of a whole directory. */
+  logFailed(log: PartitionLog, partition: Partition | undefined): void {
+    this.moves.logFailed(log);
+    const { logs } = this.options;
+    const directory = logs.directories.find(({ id }) => id === logs.directoryIdOf(log));
+    if (partition === undefined || directory?.isOffline !== false) return;
+    this.markLost(partition);
+    this.reports.send();
+  }
+
+  /** Starts moving a log, and cancels a move to another directory. Throws `KafkaError`. */
+  move(log: PartitionLog, directory: LogDirectory): void {
+    const { logs } = this.options;
+    if (this.moves.targetOf(log) === directory) return;
+    this.moves.cancel(log);
+    if (logs.directoryIdOf(log) === directory.id) return;
+    const offline = logs.directories.find(({ isOffline }) => isOffline);
+    if (offline !== undefined) {
+      throw new KafkaError("KAFKA_STORAGE_ERROR", `Nothing moves while ${offline.path} is offline`);
+    }
+    this.moves.begin(log, directory);
+  }
+
+  /** Resumes a move that was in progress when the broker stopped. */
+  resumeMove(log: PartitionLog, folder: LogFolder): void {
+    try {
+      this.moves.resume(log, folder);
+    } catch (error) {
+      this.options.logger.error("the move of a replica does not go on", {
+        log: log.name,
+        folder: folderPath(folder),
+        error: error instanceof Error ? error.message : String(error),
+      });
+    }
+  }
+
+  stop(): void {
+    this.reports.stop();
+    this.moves.stop();
+  }
+}

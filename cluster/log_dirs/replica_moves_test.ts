@@ -1,0 +1,255 @@
+import type { FileHandle } from "../../lib/fs/files.ts";
+import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { producerBatch, textBatch } from "../../storage/testing/batches.ts";
+import { valuesIn } from "../../storage/testing/test_log.ts";
+import { idOf } from "../testing/test_cluster.ts";
+import {
+  CURRENT,
+  DELETED,
+  DIRECTORIES,
+  errorOf,
+  fill,
+  foldersOf,
+  FUTURE,
+  isMoved,
+  logOf,
+  move,
+  nodeWith,
+  placed,
+  topicConfig,
+} from "../testing/test_moves.ts";
+import { TestReplicas, topic } from "../testing/test_replicas.ts";
+
+Deno.test("moves: a log goes to another directory with all that it has", async () => {
+  const node = nodeWith();
+  node.append("t", "a", "b");
+  node.append("t", "c");
+  const wakes = node.wakes("t");
+  move(node, "/b");
+  assertMatch(node.folders("/b")[0], FUTURE);
+  await node.until(isMoved(node, "/b"));
+  assertEquals(node.values("t"), ["a", "b", "c"]);
+  assertEquals(logOf(node).highWatermark, 3);
+  assert(wakes.count > 0);
+  assertEquals(node.assigned, [[{ topicId: idOf(1), partition: 0, directoryId: "id-of-/b" }]]);
+  const [[old], [now]] = foldersOf(node);
+  assertMatch(old, DELETED);
+  assertMatch(now, CURRENT);
+  node.logs.clock.advance(60_000);
+  assertEquals(foldersOf(node), [[], ["t-0"], []]);
+  node.append("t", "d");
+  assertEquals(node.values("t"), ["a", "b", "c", "d"]);
+  const again = node.crashed().start(...node.committed);
+  assertEquals(again.values("t"), ["a", "b", "c", "d"]);
+  assertEquals(again.assigned, []);
+});
+
+Deno.test("moves: the checkpoints of both directories follow", async () => {
+  const node = nodeWith();
+  node.append("t", "a", "b", "c");
+  node.replicas.require("t", 0).deleteRecords(2);
+  node.logs.manager.directories[0].noteCleaned(logOf(node), 1);
+  move(node, "/b");
+  await node.until(isMoved(node, "/b"));
+  await node.endTurn();
+  const read = (path: string, file: string) => node.files.readText(`${path}/${file}`).split("\n");
+  for (
+    const [file, offset] of [
+      ["recovery-point-offset-checkpoint", 0],
+      ["log-start-offset-checkpoint", 2],
+      ["replication-offset-checkpoint", 3],
+      ["cleaner-offset-checkpoint", 1],
+    ] as const
+  ) {
+    assertEquals(read("/a", file).slice(0, 2), ["0", "0"], file);
+    assertEquals(read("/b", file).slice(0, 3), ["0", "1", `t 0 ${offset}`], file);
+  }
+});
+
+Deno.test("moves: what is written meanwhile comes along, whatever waits goes on", async () => {
+  const node = nodeWith();
+  node.append("t", "0");
+  move(node, "/b");
+  const values = ["0"];
+  const waiting: number[] = [];
+  while (!isMoved(node, "/b")()) {
+    const partition = node.replicas.require("t", 0);
+    partition.append(textBatch([String(values.length)]), "client", 1);
+    values.push(String(values.length));
+    waiting.push(values.length);
+    await node.endTurn();
+  }
+  assert(values.length > 1);
+  assertEquals(node.values("t"), values);
+  for (const offset of waiting) {
+    assertEquals(node.replicas.require("t", 0).localResult(offset), 0);
+    assertEquals(node.replicas.require("t", 0).replicationResult(offset), 0);
+  }
+});
+
+/** A disk on which syncing files of one folder takes until somebody allows it. */
+class SlowFolder extends MemoryFiles {
+  allowed: Promise<void> | null = null;
+
+  override openExisting(path: string): FileHandle {
+    const handle = super.openExisting(path);
+    const wait = () => path.startsWith("/a/") ? this.allowed : null;
+    return { ...handle, syncData: () => Promise.resolve(wait()).then(() => handle.syncData()) };
+  }
+}
+
+Deno.test("moves: what waits for the device under the old log is told by the new one", async () => {
+  const files = new SlowFolder();
+  const node = new TestReplicas(files, DIRECTORIES).start(
+    topic("t"),
+    placed("/a"),
+    ...topicConfig({ "flush.messages": "1" }),
+  );
+  node.append("t", "a");
+  await node.endTurn();
+  const { promise, resolve } = Promise.withResolvers<void>();
+  files.allowed = promise;
+  const replica = node.replicas.require("t", 0);
+  replica.append(textBatch(["b"]), "client", 1);
+  await node.endTurn();
+  assertEquals(replica.localResult(2), null);
+  move(node, "/b");
+  await node.until(isMoved(node, "/b"));
+  await node.endTurn();
+  assertEquals(replica.localResult(2), 0);
+  resolve();
+  await node.endTurn();
+  assertEquals([replica.log.isOffline, node.values("t")], [false, ["a", "b"]]);
+});
+
+/** The disk as it is in the moment in which a log has taken another's place. */
+function whenMoved(node: TestReplicas, take: () => MemoryFiles): () => MemoryFiles {
+  let taken: MemoryFiles | null = null;
+  const replica = node.replicas.require("t", 0);
+  replica.watch({
+    partitionChanged() {
+      if (isMoved(node, "/b")()) taken ??= take();
+    },
+  });
+  return () => taken!;
+}
+
+Deno.test("moves: what is acknowledged with flush.messages=1 is on the device of the new directory", async () => {
+  const node = nodeWith({ "flush.messages": "1" });
+  node.append("t", "a");
+  const taken = whenMoved(node, () => poweredOff(node));
+  const replica = node.replicas.require("t", 0);
+  let acknowledged: number | null = null;
+  node.beforeAssignment = async () => {
+    replica.append(textBatch(["b"]), "client", 1);
+    node.logs.endTurn();
+    await replica.log.sync();
+  };
+  move(node, "/b");
+  await node.until(() => {
+    if (!isMoved(node, "/b")()) acknowledged = replica.localResult(2);
+    return isMoved(node, "/b")();
+  });
+  assertEquals(acknowledged, 0);
+  const later = node.crashed(DIRECTORIES, taken()).start(...node.committed);
+  assertEquals(later.values("t"), ["a", "b"]);
+});
+
+Deno.test("moves: records that were deleted do not come back by a kill right after the move", async () => {
+  const node = nodeWith();
+  node.append("t", "a", "b", "c");
+  node.replicas.require("t", 0).deleteRecords(2);
+  const taken = whenMoved(node, () => node.files.copy());
+  move(node, "/b");
+  await node.until(isMoved(node, "/b"));
+  const later = node.crashed(DIRECTORIES, taken()).start(...node.committed);
+  assertEquals(logOf(later).logStartOffset, 2);
+});
+
+function poweredOff(node: TestReplicas): MemoryFiles {
+  const files = node.files.copy();
+  files.crash();
+  return files;
+}
+
+Deno.test("moves: readers of the old log come to an end, also where its files are not open", async () => {
+  const node = nodeWith();
+  node.append("t", "a", "b");
+  const old = logOf(node);
+  const slice = old.read(0, 1000, 2, true);
+  move(node, "/b");
+  await node.until(isMoved(node, "/b"));
+  old.flush(false);
+  assertEquals(valuesIn(slice), ["a", "b"]);
+  node.logs.clock.advance(60_000);
+  assertEquals(valuesIn(slice), []);
+  assertEquals(node.files.paths.filter((path) => path.startsWith("/a/t-0")), []);
+});
+
+Deno.test("moves: duplicates are known in the new log, also of records that are gone", async () => {
+  const node = nodeWith({ "segment.bytes": "1048576" });
+  const replica = node.replicas.require("t", 0);
+  for (let i = 0; i < 4; i++) replica.append(producerBatch(7, 0, i).bytes, "client", 1);
+  replica.append(producerBatch(8, 0, 0).bytes, "client", 1);
+  node.logs.endTurn();
+  fill(node, 2, 700_000);
+  replica.deleteRecords(6);
+  assertEquals(logOf(node).firstSegmentOffset, 6);
+  move(node, "/b");
+  await node.until(isMoved(node, "/b"));
+  const again = replica.append(producerBatch(7, 0, 2).bytes, "client", 1);
+  assertEquals([again.duplicate, again.firstOffset], [true, 2]);
+  const next = replica.append(producerBatch(7, 0, 4).bytes, "client", 1);
+  assertEquals([next.duplicate, next.firstOffset], [false, 7]);
+  node.logs.endTurn();
+  const killed = node.crashed().start(...node.committed);
+  const last = killed.replicas.require("t", 0).append(producerBatch(8, 0, 0).bytes, "client", 1);
+  assertEquals([last.duplicate, last.firstOffset], [true, 4]);
+});
+
+Deno.test("moves: a log keeps its start, and leader epochs without a record", async () => {
+  const node = nodeWith();
+  node.append("t", "a", "b", "c");
+  node.replicas.require("t", 0).deleteRecords(1);
+  node.commit(metadataRecord("PartitionChangeRecord", 2, {
+    topicId: idOf(1),
+    partitionId: 0,
+    leader: 1,
+  }));
+  const { all } = logOf(node).leaderEpochs;
+  move(node, "/b");
+  await node.until(isMoved(node, "/b"));
+  const log = logOf(node);
+  assertEquals([log.logStartOffset, log.logEndOffset], [1, 3]);
+  assertEquals(log.leaderEpochs.all, all);
+  assertEquals(errorOf(() => void log.read(0, 10, 3, true)), "OFFSET_OUT_OF_RANGE");
+  const again = node.crashed().start(...node.committed);
+  assertEquals([logOf(again).logStartOffset, logOf(again).logEndOffset], [1, 3]);
+});
+
+Deno.test("moves: an empty log that does not begin at 0 still does not", async () => {
+  const node = nodeWith();
+  node.append("t", "a", "b");
+  node.replicas.require("t", 0).deleteRecords(2);
+  move(node, "/b");
+  await node.until(isMoved(node, "/b"));
+  assertEquals([logOf(node).logStartOffset, logOf(node).logEndOffset], [2, 2]);
+  node.append("t", "c");
+  const again = node.crashed().start(...node.committed);
+  assertEquals([logOf(again).logStartOffset, logOf(again).logEndOffset], [2, 3]);
+});
+
+Deno.test("moves: records that are deleted while they are copied are not in the copy", async () => {
+  const node = nodeWith({ "segment.bytes": "1048576" });
+  fill(node, 12, 1_000_000);
+  move(node, "/b");
+  await node.endTurn();
+  const future = () => node.logs.manager.futures.of({ topic: "t", partition: 0 })!.log;
+  assert(future().logEndOffset > 0 && future().logEndOffset < 9);
+  node.replicas.require("t", 0).deleteRecords(10);
+  await node.until(isMoved(node, "/b"));
+  node.logs.clock.advance(0); // Many segments are deleted in several turns.
+  assertEquals([logOf(node).logStartOffset, logOf(node).firstSegmentOffset], [10, 10]);
+});

@@ -1,0 +1,91 @@
+/**
+ * Follows the metadata log and keeps the image of what is committed. Records of a metadata
+ * transaction (KIP-868) count together, once it has ended.
+ */
+import { atOnce, mapInSteps, type Pacer, type Steps } from "../../lib/async/pacer.ts";
+import { decodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import type { CommittedBatch, RaftListener } from "../../raft/raft_listener.ts";
+import type { SnapshotId } from "../../raft/log/snapshot.ts";
+import { applyInSteps, applyRecords, type ImageChanges } from "../image/apply.ts";
+import { compareImages } from "../image/compare.ts";
+import { EMPTY_IMAGE, type MetadataImage } from "../image/metadata_image.ts";
+import { MetadataTransaction } from "./metadata_transaction.ts";
+
+/** What a new image was made of (`LoaderManifest`). */
+export type ImageOrigin = { readonly kind: "snapshot" } | {
+  readonly kind: "log";
+  /** How many bytes of the log came in since the image before. */
+  readonly bytes: number;
+  /** When the last batch was appended, in milliseconds since 1970. */
+  readonly timestampMs: number;
+  /** Whether it holds all of the log up to its offset: not, where a transaction has begun by then. */
+  readonly isComplete: boolean;
+};
+
+/** Told of every new image, in order. */
+export type ImageListener = (
+  image: MetadataImage,
+  changes: ImageChanges,
+  before: MetadataImage,
+  origin: ImageOrigin,
+) => void;
+
+export class MetadataLoader implements RaftListener {
+  private current: MetadataImage = EMPTY_IMAGE;
+  private transaction = new MetadataTransaction();
+  private bytesSinceImage = 0;
+  private readonly listeners: ImageListener[] = [];
+
+  /** Without a pacer, what takes long is done at once. */
+  constructor(private readonly pacer?: Pacer) {}
+
+  get image(): MetadataImage {
+    return this.current;
+  }
+
+  /** Calls `listener` for every image from now on. */
+  onImage(listener: ImageListener): void {
+    this.listeners.push(listener);
+  }
+
+  /** A snapshot stands for all of the log before its end, whatever was known of that. */
+  handleSnapshot(id: SnapshotId, values: readonly Uint8Array[]): void {
+    const records = values.map(decodeMetadataRecord);
+    this.transaction = new MetadataTransaction();
+    this.bytesSinceImage = 0;
+    const { image, changes } = applyRecords(EMPTY_IMAGE, records, id.endOffset - 1, id.epoch);
+    const isFirst = this.current === EMPTY_IMAGE;
+    this.publish(image, isFirst ? changes : compareImages(this.current, image), {
+      kind: "snapshot",
+    });
+  }
+
+  handleCommit(batch: CommittedBatch): void | Promise<void> {
+    const steps = this.follow(batch);
+    return this.pacer === undefined ? atOnce(steps) : this.pacer.run(steps);
+  }
+
+  private *follow(
+    { values, lastOffset, epoch, sizeBytes, timestampMs }: CommittedBatch,
+  ): Steps<void> {
+    const records = yield* mapInSteps(values, decodeMetadataRecord);
+    const settled = this.transaction.settle(records);
+    this.bytesSinceImage += sizeBytes;
+    if (settled.length === 0 && this.transaction.isOpen) return;
+    const bytes = this.bytesSinceImage;
+    this.bytesSinceImage = 0;
+    const isComplete = !this.transaction.isOpen;
+    const { image, changes } = yield* applyInSteps(this.current, settled, lastOffset, epoch);
+    this.publish(image, changes, { kind: "log", bytes, timestampMs, isComplete });
+  }
+
+  handleLeaderChange(): void {
+    // Who leads is of no concern to the image.
+  }
+
+  private publish(image: MetadataImage, changes: ImageChanges, origin: ImageOrigin): void {
+    const before = this.current;
+    this.current = image;
+    for (const listener of this.listeners) listener(image, changes, before, origin);
+  }
+}

@@ -1,0 +1,154 @@
+/**
+ * Makes one stopped controller the only voter after the majority was lost (`cluster recover`, ADR 13).
+ *
+ * The lost majority may have written records that this controller never saw, and brokers may have applied them.
+ * So the recovered metadata is written as a snapshot that is far ahead in every counter. No epoch, offset or
+ * producer id is used twice, and every other node must replace its own log with that snapshot.
+ */
+import { BrokerConfig } from "../../config/broker_config.ts";
+import { joinPath } from "../../lib/fs/files.ts";
+import { atOnce } from "../../lib/async/pacer.ts";
+import { encodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { type KnownQuorum, StoppedMember } from "../../raft/membership/sole_voter.ts";
+import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
+import { type MetaProperties, readMetaProperties } from "../../storage/manager/meta_properties.ts";
+import type { OneLogOptions } from "../../storage/log/standalone_log.ts";
+import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
+import { fenceBroker } from "../controller/brokers.ts";
+import { applyRecords } from "../image/apply.ts";
+import { imageRecords } from "../image/image_records.ts";
+import type { MetadataImage } from "../image/metadata_image.ts";
+import { readStoredImage } from "./stored_image.ts";
+
+/** How far recovery advances each counter. Each must exceed what the lost majority can have used. */
+export interface RecoveryGaps {
+  readonly raftEpoch: number;
+  /** Broker epochs are offsets of the metadata log, so this advances them too. */
+  readonly offset: number;
+  /** Applies to the leader epoch and the partition epoch of every partition. */
+  readonly partitionEpoch: number;
+  readonly producerId: number;
+}
+
+const GAPS: RecoveryGaps = {
+  raftEpoch: 1_000_000,
+  offset: 10_000_000_000,
+  partitionEpoch: 1_000_000,
+  producerId: 1_000_000_000,
+};
+
+/** Epochs are 32-bit integers. Recovery leaves half of their range for normal operation. */
+const EPOCH_MAX = 2 ** 30;
+
+/** Whether a recovery lies between two images. Elections alone do not advance the epoch that far. */
+export function spansRecovery(before: MetadataImage, after: MetadataImage): boolean {
+  return after.epoch - before.epoch > GAPS.raftEpoch / 2;
+}
+
+function advanceEpoch(epoch: number, gap: number): number {
+  if (epoch + gap <= EPOCH_MAX) return epoch + gap;
+  throw new DirectoryUnusableError(
+    `cannot recover: epoch ${epoch} is too close to the maximum; restore a snapshot of the topics instead`,
+  );
+}
+
+/** The records of an image, with producer ids and the epochs of all partitions advanced. */
+function* advancedRecords(image: MetadataImage, gaps: RecoveryGaps): Generator<MetadataRecord> {
+  const nextProducerId = image.nextProducerId + gaps.producerId;
+  for (const record of imageRecords({ ...image, nextProducerId })) {
+    if (record.type !== "PartitionRecord") {
+      yield record;
+      continue;
+    }
+    const leaderEpoch = advanceEpoch(record.data.leaderEpoch, gaps.partitionEpoch);
+    const partitionEpoch = advanceEpoch(record.data.partitionEpoch, gaps.partitionEpoch);
+    yield { ...record, data: { ...record.data, leaderEpoch, partitionEpoch } };
+  }
+}
+
+/** The caller must hold the lock of the data directory, and call `close`. */
+export class MetadataRecovery {
+  private readonly properties: MetaProperties;
+  private readonly metadataLog: string;
+  private readonly member: StoppedMember;
+
+  /** Throws `DirectoryUnusableError` if there is no metadata log, and `MalformedFileError` if it is corrupt. */
+  constructor(private readonly world: OneLogOptions, dataDirectory: string) {
+    const properties = readMetaProperties(world.files, dataDirectory);
+    this.metadataLog = joinPath(dataDirectory, `${CLUSTER_METADATA_TOPIC}-0`);
+    if (properties === null || !world.files.exists(this.metadataLog)) {
+      throw new DirectoryUnusableError(
+        `${dataDirectory} has no metadata log; specify metadata.log.dir, or the first of log.dirs`,
+      );
+    }
+    this.properties = properties;
+    this.member = new StoppedMember({ ...world, directory: this.metadataLog });
+  }
+
+  get nodeId(): number {
+    return this.properties.nodeId;
+  }
+
+  get known(): KnownQuorum {
+    return this.member.known;
+  }
+
+  /** The voters that recovery removes. Throws `DirectoryUnusableError` if this node is no voter, or the only one. */
+  otherVoterIds(): number[] {
+    const { nodeId, known: { voterIds } } = this;
+    if (!voterIds.includes(nodeId)) {
+      throw new DirectoryUnusableError(
+        `node ${nodeId} is not a voter; run the recovery on one of the nodes ${
+          voterIds.join(", ")
+        }`,
+      );
+    }
+    if (voterIds.length > 1) return voterIds.filter((id) => id !== nodeId);
+    throw new DirectoryUnusableError(`node ${nodeId} is already the only voter`);
+  }
+
+  gaps(): RecoveryGaps {
+    return GAPS;
+  }
+
+  /** Resolves once the result is fsynced. If it is interrupted, it can be run again. */
+  async apply(): Promise<void> {
+    const { member, properties: { nodeId: id, directoryId } } = this;
+    const gaps = this.gaps();
+    const image = this.otherVoterIds().reduce(
+      (image, brokerId) => this.fence(image, brokerId),
+      readStoredImage(this.world.files, this.metadataLog),
+    );
+    const values = Array.from(advancedRecords(image, gaps), encodeMetadataRecord);
+    const epoch = advanceEpoch(member.highestEpoch, gaps.raftEpoch);
+    await member.restartAt({ epoch, endOffset: member.known.endOffset + gaps.offset }, values);
+    await member.leaveOnly({ id, directoryId: directoryId ?? "" });
+  }
+
+  /**
+   * Removes the broker of a lost controller from every ISR. Otherwise this node's broker would leave the ISRs
+   * first when it restarts, and no surviving replica would be known to have all records.
+   */
+  private fence(image: MetadataImage, brokerId: number): MetadataImage {
+    const broker = image.brokers.get(brokerId);
+    if (broker === undefined) return image;
+    const { nodeId, world: { random } } = this;
+    const context = { image, nodeId, config: new BrokerConfig(new Map()), random };
+    const { records } = atOnce(fenceBroker(brokerId, broker.epoch, context));
+    return applyRecords(image, records, image.offset, image.epoch).image;
+  }
+
+  close(): Promise<void> {
+    return this.member.close();
+  }
+}
+
+/** Does what `cluster recover --apply` does, without locking the directory. */
+export async function recoverMetadata(world: OneLogOptions, dataDirectory: string): Promise<void> {
+  const recovery = new MetadataRecovery(world, dataDirectory);
+  try {
+    await recovery.apply();
+  } finally {
+    await recovery.close();
+  }
+}

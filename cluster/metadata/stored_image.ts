@@ -1,0 +1,28 @@
+/** The metadata as the folder of a stopped node has it, read without touching anything. */
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { segmentOffsets } from "../../raft/log/log_check.ts";
+import { findStart } from "../../raft/log/log_start.ts";
+import { committedBatch } from "../../raft/raft_listener.ts";
+import { batchesInFile } from "../../storage/segment/batches_in_file.ts";
+import { LOG_SUFFIX, offsetFileName } from "../../storage/segment/segment.ts";
+import type { MetadataImage } from "../image/metadata_image.ts";
+import { MetadataLoader } from "./metadata_loader.ts";
+
+/**
+ * Replays the newest snapshot of a metadata log and what follows it. The log is its only voter's:
+ * all of it is committed. Throws `MalformedFileError` where decisions are missing or damaged.
+ */
+export function readStoredImage(files: FileSystem, metadataLog: string): MetadataImage {
+  const loader = new MetadataLoader();
+  const { snapshot } = findStart(files, metadataLog);
+  if (snapshot !== null) loader.handleSnapshot(snapshot.id, snapshot.values);
+  const start = snapshot?.id.endOffset ?? 0;
+  for (const baseOffset of segmentOffsets(files, metadataLog)) {
+    const path = joinPath(metadataLog, offsetFileName(baseOffset, LOG_SUFFIX));
+    for (const { batch } of batchesInFile(files, path)) {
+      if (batch.isControl || batch.baseOffset < start) continue;
+      loader.handleCommit(committedBatch(batch));
+    }
+  }
+  return loader.image;
+}

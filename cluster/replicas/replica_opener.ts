@@ -1,0 +1,141 @@
+/**
+ * Opens the log of a replica: the one that was found at startup, or a new one in the directory that it
+ * is assigned to. It also detects replicas that have lost records while the broker was stopped.
+ */
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { TopicTraffics } from "../../metrics/topic_traffic.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
+import type { LogConfig } from "../../storage/log/log_config.ts";
+import type { LogManager } from "../../storage/manager/log_manager.ts";
+import {
+  readExpectedEnd,
+  removeExpectedEnd,
+  writeExpectedEnd,
+} from "../../storage/recovery/expected_end.ts";
+import { partitionDirectoryName } from "../../storage/topic_partition.ts";
+import { CorruptReplica, isCorruption } from "./corrupt_replica.ts";
+import type { TopicImage } from "../image/metadata_image.ts";
+import { assignedDirectory } from "../log_dirs/log_directories.ts";
+import { Partition } from "./partition.ts";
+import { PreferredDirectories } from "../log_dirs/preferred_directories.ts";
+import type { Replication } from "../replication/replication.ts";
+import type { StartupLogs } from "./startup_logs.ts";
+
+/** A replica whose log cannot be used until the next start. */
+export const OFFLINE = Symbol("offline");
+
+const HEALS_ITSELF = "the log is replicated again automatically once another replica leads; " +
+  "repair it only if the partition stays without a leader";
+
+export type Replica = Partition | CorruptReplica | typeof OFFLINE;
+
+export interface ReplicaOpenerOptions {
+  readonly nodeId: number;
+  readonly logs: LogManager;
+  readonly logger: LogOutput;
+  readonly traffic?: TopicTraffics;
+  readonly replication: Replication;
+  readonly configOf: (topic: string) => LogConfig;
+}
+
+export class ReplicaOpener {
+  /** The directories that AlterReplicaLogDirs has chosen for replicas that do not exist yet. */
+  readonly preferred = new PreferredDirectories();
+  /** Whether a replica that the controller regards as complete may lack committed records. */
+  hasLostRecords = false;
+  /** The number of replicas in offline directories that have not been logged yet. */
+  private unreachable = 0;
+
+  constructor(private readonly options: ReplicaOpenerOptions) {}
+
+  /** `startup` is null once the broker has opened the logs that it found. */
+  open(topic: TopicImage, index: number, startup: StartupLogs | null): Replica {
+    const { nodeId, traffic, replication } = this.options;
+    const state = topic.partitions[index];
+    const name = partitionDirectoryName({ topic: topic.name, partition: index });
+    const isChecked = startup !== null && state.replicas.length > 1;
+    const recovered = startup?.resultOf(name);
+    const expectedEnd = isChecked ? startup.expectedEndOf(name, state) : 0;
+    let replica: Replica;
+    try {
+      const log = this.openLog(topic, index, startup);
+      const counts = traffic?.of(topic.name);
+      replica = new Partition(topic.name, topic.id, index, log, replication, counts);
+      if (!isChecked) return replica;
+      if (!this.rememberLoss(replica, expectedEnd) && !recovered?.isTruncated) return replica;
+    } catch (error) {
+      const canHeal = isChecked && isCorruption(error);
+      this.logFailure(name, error, canHeal);
+      if (!canHeal) replica = OFFLINE;
+      else {
+        replica = new CorruptReplica(topic.name, topic.id, index, state, recovered?.readableEnd);
+        replication.comparison.expectEnd(replica, expectedEnd);
+      }
+    }
+    if (isChecked && [...state.isr, ...state.elr].includes(nodeId)) this.hasLostRecords = true;
+    return replica;
+  }
+
+  private openLog(topic: TopicImage, index: number, startup: StartupLogs | null): PartitionLog {
+    const { logs, nodeId, configOf } = this.options;
+    const { replicas, directories } = topic.partitions[index];
+    const at = { topic: topic.name, partition: index };
+    const name = partitionDirectoryName(at);
+    if (startup?.folders.unreachable.has(name)) throw new KafkaError("KAFKA_STORAGE_ERROR");
+    const directory = startup?.folders.current.get(name)?.directory ?? this.preferred.get(name) ??
+      assignedDirectory(logs.directories, directories[replicas.indexOf(nodeId)]);
+    const log = logs.open(at, topic.id, configOf(topic.name), directory);
+    this.preferred.delete(name);
+    return log;
+  }
+
+  /** Returns whether the log ends before an offset that it once reached. */
+  private rememberLoss(partition: Partition, checkpointedEnd: number): boolean {
+    const { logs: { logEnvironment: { files } }, replication } = this.options;
+    const { log } = partition;
+    let expectedEnd = checkpointedEnd;
+    this.onDisk(log, () => {
+      expectedEnd = Math.max(expectedEnd, readExpectedEnd(files, log.directory));
+      if (log.logEndOffset < expectedEnd) writeExpectedEnd(files, log.directory, expectedEnd);
+    });
+    if (log.logEndOffset >= expectedEnd) return false;
+    replication.comparison.expectEnd(partition, expectedEnd, () => {
+      const { log } = partition;
+      this.onDisk(log, () => removeExpectedEnd(files, log.directory));
+    });
+    return true;
+  }
+
+  /** Takes the log offline if `run` fails. */
+  private onDisk(log: PartitionLog, run: () => void): void {
+    try {
+      run();
+    } catch (error) {
+      const failure = error instanceof Error ? error : new Error(String(error));
+      log.takeOffline(failure);
+      this.options.logs.logEnvironment.onFailure(log, failure);
+    }
+  }
+
+  private logFailure(name: string, error: unknown, canHeal: boolean): void {
+    if (error instanceof KafkaError && error.errorName === "KAFKA_STORAGE_ERROR") {
+      this.unreachable++;
+      return;
+    }
+    this.options.logger.error("log cannot be opened; the partition is offline", {
+      log: name,
+      error: error instanceof Error ? error.message : String(error),
+      ...canHeal && { note: HEALS_ITSELF },
+    });
+  }
+
+  /** Logs the replicas in offline directories with one line. */
+  logUnreachable(): void {
+    if (this.unreachable === 0) return;
+    this.options.logger.error("partitions are offline with their log directory", {
+      partitions: this.unreachable,
+    });
+    this.unreachable = 0;
+  }
+}

@@ -1,0 +1,167 @@
+/** How proposals reach the controller, and what comes of its answers. */
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { ErrorCode, type ErrorName } from "../../protocol/errors.ts";
+import {
+  AlterPartitionRequest,
+  AlterPartitionResponse,
+} from "../../protocol/messages/56_alter_partition.ts";
+import type { Decoded } from "../../protocol/schema/schema.ts";
+import { settle } from "../../storage/testing/settle.ts";
+import { idOf, requestOf } from "../testing/test_cluster.ts";
+import { InSyncProposals } from "./isr_proposals.ts";
+import type { InSyncProposal } from "./isr.ts";
+
+type Response = Decoded<typeof AlterPartitionResponse>;
+
+/** A controller that answers when the test says so. */
+class Asked {
+  readonly clock = new ManualClock();
+  readonly requests: Decoded<typeof AlterPartitionRequest>[] = [];
+  readonly outcomes: string[] = [];
+  private answer = Promise.withResolvers<Response>();
+  readonly proposals = new InSyncProposals({
+    nodeId: 1,
+    brokerEpoch: () => 11,
+    clock: this.clock,
+    logger: { debug() {}, info() {}, warn() {}, error() {} },
+    alterPartition: (request) => {
+      this.requests.push(requestOf(AlterPartitionRequest, request));
+      this.answer = Promise.withResolvers();
+      return this.answer.promise;
+    },
+  });
+
+  propose(partition: number, isr: number[], isWanted = () => true): void {
+    const name = `${partition}:${isr}`;
+    const proposal: InSyncProposal = {
+      topicId: idOf(1),
+      partition,
+      leaderEpoch: 3,
+      partitionEpoch: 4,
+      isr: isr.map((brokerId) => ({ brokerId, brokerEpoch: -1 })),
+      get isOpen() {
+        return isWanted();
+      },
+      committed: ({ isr, partitionEpoch }) =>
+        void this.outcomes.push(`${name} committed ${isr} ${partitionEpoch}`),
+      refused: () => void this.outcomes.push(`${name} refused`),
+    };
+    this.proposals.add(proposal);
+  }
+
+  /** Answers what is asked at present, partition by partition. */
+  async reply(errors: Record<number, ErrorName> = {}, errorCode = 0): Promise<void> {
+    const topics = this.requests.at(-1)!.topics.map(({ topicId, partitions }) => ({
+      topicId,
+      partitions: partitions.map(({ partitionIndex, newIsrWithEpochs, leaderEpoch }) => ({
+        partitionIndex,
+        errorCode: ErrorCode[errors[partitionIndex] ?? "NONE"],
+        leaderId: 1,
+        leaderEpoch,
+        isr: newIsrWithEpochs.map(({ brokerId }) => brokerId),
+        partitionEpoch: 5,
+      })),
+    }));
+    this.answer.resolve(requestOf(AlterPartitionResponse, { errorCode, topics }));
+    await settle();
+  }
+
+  async fail(): Promise<void> {
+    this.answer.reject(new Error("no controller"));
+    await settle();
+  }
+
+  /** The partitions of each request. */
+  get asked(): number[][] {
+    return this.requests.map(({ topics }) =>
+      topics.flatMap(({ partitions }) => partitions.map(({ partitionIndex }) => partitionIndex))
+    );
+  }
+}
+
+Deno.test("in-sync proposals: what comes up while the controller is asked goes together next", async () => {
+  const test = new Asked();
+  for (const partition of [0, 1, 2]) test.propose(partition, [1, 2]);
+  assertEquals(test.asked, [[0]]);
+  await test.reply();
+  assertEquals(test.asked, [[0], [1, 2]]);
+  await test.reply();
+  assertEquals(test.asked.length, 2);
+  assertEquals(test.outcomes, [
+    "0:1,2 committed 1,2 5",
+    "1:1,2 committed 1,2 5",
+    "2:1,2 committed 1,2 5",
+  ]);
+  const { brokerId, brokerEpoch, topics } = test.requests[0];
+  assertEquals([brokerId, brokerEpoch, topics[0].topicId], [1, 11, idOf(1)]);
+  const [{ leaderEpoch, partitionEpoch, newIsrWithEpochs }] = topics[0].partitions;
+  assertEquals([leaderEpoch, partitionEpoch, newIsrWithEpochs.length], [3, 4, 2]);
+});
+
+Deno.test("in-sync proposals: without an answer they are made again, but for those nobody waits for", async () => {
+  const test = new Asked();
+  let isWanted = true;
+  test.propose(0, [1], () => isWanted);
+  await test.fail();
+  test.propose(1, [1]);
+  assertEquals(test.asked, [[0]]);
+  isWanted = false;
+  test.clock.advance(50);
+  assertEquals(test.asked, [[0], [1]]);
+  await test.reply({}, ErrorCode.STALE_BROKER_EPOCH);
+  test.clock.advance(50);
+  assertEquals(test.asked, [[0], [1], [1]]);
+  await test.reply();
+  assertEquals(test.outcomes, ["1:1 committed 1 5"]);
+});
+
+Deno.test("in-sync proposals: a refusal is told, another state of the partition holds up nobody else", async () => {
+  const test = new Asked();
+  test.propose(9, [1]);
+  for (const partition of [0, 1]) test.propose(partition, [1, 2]);
+  await test.reply();
+  await test.reply({ 0: "INELIGIBLE_REPLICA", 1: "INVALID_UPDATE_VERSION" });
+  assertEquals(test.outcomes, ["9:1 committed 1 5", "0:1,2 refused"]);
+  test.propose(2, [1]);
+  assertEquals(test.asked.at(-1), [2]);
+  await test.reply();
+  test.clock.advance(1000);
+  assertEquals(test.asked.at(-1), [1]);
+  await test.reply();
+  assertEquals(test.outcomes.at(-1), "1:1,2 committed 1,2 5");
+});
+
+Deno.test("in-sync proposals: a later proposal of a partition takes the place of an earlier one", async () => {
+  const test = new Asked();
+  let isWanted = true;
+  test.propose(0, [1, 2, 3], () => isWanted);
+  isWanted = false;
+  test.propose(0, [1, 2]);
+  await test.reply();
+  await test.reply();
+  assertEquals(test.asked, [[0], [0]]);
+  assertEquals(test.outcomes.at(-1), "0:1,2 committed 1,2 5");
+});
+
+Deno.test("in-sync proposals: one that is made again does not take the place of a later one", async () => {
+  const test = new Asked();
+  test.propose(0, [1]);
+  await test.reply({ 0: "FENCED_LEADER_EPOCH" });
+  test.propose(1, [1, 2]);
+  test.propose(0, [1, 2]); // It waits for the answer about partition 1.
+  test.clock.advance(1000);
+  await test.reply();
+  await test.reply();
+  assertEquals(test.outcomes, ["1:1,2 committed 1,2 5", "0:1,2 committed 1,2 5"]);
+});
+
+Deno.test("in-sync proposals: once stopped, nothing is asked any more", async () => {
+  const test = new Asked();
+  test.propose(0, [1]);
+  await test.fail();
+  test.proposals.stop();
+  test.clock.advance(10_000);
+  test.propose(1, [1]);
+  assertEquals(test.asked, [[0]]);
+});

@@ -1,0 +1,68 @@
+/**
+ * A rate that must not be exceeded, measured over the last few windows of time as Kafka does
+ * (`ReplicationQuotaManager`, `SimpleRate`): whoever reads and writes records what it did, and asks
+ * before it goes on.
+ */
+import type { BrokerConfig } from "../../config/broker_config.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+
+const MS_PER_SECOND = 1000;
+
+export interface QuotaSettings {
+  readonly bytesPerSecond: number;
+  /** How many windows are looked at, the current one among them. */
+  readonly windows: number;
+  readonly windowMs: number;
+}
+
+interface Window {
+  readonly startMs: number;
+  bytes: number;
+}
+
+/** What moves between log directories may read and write. */
+export function alterLogDirsQuota(config: BrokerConfig): QuotaSettings {
+  const rate = config.canonicalText("replica.alter.log.dirs.io.max.bytes.per.second");
+  const windowSeconds = config.number("alter.log.dirs.replication.quota.window.size.seconds");
+  return {
+    bytesPerSecond: rate === null ? Infinity : Number(rate),
+    windows: config.number("alter.log.dirs.replication.quota.window.num"),
+    windowMs: windowSeconds * MS_PER_SECOND,
+  };
+}
+
+export class ReplicationQuota {
+  /** The oldest first. */
+  private windows: Window[] = [];
+
+  /** `settings` are read anew each time. */
+  constructor(private readonly clock: Clock, private readonly settings: () => QuotaSettings) {}
+
+  /** Whether more was done than the rate allows. */
+  get isExceeded(): boolean {
+    const { bytesPerSecond, windowMs } = this.settings();
+    if (bytesPerSecond === Infinity) return false;
+    this.forgetOld();
+    const [oldest] = this.windows;
+    if (oldest === undefined) return false;
+    const elapsedMs = Math.max(this.clock.monotonic() - oldest.startMs, windowMs);
+    const bytes = this.windows.reduce((sum, window) => sum + window.bytes, 0);
+    return bytes / elapsedMs * MS_PER_SECOND > bytesPerSecond;
+  }
+
+  /** Counts bytes that were copied. */
+  record(bytes: number): void {
+    const { windowMs } = this.settings();
+    const nowMs = this.clock.monotonic();
+    this.forgetOld();
+    const current = this.windows.at(-1);
+    if (current !== undefined && nowMs - current.startMs < windowMs) current.bytes += bytes;
+    else this.windows.push({ startMs: nowMs, bytes });
+  }
+
+  private forgetOld(): void {
+    const { windows, windowMs } = this.settings();
+    const sinceMs = this.clock.monotonic() - windows * windowMs;
+    this.windows = this.windows.filter(({ startMs }) => startMs > sinceMs);
+  }
+}

@@ -1,0 +1,38 @@
+/** The settings of the metadata log, typed. */
+import type { BrokerConfig } from "../../config/broker_config.ts";
+import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../storage/log/log_config.ts";
+
+export interface MetadataLogConfig {
+  /** What the log itself goes by. It deletes nothing by age or size: snapshots decide that. */
+  readonly log: LogConfig;
+  /** Above this size of log and snapshots the oldest go, in bytes; below 0 there is no limit. */
+  readonly retentionBytes: number;
+  /** Above this age snapshots go, in milliseconds; below 0 there is no limit. */
+  readonly retentionMs: number;
+  /** After how long a deleted snapshot's file is removed, in milliseconds. */
+  readonly deleteDelayMs: number;
+}
+
+const NO_RETENTION: LogConfig = { ...DEFAULT_LOG_CONFIG, retentionMs: -1, retentionBytes: -1 };
+
+/** Kafka's defaults. */
+export const DEFAULT_METADATA_LOG_CONFIG: MetadataLogConfig = {
+  log: NO_RETENTION,
+  retentionBytes: 100 * 1024 * 1024,
+  retentionMs: 7 * 24 * 60 * 60 * 1000,
+  deleteDelayMs: 60_000,
+};
+
+export function metadataLogConfigOf(config: BrokerConfig): MetadataLogConfig {
+  const forTests = config.number("internal.metadata.log.segment.bytes");
+  return {
+    log: {
+      ...NO_RETENTION,
+      segmentBytes: Number.isNaN(forTests) ? config.number("metadata.log.segment.bytes") : forTests,
+      segmentMs: config.number("metadata.log.segment.ms"),
+    },
+    retentionBytes: config.number("metadata.max.retention.bytes"),
+    retentionMs: config.number("metadata.max.retention.ms"),
+    deleteDelayMs: config.number("internal.metadata.delete.delay.millis"),
+  };
+}

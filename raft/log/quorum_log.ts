@@ -1,0 +1,51 @@
+/** The metadata log as the consensus core looks at it: its epochs, its snapshots, and whom it names as voters. */
+import type { QuorumLog } from "../consensus/effects.ts";
+import type { LogEnd, ReplicaKey } from "../consensus/messages.ts";
+import type { Quorum, QuorumHistory } from "./voter_history.ts";
+import type { RaftLog } from "./raft_log.ts";
+
+export class MetadataQuorumLog implements QuorumLog {
+  /** @param staticVoters Who votes where the log names nobody. */
+  constructor(
+    private readonly log: RaftLog,
+    private readonly history: QuorumHistory,
+    private readonly staticVoters: readonly ReplicaKey[],
+  ) {}
+
+  get start(): LogEnd {
+    return this.log.start;
+  }
+
+  get snapshotEnd(): LogEnd {
+    return this.log.latestSnapshot ?? this.start;
+  }
+
+  get endOffset(): number {
+    return this.log.endOffset;
+  }
+
+  get lastEpoch(): number {
+    return this.log.lastEpoch;
+  }
+
+  endOf(epoch: number): LogEnd {
+    return this.log.endOf(epoch);
+  }
+
+  get voters(): readonly ReplicaKey[] {
+    return this.votersOf(this.history.latest);
+  }
+
+  get formerVoters(): readonly ReplicaKey[] {
+    return this.votersOf(this.history.former);
+  }
+
+  private votersOf({ voters }: Quorum): readonly ReplicaKey[] {
+    return voters?.map(({ voterId: id, voterDirectoryId: directoryId }) => ({ id, directoryId })) ??
+      this.staticVoters;
+  }
+
+  get votersEndOffset(): number {
+    return this.history.endOffset;
+  }
+}

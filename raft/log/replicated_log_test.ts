@@ -1,0 +1,37 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { buildBatch } from "../../protocol/records/builder.ts";
+import { Delivery } from "./listener_delivery.ts";
+import { QuorumHistory } from "./voter_history.ts";
+import { RaftLog } from "./raft_log.ts";
+import { ReplicatedLog } from "./replicated_log.ts";
+import { voterOptions } from "../testing/test_voter.ts";
+
+function batchAt(baseOffset: number): Uint8Array {
+  const record = { value: new TextEncoder().encode("value"), timestamp: 0 };
+  return buildBatch([record], { baseOffset, leaderEpoch: 1 });
+}
+
+function joined(...parts: readonly Uint8Array[]): Uint8Array {
+  return new Uint8Array(parts.flatMap((part) => [...part]));
+}
+
+Deno.test("a follower takes what the leader sends as far as it is right and follows its log", () => {
+  const files = new RaftLog(voterOptions(new MemoryFiles(), new ManualClock()));
+  const log = new ReplicatedLog(files, new QuorumHistory(), new Delivery(() => {}));
+  const cut = batchAt(2).subarray(0, 40);
+  assertEquals(log.appendFetched(joined(batchAt(0), batchAt(1), cut)), null);
+  assertEquals(log.endOffset, 2);
+
+  const damaged = batchAt(3);
+  damaged[damaged.length - 1] ^= 1;
+  const problem = log.appendFetched(joined(batchAt(2), damaged, batchAt(4)));
+  assertEquals(problem, "the batch at offset 3 has a wrong checksum");
+  assertEquals(log.endOffset, 3);
+
+  assertEquals(log.appendFetched(batchAt(5)), "offset 5 does not follow 2");
+  assertEquals(log.appendFetched(batchAt(1)), "offset 1 does not follow 2");
+  assertEquals(log.endOffset, 3);
+  files.abandon();
+});

@@ -1,0 +1,101 @@
+/**
+ * Writes one snapshot (KIP-630): piece by piece to a `.part` file, which gets its name once all of it
+ * is on the device. A kill at any point leaves a whole snapshot or none.
+ */
+import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
+import { BatchView } from "../../protocol/records/batch.ts";
+import { BatchBuilder } from "../../protocol/records/builder.ts";
+import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
+import type { Quorum } from "./voter_history.ts";
+import { PARTIAL_SUFFIX, type SnapshotId, snapshotPath } from "./snapshot.ts";
+
+/** From this size on a batch of records is written, in bytes. Kafka reads batches of up to 8 MiB. */
+const BATCH_BYTES = 64 * 1024;
+
+export interface SnapshotWriterOptions {
+  readonly files: FileSystem;
+  /** The metadata log's folder. */
+  readonly directory: string;
+  readonly id: SnapshotId;
+  /** The time of the last batch of the log that is in the snapshot, in milliseconds since 1970. */
+  readonly lastContainedLogTimestamp: number;
+  readonly quorum: Quorum;
+  readonly nowMs: number;
+  /** Called when the snapshot is there, with its size in bytes. */
+  readonly onFrozen: (sizeBytes: number) => void;
+}
+
+export class SnapshotWriter {
+  private readonly path: string;
+  private readonly file: FileHandle;
+  private batch: BatchBuilder | null = null;
+  private nextOffset = 0;
+  private size = 0;
+  private isOpen = true;
+
+  constructor(private readonly options: SnapshotWriterOptions) {
+    const { files, directory, id, lastContainedLogTimestamp, quorum } = options;
+    this.path = snapshotPath(directory, id) + PARTIAL_SUFFIX;
+    files.remove(this.path);
+    this.file = files.openWrite(this.path);
+    const header = snapshotHeaderBatch(this.place, lastContainedLogTimestamp, quorum);
+    try {
+      this.write(header);
+    } catch (error) {
+      this.discard();
+      throw error;
+    }
+    this.nextOffset = new BatchView(header).nextOffset;
+  }
+
+  get id(): SnapshotId {
+    return this.options.id;
+  }
+
+  /** Offsets in a snapshot count its own records. */
+  private get place() {
+    const { id, nowMs } = this.options;
+    return { baseOffset: this.nextOffset, leaderEpoch: id.epoch, timestamp: nowMs };
+  }
+
+  private write(bytes: Uint8Array): void {
+    this.file.writeAt(bytes, this.size);
+    this.size += bytes.length;
+  }
+
+  /** Adds a record. Whoever adds many at once holds the event loop. */
+  append(value: Uint8Array): void {
+    const { baseOffset, leaderEpoch, timestamp } = this.place;
+    this.batch ??= new BatchBuilder({ baseOffset, leaderEpoch });
+    this.batch.append({ value, timestamp });
+    if (this.batch.recordBytes >= BATCH_BYTES) this.finishBatch();
+  }
+
+  private finishBatch(): void {
+    if (this.batch === null) return;
+    this.write(this.batch.build());
+    this.nextOffset += this.batch.recordCount;
+    this.batch = null;
+  }
+
+  /** Ends the snapshot; it is there, and on the device, when this fulfils. */
+  async freeze(): Promise<void> {
+    this.finishBatch();
+    this.write(snapshotFooterBatch(this.place));
+    await this.file.syncData();
+    this.isOpen = false;
+    this.file.close();
+    const { files, directory, id, onFrozen } = this.options;
+    files.rename(this.path, snapshotPath(directory, id));
+    await files.syncDirectoryInBackground(directory);
+    onFrozen(this.size);
+  }
+
+  /** Gives the snapshot up, unless it is there already. Not while it is being frozen. */
+  discard(): void {
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    this.file.close();
+    this.options.files.remove(this.path);
+  }
+}

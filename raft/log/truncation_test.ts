@@ -1,0 +1,100 @@
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/async/clock.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { SeededRandom } from "../../lib/random.ts";
+import { encodeBytes } from "../../protocol/codec/codec.ts";
+import { KRaftVersionRecord } from "../../protocol/control_records/kraft_version.ts";
+import { ControlType } from "../../protocol/control_records/mod.ts";
+import { buildBatch } from "../../protocol/records/builder.ts";
+import { QuorumHistory } from "./voter_history.ts";
+import { RaftLog } from "./raft_log.ts";
+import { METADATA_DIRECTORY, voterOptions } from "../testing/test_voter.ts";
+
+/** A log with two records of each epoch, a batch each. */
+function logOf(files: MemoryFiles, ...epochs: number[]): RaftLog {
+  const log = new RaftLog(voterOptions(files, new ManualClock()));
+  for (const leaderEpoch of epochs) append(log, leaderEpoch);
+  return log;
+}
+
+function append(log: RaftLog, leaderEpoch: number): void {
+  for (const text of ["a", "b"]) {
+    const record = { value: new TextEncoder().encode(text), timestamp: 0 };
+    log.append(buildBatch([record], { baseOffset: log.endOffset, leaderEpoch }));
+  }
+}
+
+Deno.test("metadata log: an epoch ends where the next one begins", () => {
+  const log = logOf(new MemoryFiles(), 1, 3, 4);
+  const ends = [0, 1, 2, 3, 4, 9].map((epoch) => log.endOf(epoch));
+  assertEquals(ends.map(({ epoch, endOffset }) => [epoch, endOffset]), [
+    [0, 0],
+    [1, 2],
+    [1, 2],
+    [3, 4],
+    [4, 6],
+    [4, 6],
+  ]);
+  log.abandon();
+});
+
+Deno.test("metadata log: what was cut does not come back, whatever a power loss leaves", async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const files = new MemoryFiles();
+    const log = logOf(files, 1, 2);
+    await log.sync();
+    await log.truncate(3);
+    assertEquals([log.endOffset, log.lastEpoch], [3, 2]);
+    await log.truncate(2);
+    assertEquals([log.endOffset, log.lastEpoch], [2, 1]);
+    const again = logOf(files.afterPowerLoss(new SeededRandom(seed)));
+    assertEquals([again.endOffset, again.lastEpoch], [2, 1]);
+    append(again, 5);
+    assertEquals(again.endOf(4), { epoch: 1, endOffset: 2 });
+    log.abandon();
+    again.abandon();
+  }
+});
+
+Deno.test("metadata log: committed records are not cut", async () => {
+  const log = logOf(new MemoryFiles(), 1);
+  log.raiseHighWatermark(2);
+  await assertRejects(() => log.truncate(1), RangeError, "all before 2 is committed");
+  assertEquals(log.endOffset, 2);
+  log.abandon();
+});
+
+Deno.test("the quorum is what it was before records that are cut", () => {
+  const history = new QuorumHistory();
+  const level = (kRaftVersion: number) => encodeBytes(KRaftVersionRecord, 0, { kRaftVersion });
+  history.note(4, ControlType.KRAFT_VERSION, level(1));
+  history.note(9, ControlType.KRAFT_VERSION, level(2));
+  assertEquals(history.endOffset, 10);
+  history.truncate(10);
+  assertEquals(history.latest.kraftVersion, 2);
+  history.truncate(9);
+  assertEquals([history.endOffset, history.latest.kraftVersion], [5, 1]);
+  history.truncate(0);
+  assertEquals([history.endOffset, history.latest.kraftVersion], [0, 0]);
+});
+
+Deno.test("metadata log: it goes on from a page that a power loss has left out", async () => {
+  const files = new MemoryFiles();
+  const log = logOf(files, 1);
+  const record = { value: new TextEncoder().encode("x".repeat(20_000)), timestamp: 0 };
+  log.append(buildBatch([record], { baseOffset: 2, leaderEpoch: 1 }));
+  append(log, 1);
+  await log.sync();
+  log.abandon();
+  const path = `${METADATA_DIRECTORY}/00000000000000000000.log`;
+  const bytes = files.readFile(path);
+  bytes.fill(0, 4096, 8192);
+  files.put(path, bytes);
+  const again = logOf(files, 2);
+  assertEquals([again.endOffset, again.endOf(1).endOffset, again.endOf(2).endOffset], [4, 2, 4]);
+  await again.sync();
+  again.abandon();
+  const third = logOf(files);
+  assertEquals([third.endOffset, [...third.batches()].length], [4, 4]);
+  third.abandon();
+});

@@ -1,0 +1,185 @@
+/**
+ * What a controller does about its own place among the voters (KIP-853). One whose disk was replaced is somebody
+ * else to the quorum: it replaces the old voter once it has the log and the old voter has stopped fetching. One
+ * that has moved reports its new endpoints.
+ */
+import { atMost, type Clock, type Timer } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { ErrorCode, errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
+import { AddRaftVoter } from "../../protocol/messages/80_add_raft_voter.ts";
+import { RemoveRaftVoter } from "../../protocol/messages/81_remove_raft_voter.ts";
+import { UpdateRaftVoter } from "../../protocol/messages/82_update_raft_voter.ts";
+import type { KnownLeader, ReplicaKey } from "../consensus/messages.ts";
+import { type DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
+import type { JoinMarker } from "./join_marker.ts";
+import type { Endpoint } from "../transport/member_addresses.ts";
+import type { QuorumPeers } from "../transport/peers.ts";
+import type { QuorumHistory } from "../log/voter_history.ts";
+import { KRAFT_VERSIONS, type MemberDescription, voterEntry } from "./voter_set.ts";
+
+/** After how long the next request to the leader is made, in milliseconds. */
+const PAUSE_MS = 500;
+
+/** The same while the node's start waits for it, and for how long that does. */
+const SHORT_PAUSE_MS = 20;
+const START_MS_MAX = 10_000;
+
+export type JoiningStep =
+  | { readonly kind: "add" }
+  | { readonly kind: "update" };
+
+const isSameEndpoint = (a: Endpoint, b: Endpoint) =>
+  a.name === b.name && a.host === b.host && a.port === b.port;
+
+export interface Place {
+  readonly self: MemberDescription;
+  readonly history: QuorumHistory;
+  /** Who votes where the log does not say it. */
+  readonly fixedVoterIds: readonly number[];
+  /** `controller.quorum.auto.join.enable` */
+  readonly joins: boolean;
+  readonly joinMarker: Pick<JoinMarker, "isSet">;
+}
+
+/** What a member has to ask of the leader, or null. */
+export function nextStep(
+  { self: { replica, endpoints }, history, fixedVoterIds, joins, joinMarker }: Place,
+): JoiningStep | null {
+  const { voters } = history.latest;
+  if (voters === null) return joins && !fixedVoterIds.includes(replica.id) ? { kind: "add" } : null;
+  const own = voters.find(({ voterId }) => voterId === replica.id);
+  if (own?.voterDirectoryId === replica.directoryId) {
+    const isUpToDate = own.endpoints.length === endpoints.length &&
+      own.endpoints.every((known) => endpoints.some((each) => isSameEndpoint(each, known)));
+    return isUpToDate ? null : { kind: "update" };
+  }
+  const directories = history.directoriesOf(replica.id);
+  // A removed voter stays out. If another disk has had its id since, it was displaced instead.
+  const wasRemoved = directories.at(-1) === replica.directoryId;
+  const isExpected = directories.length > 0 || joinMarker.isSet;
+  return joins || (isExpected && !wasRemoved) ? { kind: "add" } : null;
+}
+
+export interface JoiningOptions extends Omit<Place, "joins"> {
+  readonly peers: QuorumPeers;
+  readonly leader: () => KnownLeader;
+  readonly duplicates: DuplicateCheck;
+  /** Called if this process must exit because another one runs with its node id. */
+  readonly onDuplicate: (error: Error) => void;
+  readonly clock: Clock;
+  readonly logger: LogOutput;
+}
+
+export class Joining {
+  private timer: Timer | null = null;
+  private isAsking = false;
+  private isStopped = false;
+  /** Set while the start waits. */
+  private onSettled: (() => void) | null = null;
+  /** What the leader has answered last: it is told once. */
+  private lastCode = 0;
+  /** The directory id of the duplicate that was last logged. */
+  private loggedDuplicate = "";
+
+  constructor(private readonly options: JoiningOptions) {}
+
+  /** Looks whether there is something to do: the voters have changed, or the leader has. */
+  look(): void {
+    if (this.isAsking || this.isStopped || this.timer !== null) return;
+    if (this.step === null) return this.onSettled?.();
+    const pauseMs = this.onSettled === null ? PAUSE_MS : SHORT_PAUSE_MS;
+    this.timer = this.options.clock.schedule(pauseMs, () => {
+      this.timer = null;
+      void this.ask();
+    });
+  }
+
+  /**
+   * To be called once the log is caught up. Fulfils when this member has its place, or after a while: whoever
+   * sees a node ready may stop the next one, which a quorum with a voter too few does not survive.
+   */
+  async settle(): Promise<void> {
+    if (this.step === null) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.onSettled = resolve;
+    this.timer?.cancel();
+    this.timer = null;
+    this.look();
+    await atMost(this.options.clock, START_MS_MAX, promise);
+    this.onSettled = null;
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.onSettled?.();
+    this.timer?.cancel();
+  }
+
+  private get step(): JoiningStep | null {
+    return nextStep({ ...this.options, joins: this.options.peers.joins });
+  }
+
+  private async ask(): Promise<void> {
+    const { step } = this;
+    const { logger, leader } = this.options;
+    const { leaderId } = leader();
+    if (step === null) return this.look();
+    this.isAsking = true;
+    try {
+      const code = leaderId < 0 ? 0 : await this.send(leaderId, step);
+      if (code !== 0 && code !== this.lastCode) {
+        logger.info("the voters of the metadata quorum cannot be changed yet", {
+          change: step.kind,
+          reason: errorMessage(code),
+        });
+      }
+      this.lastCode = code;
+      if (code === ErrorCode.DUPLICATE_VOTER) await this.resolveDuplicate(leaderId);
+    } catch (error) {
+      logger.debug("the leader of the metadata quorum cannot be asked", { error: String(error) });
+    } finally {
+      this.isAsking = false;
+      this.look();
+    }
+  }
+
+  /** Returns the error code of the answer. */
+  private async send(leaderId: number, step: JoiningStep): Promise<number> {
+    const { self, peers: { transport, clusterId, requestTimeoutMs: timeoutMs }, leader } =
+      this.options;
+    const { replica: { id: voterId, directoryId: voterDirectoryId } } = self;
+    const { endpoints: listeners } = voterEntry(self);
+    const voter = { clusterId, voterId, voterDirectoryId, listeners };
+    if (step.kind === "add") {
+      return (await transport.ask(leaderId, AddRaftVoter, { ...voter, timeoutMs })).errorCode;
+    }
+    const currentLeaderEpoch = leader().epoch;
+    const described = { ...voter, currentLeaderEpoch, kRaftVersionFeature: KRAFT_VERSIONS };
+    return (await transport.ask(leaderId, UpdateRaftVoter, described)).errorCode;
+  }
+
+  /** The leader reports that a voter has this node's id already. */
+  private async resolveDuplicate(leaderId: number): Promise<void> {
+    const { duplicates, peers: { transport, clusterId } } = this.options;
+    const other = await duplicates.poll(leaderId);
+    if (other.state === "running") this.handleRunningDuplicate(other.replica);
+    if (other.state !== "stopped") return;
+    // Apache Kafka and earlier versions of Takhin do not replace a stopped voter in AddRaftVoter.
+    const { id: voterId, directoryId: voterDirectoryId } = other.replica;
+    const removal = { clusterId, voterId, voterDirectoryId };
+    const { errorCode } = await transport.ask(leaderId, RemoveRaftVoter, removal);
+    if (errorCode !== ErrorCode.NONE) throw new KafkaError(errorName(errorCode));
+  }
+
+  /** A displaced voter that is already running holds the real data, so it waits for its vote. Others exit. */
+  private handleRunningDuplicate(other: ReplicaKey): void {
+    const { self: { replica }, history, logger, onDuplicate } = this.options;
+    const error = duplicateNodeId(other);
+    const wasVoter = history.directoriesOf(replica.id).includes(replica.directoryId);
+    const isStarting = this.onSettled !== null;
+    if (!wasVoter || isStarting) return onDuplicate(error);
+    if (this.loggedDuplicate === other.directoryId) return;
+    this.loggedDuplicate = other.directoryId;
+    logger.error("another process has displaced this node as a voter", { error: error.message });
+  }
+}

@@ -1,0 +1,36 @@
+/**
+ * A file that marks the disk of a configured voter until it has become a voter. Once a snapshot has replaced the
+ * history of the voters, only this file tells a new disk, which must join, from a removed voter, which must not.
+ */
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+
+const FILE = "join-pending";
+
+export class JoinMarker {
+  private readonly path: string;
+  private exists: boolean;
+
+  /** `directory` is that of the metadata log. */
+  constructor(private readonly files: FileSystem, private readonly directory: string) {
+    this.path = joinPath(directory, FILE);
+    this.exists = files.exists(this.path);
+  }
+
+  get isSet(): boolean {
+    return this.exists;
+  }
+
+  /** Resolves once the marker is fsynced. */
+  async set(): Promise<void> {
+    if (this.exists) return;
+    this.exists = await this.files.replaceInBackground(this.path, new Uint8Array());
+    if (!this.exists) throw new Error(`Cannot write ${this.path}: its directory was changed`);
+  }
+
+  /** Resolves once the removal is fsynced. */
+  async clear(): Promise<void> {
+    this.exists = false;
+    this.files.remove(this.path);
+    await this.files.syncDirectoryInBackground(this.directory);
+  }
+}

@@ -1,0 +1,99 @@
+/** The place of a node in its quorum: how it comes to vote, and, where it leads, how others do. */
+import { isAmong, type KnownLeader } from "../consensus/messages.ts";
+import { DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
+import { FirstVoters } from "./initial_voters.ts";
+import type { JoinMarker } from "./join_marker.ts";
+import { Joining } from "./auto_join.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { SAME_ID_LEADER } from "../transport/member_addresses.ts";
+import { VoterChanges, type VoterChangesOptions } from "./voter_changes.ts";
+import { keyOf } from "./voter_set.ts";
+
+/** The minimum interval between queries of a leader that has this node's id, in milliseconds. */
+const LEADER_CHECK_MS = 500;
+
+export interface MembershipOptions extends VoterChangesOptions {
+  /** Who votes where the log does not say it. */
+  readonly fixedVoterIds: readonly number[];
+  readonly joinMarker: JoinMarker;
+  readonly logger: LogOutput;
+}
+
+export class Membership {
+  readonly changes: VoterChanges;
+  private readonly first: FirstVoters;
+  private readonly joining: Joining | null;
+  /** Up to where the log has been looked at for who votes. */
+  private votersEnd = -1;
+  private readonly duplicates: DuplicateCheck;
+  /** When `checkLeaderId` may query again, on the monotonic clock. */
+  private nextLeaderCheckMs = 0;
+
+  constructor(private readonly options: MembershipOptions) {
+    const { self, log, driver, peers, clock, logger, fixedVoterIds, joinMarker } = options;
+    this.changes = new VoterChanges(options);
+    this.first = new FirstVoters(log, this.changes, fixedVoterIds);
+    const { history } = log;
+    const leader = () => driver.quorum.leader;
+    const duplicates = this.duplicates = new DuplicateCheck({ self: self.replica, peers, clock });
+    const onDuplicate = (error: Error) => driver.fail(error);
+    const place = { self, history, fixedVoterIds, joinMarker };
+    this.joining = peers.canVote
+      ? new Joining({ ...place, peers, leader, duplicates, onDuplicate, clock, logger })
+      : null;
+  }
+
+  /** Takes in who leads. Returns whether others are to know it already. */
+  noteLeader({ leaderId, epoch }: KnownLeader): boolean {
+    this.joining?.look();
+    const isLeader = leaderId === this.options.self.replica.id;
+    if (isLeader) this.changes.noteElected();
+    return this.first.follow({ leaderId, epoch }, isLeader);
+  }
+
+  /** To be called whenever something may have changed. */
+  advance(): void {
+    const { log, driver } = this.options;
+    const leader = this.first.advance(driver.quorum.highWatermark);
+    if (leader !== null) log.delivery.tellLeader(leader);
+    if (driver.quorum.leader.leaderId < 0) void this.checkLeaderId();
+    if (this.options.joinMarker.isSet) this.clearMarkerIfJoined();
+    if (this.votersEnd === log.history.endOffset) return;
+    this.votersEnd = log.history.endOffset;
+    this.joining?.look();
+  }
+
+  private clearMarkerIfJoined(): void {
+    const { self: { replica }, log: { history }, driver, joinMarker } = this.options;
+    const hasJoined = history.directoriesOf(replica.id).includes(replica.directoryId) &&
+      driver.quorum.highWatermark >= history.endOffset;
+    if (hasJoined) joinMarker.clear().catch((error) => driver.fail(error));
+  }
+
+  /** A node never follows a leader with its own id, so `Joining` cannot detect a duplicate of the leader. */
+  private async checkLeaderId(): Promise<void> {
+    const { self, log, driver, addresses, clock, logger } = this.options;
+    if (addresses.of(SAME_ID_LEADER) === undefined) return;
+    const isVoter = isAmong(log.history.latest.voters?.map(keyOf) ?? [], self.replica);
+    if (isVoter || clock.monotonic() < this.nextLeaderCheckMs) return;
+    this.nextLeaderCheckMs = Infinity;
+    try {
+      const other = await this.duplicates.poll(SAME_ID_LEADER);
+      if (other.state === "running") driver.fail(duplicateNodeId(other.replica));
+    } catch (error) {
+      // This is expected if the leader's disk was replaced and no successor is elected yet.
+      logger.debug("no leader with this node's id responded", { error: String(error) });
+    } finally {
+      this.nextLeaderCheckMs = clock.monotonic() + LEADER_CHECK_MS;
+    }
+  }
+
+  /** See `Joining.settle`. */
+  async settle(): Promise<void> {
+    await this.joining?.settle();
+  }
+
+  stop(): void {
+    this.joining?.stop();
+  }
+}

@@ -1,0 +1,169 @@
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { SeededRandom } from "../../lib/random.ts";
+import { voterEntry } from "./voter_set.ts";
+import { type TestMember, TestQuorum } from "../testing/test_quorum.ts";
+
+/** Who votes, as a member's log says. */
+function votersAt({ node }: TestMember): string[] {
+  return node!.voters.map(({ id, directoryId }) => `${id} ${directoryId}`).toSorted();
+}
+
+const keyOf = ({ id, directoryId }: TestMember) => `${id} ${directoryId}`;
+
+async function written(quorum: TestQuorum, value: string): Promise<void> {
+  const isWritten = quorum.write(await quorum.elected(), value);
+  await quorum.until(
+    `${value} is there`,
+    () => quorum.members.every((member) => member.node === null || member.values.includes(value)),
+  );
+  assertEquals(await isWritten, true);
+}
+
+/** Takes a voter out, as the leader; lets time pass until that is answered. Returns whether it is committed. */
+async function removed(quorum: TestQuorum, { node }: TestMember, voter: TestMember) {
+  const { id, directoryId } = voter;
+  let isCommitted: boolean | null = null;
+  node!.voterChanges!.remove({ id, directoryId }, { timeoutMs: 2000 })
+    .then(() => isCommitted = true, () => isCommitted = false);
+  await quorum.until("it is answered", () => isCommitted !== null);
+  return isCommitted;
+}
+
+function abandon({ members }: TestQuorum): void {
+  for (const { node } of members) node?.abandon();
+}
+
+Deno.test("a new quorum begins once all its voters are there, and then goes by their disks", async () => {
+  const quorum = new TestQuorum(new SeededRandom(1));
+  const [first, second, third] = quorum.members;
+  await quorum.start(first);
+  await quorum.start(second);
+  await quorum.run(20_000);
+  assertEquals([quorum.leader?.id, first.problems, second.problems], [undefined, [], []]);
+  await quorum.start(third);
+  await written(quorum, "a");
+  for (const member of quorum.members) {
+    assertEquals(votersAt(member), quorum.members.map(keyOf).toSorted());
+    assertEquals(member.node!.kraftVersionLevel, 1);
+  }
+  abandon(quorum);
+});
+
+Deno.test("a replaced disk does not vote for the old one, and becomes a voter again by itself", async () => {
+  const quorum = await TestQuorum.started(new SeededRandom(2));
+  await written(quorum, "a");
+  const leader = quorum.leader!;
+  const [replaced, other] = quorum.members.filter((member) => member !== leader);
+  // Only the leader has this: nobody may be elected without it.
+  quorum.cut.add(`${leader.id}>${replaced.id}`).add(`${other.id}>${leader.id}`);
+  quorum.crash(replaced);
+  quorum.wipe(replaced);
+  await quorum.start(replaced);
+  quorum.cut.clear();
+  await quorum.until("it votes again", () => votersAt(leader).includes(keyOf(replaced)));
+  await written(quorum, "b");
+  assertEquals(replaced.values, ["a", "b"]);
+  assertEquals(votersAt(replaced), quorum.members.map(keyOf).toSorted());
+  abandon(quorum);
+});
+
+Deno.test("where a majority has lost its disks, nothing begins anew, and nobody cuts what is left", async () => {
+  const quorum = await TestQuorum.started(new SeededRandom(3));
+  await written(quorum, "a");
+  const [left, ...lost] = quorum.members;
+  for (const member of quorum.members) quorum.crash(member);
+  for (const member of lost) quorum.wipe(member);
+  for (const member of lost) await quorum.start(member);
+  await quorum.run(10_000);
+  await quorum.start(left);
+  await quorum.run(30_000);
+  assertEquals(quorum.leader?.id, undefined);
+  assertEquals(lost.flatMap(({ values }) => values), []);
+  assert(left.node!.logEndOffset > 3, "its log was cut");
+  abandon(quorum);
+});
+
+Deno.test("a leader that is taken out of the quorum hands over, and is not back by itself", async () => {
+  const quorum = await TestQuorum.started(new SeededRandom(4));
+  await written(quorum, "a");
+  const former = quorum.leader!;
+  assertEquals(await removed(quorum, former, former), true);
+  await written(quorum, "b");
+  await quorum.run(10_000);
+  const rest = quorum.members.filter((member) => member !== former);
+  for (const member of quorum.members) {
+    assertEquals(votersAt(member), rest.map(keyOf).toSorted());
+  }
+  abandon(quorum);
+});
+
+Deno.test("a leader that has told nobody yet that it is no voter any more leads again to tell it", async () => {
+  const quorum = await TestQuorum.started(new SeededRandom(5));
+  await written(quorum, "a");
+  const leader = quorum.leader!;
+  const [gone, other] = quorum.members.filter((member) => member !== leader);
+  assertEquals(await removed(quorum, leader, gone), true);
+  await quorum.until("all know it", () => votersAt(other).length === 2);
+  quorum.cut.add(`${leader.id}>${other.id}`);
+  leader.node!.voterChanges!.append([voterEntry({ replica: other, endpoints: [other.endpoint] })]);
+  await quorum.run(10);
+  assertEquals([votersAt(leader), votersAt(other).length], [[keyOf(other)], 2]);
+  quorum.cut.add(`${other.id}>${leader.id}`);
+  await quorum.run(10_000);
+  quorum.cut.clear();
+  await quorum.until("the other one leads", () => other.leads);
+  assertEquals(votersAt(other), [keyOf(other)]);
+  abandon(quorum);
+});
+
+Deno.test("whenever a leader is killed that changes who votes, the others go on", async () => {
+  for (const kind of ["add", "remove"]) {
+    for (let afterMs = 0; afterMs <= 40; afterMs += 4) {
+      const quorum = await TestQuorum.started(new SeededRandom(afterMs));
+      await written(quorum, "a");
+      const leader = quorum.leader!;
+      const [changed, other] = quorum.members.filter((member) => member !== leader);
+      if (kind === "add") {
+        assertEquals(await removed(quorum, leader, changed), true);
+        await quorum.until("it is known", () => votersAt(changed).length === 2);
+      }
+      const entry = voterEntry({ replica: changed, endpoints: [changed.endpoint] });
+      const rest = [leader, other].map((replica) =>
+        voterEntry({ replica, endpoints: [replica.endpoint] })
+      );
+      leader.node!.voterChanges!.append(kind === "add" ? [...rest, entry] : rest);
+      await quorum.run(afterMs);
+      quorum.crash(leader);
+      await quorum.run(500);
+      await quorum.start(leader);
+      await written(quorum, "b");
+      assertEquals(new Set(quorum.members.map((member) => votersAt(member).join())).size, 1);
+      abandon(quorum);
+    }
+  }
+});
+
+Deno.test("after a snapshot, a removed voter stays out and a new disk of a configured voter joins", async () => {
+  using quorum = await TestQuorum.started(new SeededRandom(6));
+  await written(quorum, "a");
+  const leader = quorum.leader!;
+  const member = quorum.members.find((each) => each !== leader)!;
+  assertEquals(await removed(quorum, leader, member), true);
+  for (const value of ["b", "c"]) {
+    await written(quorum, value);
+    for (const each of quorum.members) await each.snapshot();
+  }
+  quorum.crash(member, true);
+  await quorum.start(member);
+  await quorum.run(3000);
+  assertEquals(votersAt(leader).length, 2);
+
+  quorum.crash(member);
+  quorum.wipe(member);
+  await quorum.start(member);
+  // It must still join if it is restarted after its log has stopped being empty.
+  await quorum.until("it has the snapshot", () => member.values.includes("c"));
+  quorum.crash(member, true);
+  await quorum.start(member);
+  await quorum.until("it is a voter", () => votersAt(leader).includes(keyOf(member)));
+});

@@ -1,0 +1,123 @@
+/** Rewrites the metadata log of a stopped member so that it is the only voter (`cluster recover`). */
+import { silentLog } from "../../lib/logging/log_output.ts";
+import { environmentOfOneLog, type OneLogOptions } from "../../storage/log/standalone_log.ts";
+import type { ReplicaKey } from "../consensus/messages.ts";
+import { Delivery } from "../log/listener_delivery.ts";
+import { DEFAULT_METADATA_LOG_CONFIG } from "../log/metadata_log_config.ts";
+import { QuorumHistory } from "../log/voter_history.ts";
+import {
+  readElectionState,
+  type StoredElectionState,
+  writeElectionState,
+} from "../quorum_state.ts";
+import { RaftLog } from "../log/raft_log.ts";
+import { ReplicatedLog } from "../log/replicated_log.ts";
+import type { SnapshotId } from "../log/snapshot.ts";
+import { SnapshotWriter } from "../log/snapshot_writer.ts";
+import type { VoterEntry } from "./voter_set.ts";
+
+export interface StoppedMemberOptions extends OneLogOptions {
+  /** The metadata log's own folder. */
+  readonly directory: string;
+}
+
+/** What a stopped member knows. */
+export interface KnownQuorum {
+  readonly epoch: number;
+  readonly endOffset: number;
+  /** Null where the log does not name them: they are fixed (kraft.version 0). */
+  readonly voters: readonly VoterEntry[] | null;
+  /** The ids of the voters, whether they are dynamic or static. */
+  readonly voterIds: readonly number[];
+}
+
+export class StoppedMember {
+  private readonly files: RaftLog;
+  private readonly log: ReplicatedLog;
+  private readonly failures: unknown[] = [];
+
+  /** Opens the log. Throws `MalformedFileError` where it is damaged. */
+  constructor(private readonly options: StoppedMemberOptions) {
+    this.files = new RaftLog({
+      ...options,
+      logEnvironment: environmentOfOneLog(options, this.failures),
+      config: DEFAULT_METADATA_LOG_CONFIG,
+      logger: silentLog,
+    });
+    const delivery = new Delivery((error) => this.failures.push(error));
+    this.log = new ReplicatedLog(this.files, new QuorumHistory(), delivery);
+    this.log.replay(this.files.takeRestored());
+  }
+
+  get known(): KnownQuorum {
+    const { files: { lastEpoch: epoch, endOffset }, log: { history } } = this;
+    const { voters } = history.latest;
+    const voterIds = voters?.map(({ voterId }) => voterId) ?? this.stored?.voterIds ?? [];
+    return { epoch, endOffset, voters, voterIds };
+  }
+
+  private get stored(): StoredElectionState | null {
+    return readElectionState(this.options.files, this.options.directory);
+  }
+
+  /** The highest epoch that the member has seen, in its log or in an election. */
+  get highestEpoch(): number {
+    return Math.max(this.files.lastEpoch, this.stored?.leaderEpoch ?? 0);
+  }
+
+  /**
+   * Replaces the whole log with a snapshot. The snapshot keeps the current voters, because a node with an
+   * empty disk rejoins only if the log shows that its id was a voter.
+   */
+  async restartAt(id: SnapshotId, values: readonly Uint8Array[]): Promise<void> {
+    const { files, directory, clock } = this.options;
+    const nowMs = clock.now();
+    const writer = new SnapshotWriter({
+      files,
+      directory,
+      id,
+      nowMs,
+      lastContainedLogTimestamp: nowMs,
+      quorum: this.log.history.latest,
+      onFrozen() {},
+    });
+    try {
+      for (const value of values) writer.append(value);
+      await writer.freeze();
+    } finally {
+      writer.discard();
+    }
+    // The snapshot is fsynced before the log is truncated, so a crash loses neither.
+    await this.files.restartFrom(id, () => Promise.resolve());
+  }
+
+  /** Makes this member the only voter, in the epoch of `restartAt`. Resolves once that is fsynced. */
+  async leaveOnly({ id, directoryId }: ReplicaKey): Promise<void> {
+    const { options: { files, directory, clock }, log, known: { epoch, voters } } = this;
+    const entry = voters?.find(({ voterId }) => voterId === id);
+    // If the disk was replaced, the log still has the directory id of the old one.
+    const self = {
+      id,
+      directoryId: entry === undefined ? "" : directoryId || entry.voterDirectoryId,
+    };
+    const change = { leaderId: id, epoch, voters: [self], grantingVoters: [self] };
+    log.appendLeaderChange(change, clock.now());
+    if (entry !== undefined) {
+      log.appendVoters([{ ...entry, voterDirectoryId: self.directoryId }], epoch, clock.now());
+    }
+    await this.files.sync();
+    await writeElectionState(files, directory, {
+      leaderId: -1,
+      leaderEpoch: epoch,
+      votedId: id,
+      votedDirectoryId: self.directoryId || undefined,
+      dataVersion: entry === undefined ? 0 : 1,
+      voterIds: entry === undefined ? [id] : null,
+    });
+  }
+
+  async close(): Promise<void> {
+    await this.files.close();
+    if (this.failures.length > 0) throw this.failures[0];
+  }
+}

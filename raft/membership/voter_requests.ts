@@ -1,0 +1,76 @@
+/** Changes of who votes, as Kafka's requests ask for them: AddRaftVoter, RemoveRaftVoter, UpdateRaftVoter. */
+import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
+import { codeOf, KafkaError } from "../../protocol/errors.ts";
+import type {
+  AddRaftVoterRequest,
+  AddRaftVoterResponse,
+} from "../../protocol/messages/80_add_raft_voter.ts";
+import type {
+  RemoveRaftVoterRequest,
+  RemoveRaftVoterResponse,
+} from "../../protocol/messages/81_remove_raft_voter.ts";
+import type {
+  UpdateRaftVoterRequest,
+  UpdateRaftVoterResponse,
+} from "../../protocol/messages/82_update_raft_voter.ts";
+import type { ReplicaKey } from "../consensus/messages.ts";
+import type { RaftNode } from "../raft_node.ts";
+import type { VoterChanges } from "./voter_changes.ts";
+
+/** How long a change may take whose request does not say it, in milliseconds. */
+const CHANGE_MS_MAX = 5_000;
+
+function changesOf(node: RaftNode): VoterChanges {
+  if (node.voterChanges !== null) return node.voterChanges;
+  throw new KafkaError(
+    "UNSUPPORTED_VERSION",
+    "Other controllers cannot reach this node: it has no listener in controller.listener.names",
+  );
+}
+
+function replicaOf(request: { voterId: number; voterDirectoryId: string }): ReplicaKey {
+  const { voterId: id, voterDirectoryId } = request;
+  return { id, directoryId: voterDirectoryId === ZERO_UUID ? "" : voterDirectoryId };
+}
+
+/** Throws `KafkaError`, as the others do. */
+export async function answerAddVoter(
+  node: RaftNode,
+  request: AddRaftVoterRequest,
+): Promise<AddRaftVoterResponse> {
+  const { listeners: endpoints, timeoutMs, ackWhenCommitted: waits } = request;
+  const member = { replica: replicaOf(request), endpoints };
+  await changesOf(node).add(member, { timeoutMs, waits });
+  return {};
+}
+
+export async function answerRemoveVoter(
+  node: RaftNode,
+  request: RemoveRaftVoterRequest,
+): Promise<RemoveRaftVoterResponse> {
+  const replica = replicaOf(request);
+  if (replica.directoryId === "") {
+    throw new KafkaError("INVALID_REQUEST", "A voter has an id and a directory");
+  }
+  await changesOf(node).remove(replica, { timeoutMs: CHANGE_MS_MAX });
+  return {};
+}
+
+/** Always answers who leads. */
+export async function answerUpdateVoter(
+  node: RaftNode,
+  request: UpdateRaftVoterRequest,
+): Promise<UpdateRaftVoterResponse> {
+  const { leaderId, epoch: leaderEpoch } = node.leaderAndEpoch;
+  const address = node.addressOf(leaderId);
+  const currentLeader = address === undefined ? {} : { leaderId, leaderEpoch, ...address };
+  try {
+    if (request.currentLeaderEpoch !== leaderEpoch) throw new KafkaError("FENCED_LEADER_EPOCH");
+    const member = { replica: replicaOf(request), endpoints: request.listeners };
+    await changesOf(node).update(member, { timeoutMs: CHANGE_MS_MAX, waits: false });
+    return { currentLeader };
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    return { errorCode: codeOf(error), currentLeader };
+  }
+}

@@ -1,0 +1,275 @@
+/**
+ * What the members of a quorum say to each other, as Kafka's requests and answers: Vote, BeginQuorumEpoch,
+ * EndQuorumEpoch and Fetch, about the metadata log alone.
+ */
+import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
+import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import { Fetch, type FetchRequest, type FetchResponse } from "../../protocol/messages/01_fetch.ts";
+import { Vote } from "../../protocol/messages/52_vote.ts";
+import { BeginQuorumEpoch } from "../../protocol/messages/53_begin_quorum_epoch.ts";
+import { EndQuorumEpoch } from "../../protocol/messages/54_end_quorum_epoch.ts";
+import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
+import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
+import type {
+  BeginEpochRequest,
+  EndEpochRequest,
+  FetchOutcome,
+  FetchRequest as FetchFromLeader,
+  KnownLeader,
+  LogEnd,
+  PeerRequest,
+  PeerResponse,
+  VoteRequest,
+} from "../consensus/messages.ts";
+import type { Address, Endpoint } from "./member_addresses.ts";
+import { METADATA_TOPIC_ID } from "../log/raft_log.ts";
+
+/** An answer of the core, with the records that belong to it. */
+export interface PeerAnswer {
+  readonly response: PeerResponse;
+  readonly records: Uint8Array | null;
+  /** Where the leader is reached that the answer names, if that is known. */
+  readonly leaderAddress?: Address;
+}
+
+/** What requests say besides. */
+export interface AskerSettings {
+  readonly clusterId: string;
+  /** How many bytes of records an answer to a fetch carries at most. */
+  readonly fetchBytesMax: number;
+  /** Where the asker is reached. */
+  readonly ownEndpoints: readonly Endpoint[];
+}
+
+/** How one kind of message is said in Kafka's terms. What is read may throw INVALID_REQUEST. */
+export interface Dialect<K extends PeerRequest, Q extends Fields, S extends Fields> {
+  readonly api: Api<Q, S>;
+  writeRequest(request: K, settings: AskerSettings): Draft<Message<Q>>;
+  readRequest(body: Decoded<Message<Q>>): K;
+  /** Where the asker is reached, in requests that say it. */
+  readEndpoints?(body: Decoded<Message<Q>>): readonly Endpoint[];
+  writeAnswer(answer: PeerAnswer): Draft<Message<S>>;
+  /** Null where the other one could not answer. */
+  readAnswer(body: Decoded<Message<S>>, request: K): PeerAnswer | null;
+}
+
+/** The only partition that a request is about. */
+function onlyPartition<T>(
+  topics: readonly { readonly topicName?: string; readonly partitions: readonly T[] }[],
+): T {
+  const [topic] = topics;
+  if (topics.length === 1 && topic.partitions.length === 1) return topic.partitions[0];
+  throw new KafkaError("INVALID_REQUEST", "The quorum has one log, of one partition");
+}
+
+const aboutLog = <P>(partition: P) => [{
+  topicName: CLUSTER_METADATA_TOPIC,
+  partitions: [partition],
+}];
+
+/** Static voters have no directory: nothing is known of their disks. */
+const toUuid = (directoryId: string) => directoryId || ZERO_UUID;
+const fromUuid = (uuid: string) => uuid === ZERO_UUID ? "" : uuid;
+
+const writeLeader = ({ epoch, leaderId }: KnownLeader) => ({ leaderId, leaderEpoch: epoch });
+const readLeader = (read: { leaderId: number; leaderEpoch: number }): KnownLeader => ({
+  epoch: read.leaderEpoch,
+  leaderId: read.leaderId,
+});
+
+/** The address of the leader that an answer names, among the endpoints of nodes that go with it. */
+const writeNodes = ({ response: { leaderId }, leaderAddress }: PeerAnswer) =>
+  leaderAddress === undefined ? [] : [{ nodeId: leaderId, ...addressOf(leaderAddress) }];
+
+function readNodes(
+  { leaderId }: KnownLeader,
+  nodes: readonly (Address & { readonly nodeId: number })[],
+): { leaderAddress?: Address } {
+  const leader = nodes.find(({ nodeId }) => nodeId === leaderId);
+  return leader === undefined ? {} : { leaderAddress: addressOf(leader) };
+}
+
+const addressOf = ({ host, port }: Address): Address => ({ host, port });
+const endpointOf = ({ name, host, port }: Endpoint): Endpoint => ({ name, host, port });
+
+const endOf = ({ epoch, endOffset }: LogEnd): LogEnd => ({ epoch, endOffset });
+
+const vote: Dialect<VoteRequest, typeof Vote.request.fields, typeof Vote.response.fields> = {
+  api: Vote,
+  writeRequest: ({ epoch, candidate, voter, lastEpoch, endOffset, preVote }, { clusterId }) => ({
+    clusterId,
+    voterId: voter.id,
+    topics: aboutLog({
+      partitionIndex: 0,
+      replicaEpoch: epoch,
+      replicaId: candidate.id,
+      replicaDirectoryId: toUuid(candidate.directoryId),
+      voterDirectoryId: toUuid(voter.directoryId),
+      lastOffsetEpoch: lastEpoch,
+      lastOffset: endOffset,
+      preVote,
+    }),
+  }),
+  readRequest({ voterId, topics }) {
+    const partition = onlyPartition(topics);
+    return {
+      kind: "vote",
+      epoch: partition.replicaEpoch,
+      candidate: {
+        id: partition.replicaId,
+        directoryId: fromUuid(partition.replicaDirectoryId),
+      },
+      voter: { id: voterId, directoryId: fromUuid(partition.voterDirectoryId) },
+      lastEpoch: partition.lastOffsetEpoch,
+      endOffset: partition.lastOffset,
+      preVote: partition.preVote,
+    };
+  },
+  writeAnswer: (answer) => ({
+    topics: aboutLog({
+      partitionIndex: 0,
+      voteGranted: answer.response.kind === "vote" && answer.response.isGranted,
+      ...writeLeader(answer.response),
+    }),
+    nodeEndpoints: writeNodes(answer),
+  }),
+  readAnswer({ errorCode, topics, nodeEndpoints }) {
+    if (errorCode !== 0) return null;
+    const partition = onlyPartition(topics);
+    const known = readLeader(partition);
+    const response = { kind: "vote", isGranted: partition.voteGranted, ...known } as const;
+    return { response, records: null, ...readNodes(known, nodeEndpoints) };
+  },
+};
+
+const beginEpoch: Dialect<
+  BeginEpochRequest,
+  typeof BeginQuorumEpoch.request.fields,
+  typeof BeginQuorumEpoch.response.fields
+> = {
+  api: BeginQuorumEpoch,
+  writeRequest: (request, { clusterId, ownEndpoints }) => ({
+    clusterId,
+    topics: aboutLog({ partitionIndex: 0, ...writeLeader(request) }),
+    leaderEndpoints: ownEndpoints.map(endpointOf),
+  }),
+  readRequest: ({ topics }) => ({ kind: "beginEpoch", ...readLeader(onlyPartition(topics)) }),
+  readEndpoints: ({ leaderEndpoints }) => leaderEndpoints.map(endpointOf),
+  writeAnswer: (answer) => ({
+    topics: aboutLog({ partitionIndex: 0, ...writeLeader(answer.response) }),
+    nodeEndpoints: writeNodes(answer),
+  }),
+  readAnswer({ errorCode, topics, nodeEndpoints }) {
+    if (errorCode !== 0) return null;
+    const known = readLeader(onlyPartition(topics));
+    const response = { kind: "beginEpoch", ...known } as const;
+    return { response, records: null, ...readNodes(known, nodeEndpoints) };
+  },
+};
+
+const endEpoch: Dialect<
+  EndEpochRequest,
+  typeof EndQuorumEpoch.request.fields,
+  typeof EndQuorumEpoch.response.fields
+> = {
+  api: EndQuorumEpoch,
+  writeRequest: (request, { clusterId }) => ({
+    clusterId,
+    topics: aboutLog({
+      partitionIndex: 0,
+      preferredCandidates: request.successors.map((candidateId) => ({ candidateId })),
+      ...writeLeader(request),
+    }),
+  }),
+  readRequest({ topics }) {
+    const partition = onlyPartition(topics);
+    const successors = partition.preferredCandidates.map(({ candidateId }) => candidateId);
+    return { kind: "endEpoch", successors, ...readLeader(partition) };
+  },
+  writeAnswer: beginEpoch.writeAnswer,
+  readAnswer({ errorCode, topics, nodeEndpoints }) {
+    if (errorCode !== 0) return null;
+    const known = readLeader(onlyPartition(topics));
+    const response = { kind: "endEpoch", ...known } as const;
+    return { response, records: null, ...readNodes(known, nodeEndpoints) };
+  },
+};
+
+const fetch: Dialect<
+  FetchFromLeader,
+  typeof Fetch.request.fields,
+  typeof Fetch.response.fields
+> = {
+  api: Fetch,
+  writeRequest: (request, { clusterId, fetchBytesMax }) => ({
+    clusterId,
+    replicaState: { replicaId: request.replica.id },
+    // How long a fetch is held is up to the leader's core.
+    maxWaitMs: 0,
+    minBytes: 0,
+    topics: [{
+      topicId: METADATA_TOPIC_ID,
+      partitions: [{
+        partition: 0,
+        currentLeaderEpoch: request.epoch,
+        fetchOffset: request.fetchOffset,
+        lastFetchedEpoch: request.lastEpoch,
+        partitionMaxBytes: fetchBytesMax,
+        replicaDirectoryId: toUuid(request.replica.directoryId),
+        highWatermark: request.highWatermark,
+      }],
+    }],
+  }),
+  readRequest({ replicaState, topics }: FetchRequest) {
+    const partition = onlyPartition(topics);
+    return {
+      kind: "fetch",
+      epoch: partition.currentLeaderEpoch,
+      replica: {
+        id: replicaState.replicaId,
+        directoryId: fromUuid(partition.replicaDirectoryId),
+      },
+      lastEpoch: partition.lastFetchedEpoch,
+      fetchOffset: partition.fetchOffset,
+      highWatermark: partition.highWatermark,
+    };
+  },
+  writeAnswer(answer): FetchResponse {
+    const { response, records } = answer;
+    const { outcome, highWatermark } = response as PeerResponse & { kind: "fetch" };
+    const errorCode = outcome === null ? ErrorCode.NOT_LEADER_OR_FOLLOWER : 0;
+    return {
+      responses: [{
+        topicId: METADATA_TOPIC_ID,
+        partitions: [{
+          partitionIndex: 0,
+          errorCode,
+          highWatermark,
+          currentLeader: writeLeader(response),
+          ...(outcome?.kind === "diverging" ? { divergingEpoch: outcome.end } : {}),
+          ...(outcome?.kind === "snapshot" ? { snapshotId: outcome.end } : {}),
+          records,
+        }],
+      }],
+      nodeEndpoints: writeNodes(answer),
+    };
+  },
+  readAnswer({ errorCode, responses, nodeEndpoints }, { fetchOffset }) {
+    if (errorCode !== 0) return null;
+    const partition = onlyPartition(responses);
+    const { highWatermark, divergingEpoch, snapshotId, records } = partition;
+    const outcome: FetchOutcome | null = partition.errorCode !== 0
+      ? null
+      : divergingEpoch.epoch >= 0
+      ? { kind: "diverging", end: endOf(divergingEpoch) }
+      : snapshotId.epoch >= 0
+      ? { kind: "snapshot", end: endOf(snapshotId) }
+      : { kind: "records", offset: fetchOffset };
+    const known = readLeader(partition.currentLeader);
+    const response = { kind: "fetch", highWatermark, outcome, ...known } as const;
+    return { response, records, ...readNodes(known, nodeEndpoints) };
+  },
+};
+
+/** By the kind of the request. */
+export const DIALECTS = { vote, beginEpoch, endEpoch, fetch };

@@ -1,0 +1,102 @@
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
+import { parseVersions } from "../../protocol/schema/versions.ts";
+import type { FetchOutcome, PeerRequest, PeerResponse } from "../consensus/messages.ts";
+import { type AskerSettings, DIALECTS, type PeerAnswer } from "./peer_messages.ts";
+import { DIRECTORY_ID } from "../testing/test_voter.ts";
+
+const CLUSTER = "a cluster";
+const candidate = { id: 2, directoryId: DIRECTORY_ID };
+const leader = { epoch: 7, leaderId: 3 };
+
+/** What arrives of a message that is sent in the newest version. */
+function sent<F extends Fields>(message: Message<F>, body: Draft<Message<F>>) {
+  const { max } = parseVersions(message.versions);
+  return decodeBytes(message, max, encodeBytes(message, max, body));
+}
+
+interface AnyDialect {
+  readonly api: Api;
+  writeRequest(request: PeerRequest, settings: AskerSettings): Draft<Message>;
+  readRequest(body: Decoded<Message>): PeerRequest;
+  writeAnswer(answer: PeerAnswer): Draft<Message>;
+  readAnswer(body: Decoded<Message>, request: PeerRequest): PeerAnswer | null;
+}
+
+function requestOf(kind: PeerRequest["kind"], directoryId = DIRECTORY_ID): PeerRequest {
+  switch (kind) {
+    case "vote": {
+      const voter = { id: 3, directoryId };
+      return { kind, epoch: 7, candidate, voter, lastEpoch: 6, endOffset: 1234, preVote: true };
+    }
+    case "beginEpoch":
+      return { kind, ...leader };
+    case "endEpoch":
+      return { kind, ...leader, successors: [2, 1] };
+    case "fetch": {
+      const replica = { id: 2, directoryId };
+      return { kind, epoch: 7, replica, lastEpoch: 6, fetchOffset: 1234, highWatermark: 1200 };
+    }
+  }
+}
+
+const records = new Uint8Array([1, 2, 3]);
+const OUTCOMES: [FetchOutcome | null, Uint8Array | null][] = [
+  [{ kind: "records", offset: 1234 }, records],
+  [{ kind: "diverging", end: { epoch: 5, endOffset: 900 } }, null],
+  [{ kind: "snapshot", end: { epoch: 6, endOffset: 2000 } }, null],
+  [null, null],
+];
+
+function answersOf(kind: PeerRequest["kind"]): PeerAnswer[] {
+  const responses: PeerResponse[] = kind === "vote"
+    ? [{ kind, isGranted: true, ...leader }, { kind, isGranted: false, epoch: 8, leaderId: -1 }]
+    : kind === "fetch"
+    ? []
+    : [{ kind, ...leader }];
+  return [
+    ...responses.map((response) => ({ response, records: null })),
+    ...(kind !== "fetch" ? [] : OUTCOMES.map(([outcome, records]) => ({
+      response: { kind, highWatermark: 1200, outcome, ...leader },
+      records,
+    }))),
+  ];
+}
+
+for (const [kind, typed] of Object.entries(DIALECTS)) {
+  const dialect = typed as unknown as AnyDialect;
+  const name = dialect.api.name;
+
+  Deno.test(`quorum: ${name} carries what its sender says, with static voters and others`, () => {
+    for (const directoryId of [DIRECTORY_ID, ""]) {
+      const request = requestOf(kind as PeerRequest["kind"], directoryId);
+      const body = sent(
+        dialect.api.request,
+        dialect.writeRequest(request, {
+          clusterId: CLUSTER,
+          fetchBytesMax: 1000,
+          ownEndpoints: [],
+        }),
+      );
+      assertEquals((body as { clusterId?: string }).clusterId, CLUSTER);
+      assertEquals(dialect.readRequest(body), request);
+    }
+  });
+
+  Deno.test(`quorum: an answer to ${name} carries what its sender knows`, () => {
+    const request = requestOf(kind as PeerRequest["kind"]);
+    for (const answer of answersOf(request.kind)) {
+      const body = sent(dialect.api.response, dialect.writeAnswer(answer));
+      assertEquals(dialect.readAnswer(body, request), answer);
+    }
+    const refused = sent(dialect.api.response, { errorCode: 104 } as Draft<Message>);
+    assertEquals(dialect.readAnswer(refused, request), null);
+  });
+
+  Deno.test(`quorum: ${name} about more than the metadata log is refused`, () => {
+    const body = sent(dialect.api.request, {});
+    assertThrows(() => dialect.readRequest(body), KafkaError, "one log, of one partition");
+  });
+}
