@@ -4,7 +4,7 @@
  * memory, and how much later than without the cleaner the event loop gets to its work.
  */
 import { ClusterClient } from "../client/cluster.ts";
-import { fetchRecords, listOffset } from "../client/reader.ts";
+import { fetchRecords, listOffset } from "../client/consumer/reader.ts";
 import { BatchBuilder } from "../protocol/records/builder.ts";
 import { produceBatch, steadyLoad } from "./compaction/load.ts";
 import {

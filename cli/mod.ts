@@ -1,31 +1,47 @@
 /** All commands of the program. */
-import { aclAdd, aclList, aclRemove } from "./acl.ts";
-import { apiKeyCreate, apiKeyList, apiKeyRevoke } from "./api_key.ts";
-import { clusterAddVoter, clusterRemoveVoter, clusterUnregister } from "./cluster/members.ts";
-import { clusterSetMinIsr } from "./cluster/min_isr.ts";
-import { clusterDrain, clusterRebalance } from "./cluster/rebalance.ts";
-import { clusterRecover } from "./cluster/recover.ts";
-import { clusterStatus } from "./cluster/status.ts";
-import { clusterWait } from "./cluster/wait.ts";
-import { clientList } from "./client.ts";
+import { aclAdd, aclList, aclRemove } from "./commands/acl.ts";
+import { apiKeyCreate, apiKeyList, apiKeyRevoke } from "./commands/api_key.ts";
+import {
+  clusterAddVoter,
+  clusterRemoveVoter,
+  clusterUnregister,
+} from "./commands/cluster/members.ts";
+import { clusterSetMinIsr } from "./commands/cluster/min_isr.ts";
+import { clusterDrain, clusterRebalance } from "./commands/cluster/rebalance.ts";
+import { clusterRecover } from "./commands/cluster/recover.ts";
+import { clusterStatus } from "./commands/cluster/status.ts";
+import { clusterWait } from "./commands/cluster/wait.ts";
+import { clientList } from "./commands/client.ts";
 import type { Command } from "./command.ts";
-import { configCheck, configList, configShow } from "./config.ts";
-import { consume } from "./consume.ts";
-import { debugBundle } from "./debug_bundle.ts";
-import { dumpLog } from "./dump_log.ts";
-import { exportCommand } from "./export.ts";
-import { groupDelete, groupDescribe, groupList, groupMembers } from "./group.ts";
-import { importCommand } from "./import.ts";
-import { logRepair } from "./log_repair.ts";
-import { produce } from "./produce.ts";
-import { groupResetOffsets } from "./reset_offsets.ts";
-import { snapshotCreate, snapshotRestore, snapshotVerify } from "./snapshot.ts";
+import { configCheck, configList, configShow } from "./commands/config.ts";
+import { consume } from "./commands/consume.ts";
+import { debugBundle } from "./commands/debug_bundle.ts";
+import { dumpLog } from "./commands/dump_log.ts";
+import { exportCommand } from "./commands/export.ts";
+import { groupDelete, groupDescribe, groupList, groupMembers } from "./commands/group.ts";
+import { importCommand } from "./commands/import.ts";
+import { logRepair } from "./commands/log_repair.ts";
+import { produce } from "./commands/produce.ts";
+import { groupResetOffsets } from "./commands/reset_offsets.ts";
+import { snapshotCreate, snapshotRestore, snapshotVerify } from "./commands/snapshot.ts";
 import { runProgram } from "./run_program.ts";
-import { schemaCheck, schemaDelete, schemaList, schemaRegister, schemaShow } from "./schema.ts";
-import { start } from "./start.ts";
-import { topicAlter, topicCreate, topicDelete, topicDescribe, topicList } from "./topic.ts";
-import { userAdd, userList, userRemove } from "./user.ts";
-import { version } from "./version.ts";
+import {
+  schemaCheck,
+  schemaDelete,
+  schemaList,
+  schemaRegister,
+  schemaShow,
+} from "./commands/schema.ts";
+import { start } from "./commands/start.ts";
+import {
+  topicAlter,
+  topicCreate,
+  topicDelete,
+  topicDescribe,
+  topicList,
+} from "./commands/topic.ts";
+import { userAdd, userList, userRemove } from "./commands/user.ts";
+import { version } from "./commands/version.ts";
 
 /** All commands, in the order of the help. */
 export const COMMANDS: readonly Command[] = [

@@ -5,7 +5,7 @@ import { ArgumentError, readArguments } from "../lib/text/args.ts";
 import { ConnectionError } from "../peers/connection.ts";
 import { errorName, KafkaError } from "../protocol/errors.ts";
 import { columns, type Command, ExitCode, helpOf, InputError, PROGRAM } from "./command.ts";
-import { complain, OutputClosedError, print } from "./output.ts";
+import { complain, OutputClosedError, print } from "./format/output.ts";
 
 function overview(commands: readonly Command[]): string {
   const rows = commands.map(({ name, summary }) => [`  ${name}`, summary] as const);

@@ -2,9 +2,9 @@
 import { ErrorCode, errorMessage, KafkaError } from "../protocol/errors.ts";
 import type { BrokerMonitor } from "./broker_monitor.ts";
 import { type ClusterClient, mayPass, type Node, requireNoError } from "./cluster.ts";
-import type { Isolation } from "./fetch.ts";
-import { partitionName } from "./group_offsets.ts";
-import { listOffsets } from "./reader.ts";
+import type { Isolation } from "./consumer/fetch.ts";
+import { partitionName } from "./admin/group_offsets.ts";
+import { listOffsets } from "./consumer/reader.ts";
 
 /** An error message names at most this many partitions. */
 const NAMED_MAX = 10;

@@ -1,7 +1,7 @@
 import { requireNoError } from "../client/cluster.ts";
-import { describeGroup, listGroups } from "../client/groups.ts";
-import { Producer } from "../client/producer.ts";
-import { fetchRecords, resolvePosition } from "../client/reader.ts";
+import { describeGroup, listGroups } from "../client/admin/groups.ts";
+import { Producer } from "../client/producer/producer.ts";
+import { fetchRecords, resolvePosition } from "../client/consumer/reader.ts";
 import { assertEquals, assertMatch, assertRejects } from "../lib/testing/assert.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";

@@ -4,7 +4,7 @@
  */
 import type { ClusterClient } from "../client/cluster.ts";
 import { requireNoError } from "../client/cluster.ts";
-import { Producer } from "../client/producer.ts";
+import { Producer } from "../client/producer/producer.ts";
 import { assert, assertEquals, assertLess } from "../lib/testing/assert.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";

@@ -5,7 +5,7 @@
  * cut anything.
  */
 import type { ClusterClient } from "../client/cluster.ts";
-import { listOffset } from "../client/reader.ts";
+import { listOffset } from "../client/consumer/reader.ts";
 import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";

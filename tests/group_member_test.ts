@@ -1,6 +1,6 @@
 import { ClusterClient } from "../client/cluster.ts";
-import { type Assigned, GroupMember, SubscriptionError } from "../client/group_member.ts";
-import { Producer } from "../client/producer.ts";
+import { type Assigned, GroupMember, SubscriptionError } from "../client/consumer/group_member.ts";
+import { Producer } from "../client/producer/producer.ts";
 import { createTopic, TestBroker } from "../broker/testing/test_broker.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
 import { compilePattern } from "../lib/text/re2.ts";

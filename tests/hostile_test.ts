@@ -4,8 +4,8 @@
  */
 import { WireClient } from "../broker/testing/wire_client.ts";
 import type { ClusterClient } from "../client/cluster.ts";
-import { Producer } from "../client/producer.ts";
-import { fetchRecords } from "../client/reader.ts";
+import { Producer } from "../client/producer/producer.ts";
+import { fetchRecords } from "../client/consumer/reader.ts";
 import { assertEquals, assertLess, assertMatch } from "../lib/testing/assert.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";

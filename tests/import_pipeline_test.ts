@@ -6,12 +6,12 @@ import { ErrorCode, type ErrorName, KafkaError } from "../protocol/errors.ts";
 import type { Produce } from "../protocol/messages/00_produce.ts";
 import type { Decoded } from "../protocol/schema/schema.ts";
 import { ClusterClient } from "../client/cluster.ts";
-import { fetchRecords, LATEST, listOffsets } from "../client/reader.ts";
-import { type ImportOptions, RecordImport } from "../client/record_files/import.ts";
-import { MISSING_RANGES_MAX } from "../client/record_files/import_ledger.ts";
-import { findTarget } from "../client/record_files/import_target.ts";
-import { ResumeError } from "../client/record_files/import_token.ts";
-import { readRecordFile } from "../client/record_files/read.ts";
+import { fetchRecords, LATEST, listOffsets } from "../client/consumer/reader.ts";
+import { type ImportOptions, RecordImport } from "../client/record_files/import/import.ts";
+import { MISSING_RANGES_MAX } from "../client/record_files/import/ledger.ts";
+import { findTarget } from "../client/record_files/import/target.ts";
+import { ResumeError } from "../client/record_files/import/resume_token.ts";
+import { readRecordFile } from "../client/record_files/read/read.ts";
 
 const encoder = new TextEncoder();
 const BAD = '{"vlaue":1}';

@@ -3,9 +3,9 @@
  * what its metadata says, and every record that Kafka's own consumer read from it.
  */
 import type { ClusterClient } from "../client/cluster.ts";
-import { commitOffsets, committedOffsets } from "../client/group_offsets.ts";
-import { describeGroup } from "../client/groups.ts";
-import { Producer } from "../client/producer.ts";
+import { commitOffsets, committedOffsets } from "../client/admin/group_offsets.ts";
+import { describeGroup } from "../client/admin/groups.ts";
+import { Producer } from "../client/producer/producer.ts";
 import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { DescribeConfigs } from "../protocol/messages/32_describe_configs.ts";

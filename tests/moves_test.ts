@@ -6,7 +6,7 @@
 import type { ClusterClient } from "../client/cluster.ts";
 import { requireNoError } from "../client/cluster.ts";
 import { ClientConnection, ConnectionError } from "../peers/connection.ts";
-import { EARLIEST, LATEST, listOffset } from "../client/reader.ts";
+import { EARLIEST, LATEST, listOffset } from "../client/consumer/reader.ts";
 import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";

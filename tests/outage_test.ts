@@ -1,5 +1,5 @@
 /** An unavailable partition or coordinator is never reported as empty. */
-import { committedOffsets } from "../client/group_offsets.ts";
+import { committedOffsets } from "../client/admin/group_offsets.ts";
 import type { LiveRecords } from "../services/console/api/live.ts";
 import type { Records } from "../services/console/api/records.ts";
 import { LiveClient } from "../services/console/live/testing/live_client.ts";

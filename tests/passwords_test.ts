@@ -1,7 +1,7 @@
 import { basic } from "../broker/testing/credentials.ts";
 import { TestBroker } from "../broker/testing/test_broker.ts";
 import { run } from "../cli/testing/run.ts";
-import { setPassword } from "../client/scram_passwords.ts";
+import { setPassword } from "../client/admin/scram_passwords.ts";
 import { assertEquals } from "../lib/testing/assert.ts";
 import { systemRandom } from "../lib/random.ts";
 import { logInAt } from "../security/sasl/client_login.ts";

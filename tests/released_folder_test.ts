@@ -3,7 +3,7 @@
  * a node that was stopped, what `mod.ts` exports, the commands and their flags.
  */
 import { COMMANDS } from "../cli/mod.ts";
-import { committedOffsets } from "../client/group_offsets.ts";
+import { committedOffsets } from "../client/admin/group_offsets.ts";
 import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { readArguments } from "../lib/text/args.ts";
 import { readTestText } from "../lib/testing/testdata.ts";

@@ -4,9 +4,9 @@
  * beyond it.
  */
 import { type ClusterClient, requireNoError } from "../client/cluster.ts";
-import { commitOffsets, committedOffsets } from "../client/group_offsets.ts";
-import { Producer } from "../client/producer.ts";
-import { EARLIEST, LATEST, listOffset } from "../client/reader.ts";
+import { commitOffsets, committedOffsets } from "../client/admin/group_offsets.ts";
+import { Producer } from "../client/producer/producer.ts";
+import { EARLIEST, LATEST, listOffset } from "../client/consumer/reader.ts";
 import { assert, assertEquals, assertStringIncludes } from "../lib/testing/assert.ts";
 import { systemFiles } from "../lib/fs/files.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";

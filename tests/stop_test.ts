@@ -4,7 +4,7 @@
  */
 import { WireClient } from "../broker/testing/wire_client.ts";
 import type { ClusterClient } from "../client/cluster.ts";
-import { listOffset } from "../client/reader.ts";
+import { listOffset } from "../client/consumer/reader.ts";
 import { assertEquals, assertGreater } from "../lib/testing/assert.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";

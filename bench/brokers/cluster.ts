@@ -1,5 +1,5 @@
 /** Three brokers under test that are one cluster, each a process of its own on loopback. */
-import { Producer } from "../../client/producer.ts";
+import { Producer } from "../../client/producer/producer.ts";
 import { requireNoError } from "../../client/cluster.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";

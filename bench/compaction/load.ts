@@ -1,6 +1,6 @@
 /** What goes on while a topic is compacted: a producer at a steady rate, and a consumer behind it. */
 import type { ClusterClient } from "../../client/cluster.ts";
-import { fetchRecords } from "../../client/reader.ts";
+import { fetchRecords } from "../../client/consumer/reader.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 

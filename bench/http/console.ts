@@ -1,5 +1,5 @@
 /** Metrics and the console of a node with thousands of topics and groups, in a real browser. */
-import { commitOffsets } from "../../client/group_offsets.ts";
+import { commitOffsets } from "../../client/admin/group_offsets.ts";
 import { AnswerProbe } from "../../tests/support/answer_probe.ts";
 import { type Browser, findBrowser, openBrowser, type Page } from "../../tests/web/browser.ts";
 import { cpuSeconds } from "../brokers/process_use.ts";

@@ -1,5 +1,5 @@
 /** The schema registry with many versions, and records that come through the REST proxy. */
-import { Producer } from "../../client/producer.ts";
+import { Producer } from "../../client/producer/producer.ts";
 import { encodeChange } from "../../services/registry/core/records.ts";
 import { SCHEMAS_TOPIC } from "../../services/registry/store/schemas_topic.ts";
 import { cpuSeconds } from "../brokers/process_use.ts";

@@ -1,6 +1,6 @@
 /** Reads record files in tests, and presents the result as strings. */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { readRecordFile } from "../record_files/read.ts";
+import { readRecordFile } from "../record_files/read/read.ts";
 import {
   type FileContent,
   type ReadItem,

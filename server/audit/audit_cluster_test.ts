@@ -3,7 +3,7 @@ import { systemRandom } from "../../lib/random.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";
 import { SECURED } from "../../broker/testing/secured_broker.ts";
 import type { WireClient } from "../../broker/testing/wire_client.ts";
-import { fetchRecords } from "../../client/reader.ts";
+import { fetchRecords } from "../../client/consumer/reader.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";

@@ -1,7 +1,7 @@
 /** Writes audit events to a topic in the background. An event that the topic rejects is dropped and counted. */
-import { BatchWriter } from "../../client/batch_writer.ts";
+import { BatchWriter } from "../../client/producer/batch_writer.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
-import { ProducerIdentity } from "../../client/producer_identity.ts";
+import { ProducerIdentity } from "../../client/producer/producer_identity.ts";
 import { AUDIT, CLEANUP_POLICY } from "../../config/internal_topics.ts";
 import { atMost, type Clock, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";

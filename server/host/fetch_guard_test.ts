@@ -1,4 +1,4 @@
-import { fetchBatches } from "../../client/fetch.ts";
+import { fetchBatches } from "../../client/consumer/fetch.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";

@@ -2,7 +2,7 @@
 import type { Surface } from "../../server/service_host.ts";
 import { type MonitoredCluster, requireOffsets } from "../../client/availability.ts";
 import { BrokerMonitor } from "../../client/broker_monitor.ts";
-import { EARLIEST, LATEST } from "../../client/reader.ts";
+import { EARLIEST, LATEST } from "../../client/consumer/reader.ts";
 import type { Call } from "./http/call.ts";
 
 const monitors = new WeakMap<Surface, BrokerMonitor>();

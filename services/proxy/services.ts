@@ -1,6 +1,6 @@
 /** What the operations of the proxy share on a node. */
 import type { ClusterClient } from "../../client/cluster.ts";
-import { ProducerIdentities } from "../../client/producer_identity.ts";
+import { ProducerIdentities } from "../../client/producer/producer_identity.ts";
 import type { Surface } from "../../server/service_host.ts";
 import { ConsumerInstances } from "./v2/consumer_instances.ts";
 

@@ -5,7 +5,7 @@ import {
   RejectedRecordError,
   type SchemaValidation,
   type SerializedRecord,
-} from "../../client/record_files/import_types.ts";
+} from "../../client/record_files/import/types.ts";
 import type { FileContent, FileRecord, SchemaContent } from "../../client/record_files/types.ts";
 import { concatenate } from "../../lib/bytes.ts";
 import { RegistryError } from "./core/errors.ts";

@@ -4,7 +4,7 @@
  * last committed transaction ended.
  */
 import { type ClusterClient, mayPass, type Node, requireNoError } from "../../client/cluster.ts";
-import { fetchPartitions } from "../../client/reader.ts";
+import { fetchPartitions } from "../../client/consumer/reader.ts";
 import type { Random } from "../../lib/random.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";

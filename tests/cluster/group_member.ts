@@ -3,8 +3,8 @@
  * seen every record, whoever was assigned a partition at which time.
  */
 import { type ClusterClient, mayPass, requireNoError } from "../../client/cluster.ts";
-import { committedOffsets, partitionName } from "../../client/group_offsets.ts";
-import { fetchPartitions } from "../../client/reader.ts";
+import { committedOffsets, partitionName } from "../../client/admin/group_offsets.ts";
+import { fetchPartitions } from "../../client/consumer/reader.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";

@@ -3,7 +3,7 @@
  * acknowledged is lost, doubled or out of order, and all replicas are the same, byte for byte.
  */
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
-import { EARLIEST, LATEST, listOffset } from "../../client/reader.ts";
+import { EARLIEST, LATEST, listOffset } from "../../client/consumer/reader.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";

@@ -1,7 +1,7 @@
 /** A node with the console, the schema registry and the REST proxy, called over HTTP with API keys. */
 import type { Role } from "../../server/service_host.ts";
 import { type Configs, createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
-import { Producer } from "../../client/producer.ts";
+import { Producer } from "../../client/producer/producer.ts";
 import { apiKeyConfig, ROLES } from "../../config/api_keys.ts";
 import { CONSOLE } from "../../services/console/mount.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";

@@ -1,7 +1,7 @@
 /** Three node processes with unreplicated data, so that the loss of a node makes partitions unavailable. */
 import { batchOf } from "../../broker/testing/records.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
-import { commitOffsets } from "../../client/group_offsets.ts";
+import { commitOffsets } from "../../client/admin/group_offsets.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { systemFiles } from "../../lib/fs/files.ts";

@@ -1,9 +1,9 @@
 /** Every form that the writer produces is read back as the same bytes, without a registry. */
-import { readRecordFile } from "../../client/record_files/read.ts";
+import { readRecordFile } from "../../client/record_files/read/read.ts";
 import type { FileContent, ReadOptions } from "../../client/record_files/types.ts";
 import { EXPORT_WRITERS, type ExportFormat } from "../../client/record_files/write.ts";
 import { formatCompact } from "../../client/record_files/write_compact.ts";
-import { recordDecoder } from "../../cli/decode_records.ts";
+import { recordDecoder } from "../../cli/records/decode_records.ts";
 import type { Format } from "../../services/console/records/content.ts";
 import { searchPiece } from "../../services/console/search/piece.ts";
 import { withSchemas } from "../../services/console/search/with_schemas.ts";

@@ -4,7 +4,7 @@ import { type Configs, createTopic } from "../../broker/testing/test_broker.ts";
 import type { WireClient } from "../../broker/testing/wire_client.ts";
 import { type Run, run } from "../../cli/testing/run.ts";
 import { requireNoError } from "../../client/cluster.ts";
-import { fetchRecords, LATEST, listOffsets } from "../../client/reader.ts";
+import { fetchRecords, LATEST, listOffsets } from "../../client/consumer/reader.ts";
 import { ConsoleNode } from "../../services/console/http/testing/console_node.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";

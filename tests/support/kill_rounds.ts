@@ -5,8 +5,8 @@
  */
 import { ClientConnection, ConnectionError } from "../../peers/connection.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
-import { commitOffsets, committedOffsets } from "../../client/group_offsets.ts";
-import { EARLIEST, LATEST, listOffset } from "../../client/reader.ts";
+import { commitOffsets, committedOffsets } from "../../client/admin/group_offsets.ts";
+import { EARLIEST, LATEST, listOffset } from "../../client/consumer/reader.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";

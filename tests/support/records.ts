@@ -1,6 +1,6 @@
 /** Records in a form in which tests compare them: what whoever reads a partition can see. */
 import type { ClusterClient } from "../../client/cluster.ts";
-import { fetchRecords } from "../../client/reader.ts";
+import { fetchRecords } from "../../client/consumer/reader.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Record } from "../../protocol/records/read.ts";
 

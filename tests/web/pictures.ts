@@ -4,8 +4,8 @@
  */
 import type { Cluster, History } from "../../services/console/api/cluster.ts";
 import type { GroupHistory } from "../../services/console/api/groups.ts";
-import { commitOffsets } from "../../client/group_offsets.ts";
-import { Producer } from "../../client/producer.ts";
+import { commitOffsets } from "../../client/admin/group_offsets.ts";
+import { Producer } from "../../client/producer/producer.ts";
 import { pause, systemClock } from "../../lib/async/clock.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { kafkaJs } from "../support/kafkajs.ts";

@@ -1,5 +1,5 @@
 /** The produce dialog and the record pane. Written bytes are verified over the Kafka protocol. */
-import { fetchBatches } from "../../client/fetch.ts";
+import { fetchBatches } from "../../client/consumer/fetch.ts";
 import { storedBatches } from "../../services/console/records/stored_records.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { accessibilityProblems, type Locator, type Page } from "./browser.ts";

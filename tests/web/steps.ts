@@ -1,5 +1,5 @@
 /** What people do on the console's pages, as tests do it: by what is written there. */
-import { Producer } from "../../client/producer.ts";
+import { Producer } from "../../client/producer/producer.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Locator, Page } from "./browser.ts";
 import type { Stage } from "./stage.ts";

@@ -1,5 +1,5 @@
 import { createTopic } from "../../../broker/testing/test_broker.ts";
-import { Producer } from "../../../client/producer.ts";
+import { Producer } from "../../../client/producer/producer.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";

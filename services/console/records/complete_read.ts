@@ -1,6 +1,6 @@
 /** Reading for exports and `consume`, which must fail rather than omit a record. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import type { FetchedBatches, FetchOptions } from "../../../client/fetch.ts";
+import type { FetchedBatches, FetchOptions } from "../../../client/consumer/fetch.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { fetchStored } from "./fetch_stored.ts";
 

@@ -5,7 +5,7 @@ import {
   fetchBatches,
   type FetchedBatches,
   type FetchOptions,
-} from "../../../client/fetch.ts";
+} from "../../../client/consumer/fetch.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
 
 /** Whether a batch is part of a transaction that has ended: it may have been aborted. */

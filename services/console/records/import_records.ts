@@ -1,17 +1,17 @@
 /** Translates between the REST API and the import pipeline: options in, reports and errors out. */
 import type { Surface } from "../../../server/service_host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { RecordImport } from "../../../client/record_files/import.ts";
-import { formatHintOf, tableOptions } from "../../../client/record_files/import_options.ts";
-import type { ImportReport as Report } from "../../../client/record_files/import_report.ts";
-import { type ImportTarget, TopicRules } from "../../../client/record_files/import_target.ts";
-import { ResumeError } from "../../../client/record_files/import_token.ts";
+import { RecordImport } from "../../../client/record_files/import/import.ts";
+import { formatHintOf, tableOptions } from "../../../client/record_files/import/options.ts";
+import type { ImportReport as Report } from "../../../client/record_files/import/report.ts";
+import { type ImportTarget, TopicRules } from "../../../client/record_files/import/target.ts";
+import { ResumeError } from "../../../client/record_files/import/resume_token.ts";
 import {
   type ImportOptionName,
   type ImportSchemas,
   InvalidOptionError,
-} from "../../../client/record_files/import_types.ts";
-import { readRecordFile } from "../../../client/record_files/read.ts";
+} from "../../../client/record_files/import/types.ts";
+import { readRecordFile } from "../../../client/record_files/read/read.ts";
 import { type ReadOptions, RecordFileError } from "../../../client/record_files/types.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { charsetOf, encodingNamed, TextEncodingError } from "../../../lib/text/text_encoding.ts";

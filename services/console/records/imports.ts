@@ -1,6 +1,6 @@
 /** The running and recent imports of a node, so that a client that lost its connection can learn the outcome. */
 import type { Asker, Surface } from "../../../server/service_host.ts";
-import type { RecordImport } from "../../../client/record_files/import.ts";
+import type { RecordImport } from "../../../client/record_files/import/import.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ImportStatus } from "../api/transfers.ts";
 import { errorBody, Problem, toldProblem } from "../http/problem.ts";

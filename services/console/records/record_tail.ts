@@ -4,8 +4,8 @@
  * nevertheless, and was at the end before, goes on near the end and is told how much he has missed.
  */
 import { type ClusterClient, mayPass } from "../../../client/cluster.ts";
-import type { FetchedBatches } from "../../../client/fetch.ts";
-import { EARLIEST, LATEST, listOffsets } from "../../../client/reader.ts";
+import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import { type Clock, pause, type Timer } from "../../../lib/async/clock.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import { fetchStored } from "./fetch_stored.ts";

@@ -1,5 +1,5 @@
 import { createTopic, TestBroker } from "../../../broker/testing/test_broker.ts";
-import { Producer } from "../../../client/producer.ts";
+import { Producer } from "../../../client/producer/producer.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { type Clock, systemClock } from "../../../lib/async/clock.ts";
 import { RecordTail, type TailPiece } from "./record_tail.ts";

@@ -5,8 +5,8 @@
 import { ReadDeniedError } from "../../../server/service_host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { FAILURE_HEADERS, ORIGIN_HEADERS } from "../../../client/dead_letters.ts";
-import { Producer } from "../../../client/producer.ts";
-import { EARLIEST, LATEST, listOffsets } from "../../../client/reader.ts";
+import { Producer } from "../../../client/producer/producer.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { ResendRequest, Resent } from "../api/transfers.ts";

@@ -1,6 +1,6 @@
 /** Where reading begins in the partitions of a topic. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { EARLIEST, LATEST, listOffsets } from "../../../client/reader.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 
 export type From =
   | "newest"

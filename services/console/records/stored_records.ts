@@ -1,5 +1,5 @@
 /** The records in what a Fetch has brought, with what their batches tell of them. */
-import type { AbortedTransaction, FetchedBatches } from "../../../client/fetch.ts";
+import type { AbortedTransaction, FetchedBatches } from "../../../client/consumer/fetch.ts";
 import { ControlType } from "../../../protocol/control_records/mod.ts";
 import { type BatchView, MAGIC_V2 } from "../../../protocol/records/batch.ts";
 import {

@@ -1,6 +1,6 @@
 /** The text of an export, chunk by chunk. The API and `takhin export` both write exactly this. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { LATEST, listOffsets } from "../../../client/reader.ts";
+import { LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import { EXPORT_WRITERS, type ExportFormat } from "../../../client/record_files/write.ts";
 import { partitionsOf } from "../records/starts.ts";
 import type { RangeRequest } from "./ranges.ts";

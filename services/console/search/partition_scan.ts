@@ -1,7 +1,7 @@
 /** The way of a search through one partition: piece by piece, from either end. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import type { FetchedBatches } from "../../../client/fetch.ts";
-import { EARLIEST, LATEST, listOffset, listOffsets } from "../../../client/reader.ts";
+import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
+import { EARLIEST, LATEST, listOffset, listOffsets } from "../../../client/consumer/reader.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import type { Unreadable } from "../api/records.ts";

@@ -2,7 +2,7 @@
  * Looks through one piece of a partition: decompresses, parses and matches. It is done in a worker, so what goes
  * in and out is plain data, and what is found is text already.
  */
-import type { FetchedBatches } from "../../../client/fetch.ts";
+import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
 import { EXPORT_WRITERS, type ExportFormat } from "../../../client/record_files/write.ts";
 import type { Mask } from "../../../config/mask_fields.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../../protocol/records/read.ts";

@@ -1,6 +1,6 @@
 /** The offsets of each partition that a search or an export has to read. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { EARLIEST, LATEST, listOffsets } from "../../../client/reader.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import type { SearchRequest } from "../api/searches.ts";
 import { offsetsAt, partitionsOf } from "../records/starts.ts";
 import type { PartitionRange } from "./partition_scan.ts";

@@ -1,5 +1,5 @@
 import { createTopic } from "../../../broker/testing/test_broker.ts";
-import { Producer } from "../../../client/producer.ts";
+import { Producer } from "../../../client/producer/producer.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { pause, systemClock } from "../../../lib/async/clock.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";

@@ -2,7 +2,7 @@
 import type { Surface } from "../../../server/service_host.ts";
 import { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { ProducerIdentities } from "../../../client/producer_identity.ts";
+import { ProducerIdentities } from "../../../client/producer/producer_identity.ts";
 import {
   type GroupListing,
   listedGroups,

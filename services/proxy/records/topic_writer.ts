@@ -1,6 +1,6 @@
 /** Writes records to a topic for somebody who only gives its name. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { RecordWriter, type Tell } from "../../../client/record_writer.ts";
+import { RecordWriter, type Tell } from "../../../client/producer/record_writer.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { notInMetadata } from "../http/errors.ts";

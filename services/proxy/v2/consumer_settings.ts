@@ -1,7 +1,7 @@
 /** What a client says of a consumer instance that it wants. */
 import { hyphenatedUuid, randomUuidBytes } from "../../../lib/uuid.ts";
 import { systemRandom } from "../../../lib/random.ts";
-import type { StartPosition } from "../../../client/reader.ts";
+import type { StartPosition } from "../../../client/consumer/reader.ts";
 import { unprocessable } from "../http/errors.ts";
 import { Fields } from "../http/fields.ts";
 import { namesIn } from "../http/schemas.ts";

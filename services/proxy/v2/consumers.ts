@@ -1,7 +1,7 @@
 /** `/consumers`: instances that read in a group, by the requests of a client. */
-import { type Assigned, SubscriptionError } from "../../../client/group_member.ts";
-import { partitionName } from "../../../client/group_offsets.ts";
-import type { StartPosition } from "../../../client/reader.ts";
+import { type Assigned, SubscriptionError } from "../../../client/consumer/group_member.ts";
+import { partitionName } from "../../../client/admin/group_offsets.ts";
+import type { StartPosition } from "../../../client/consumer/reader.ts";
 import { compilePattern, PatternError } from "../../../lib/text/re2.ts";
 import type { Operation, Route } from "../http/app.ts";
 import type { Call } from "../http/call.ts";

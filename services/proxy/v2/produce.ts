@@ -1,6 +1,6 @@
 /** `POST /topics/{topic}`: several records at once, and an offset for each. */
 import type { RecordInput } from "../../../protocol/records/builder.ts";
-import type { Written } from "../../../client/record_writer.ts";
+import type { Written } from "../../../client/producer/record_writer.ts";
 import { Answer, type Operation, type Route } from "../http/app.ts";
 import { readBody } from "../http/body.ts";
 import type { Call } from "../http/call.ts";

@@ -1,13 +1,17 @@
 /** Consumer groups, their members, what these have, and how far behind they are. */
-import { describeAllGroups } from "../../../client/all_groups.ts";
+import { describeAllGroups } from "../../../client/admin/all_groups.ts";
 import {
   availableOffsets,
   partitionsUnavailableError,
   readGroup,
 } from "../../../client/availability.ts";
-import { committedOffsets, comparePartitions } from "../../../client/group_offsets.ts";
-import { describeGroup, type GroupDescription, type GroupMember } from "../../../client/groups.ts";
-import { LATEST } from "../../../client/reader.ts";
+import { committedOffsets, comparePartitions } from "../../../client/admin/group_offsets.ts";
+import {
+  describeGroup,
+  type GroupDescription,
+  type GroupMember,
+} from "../../../client/admin/groups.ts";
+import { LATEST } from "../../../client/consumer/reader.ts";
 import { GROUP_METADATA_TOPIC } from "../../../config/internal_topics.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { Route } from "../http/app.ts";

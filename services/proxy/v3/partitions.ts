@@ -1,6 +1,6 @@
 /** Partitions of a topic, their replicas, offsets and reassignments. */
 import { requireNoError } from "../../../client/cluster.ts";
-import { comparePartitions } from "../../../client/group_offsets.ts";
+import { comparePartitions } from "../../../client/admin/group_offsets.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../../protocol/errors.ts";
 import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
 import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";

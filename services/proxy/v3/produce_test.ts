@@ -1,5 +1,5 @@
 import type { Asker } from "../../../server/service_host.ts";
-import { fetchRecords } from "../../../client/reader.ts";
+import { fetchRecords } from "../../../client/consumer/reader.ts";
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { Call } from "../http/call.ts";
 import { Services } from "../services.ts";

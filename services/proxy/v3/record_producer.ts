@@ -1,7 +1,7 @@
 /** Writes records of version 3 of the API, and says what became of each. */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { Asker } from "../../../server/service_host.ts";
-import type { Written } from "../../../client/record_writer.ts";
+import type { Written } from "../../../client/producer/record_writer.ts";
 import { httpErrorOf, internalError, partitionNotFound } from "../http/errors.ts";
 import { plainBytes } from "../records/plain.ts";
 import { RecordSchemas } from "../records/schemas.ts";

@@ -4,8 +4,8 @@
  * that was there before it (docs/adr/0009-registry-writes.md).
  */
 import { type ClusterClient, mayPass, requireNoError } from "../../../client/cluster.ts";
-import { fetchBatches } from "../../../client/fetch.ts";
-import { EARLIEST, LATEST, listOffset } from "../../../client/reader.ts";
+import { fetchBatches } from "../../../client/consumer/fetch.ts";
+import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { RECHECK_MS } from "../../../client/stall_watch.ts";
 import { CLEANUP_POLICY, SCHEMAS, SCHEMAS_TOPIC } from "../../../config/internal_topics.ts";
 import { type Clock, every, pause } from "../../../lib/async/clock.ts";

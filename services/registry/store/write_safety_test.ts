@@ -4,7 +4,7 @@ import { SecuredBroker } from "../../../broker/testing/secured_broker.ts";
 import { TestBroker } from "../../../broker/testing/test_broker.ts";
 import { TestCluster } from "../../../broker/testing/test_cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
-import { fetchRecords } from "../../../client/reader.ts";
+import { fetchRecords } from "../../../client/consumer/reader.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";

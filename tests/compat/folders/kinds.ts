@@ -3,9 +3,9 @@
  * after round, so that each goes on in what the other has left.
  */
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
-import { commitOffsets } from "../../../client/group_offsets.ts";
-import { Producer } from "../../../client/producer.ts";
-import { LATEST, listOffset } from "../../../client/reader.ts";
+import { commitOffsets } from "../../../client/admin/group_offsets.ts";
+import { Producer } from "../../../client/producer/producer.ts";
+import { LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { SeededRandom } from "../../../lib/random.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";

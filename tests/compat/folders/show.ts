@@ -1,8 +1,8 @@
 /** Everything that a client can see of what lies in a broker's folders, a line each. */
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
-import { committedOffsets } from "../../../client/group_offsets.ts";
-import { describeGroup, listGroups } from "../../../client/groups.ts";
-import { EARLIEST, LATEST, listOffset } from "../../../client/reader.ts";
+import { committedOffsets } from "../../../client/admin/group_offsets.ts";
+import { describeGroup, listGroups } from "../../../client/admin/groups.ts";
+import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";

@@ -1,6 +1,6 @@
 /** What a broker knows of a group's offsets: asked directly, and by Kafka's tools. */
 import { ClusterClient } from "../../../client/cluster.ts";
-import { committedOffsets } from "../../../client/group_offsets.ts";
+import { committedOffsets } from "../../../client/admin/group_offsets.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { CheckError, requireTrue } from "../report.ts";
 import type { Subject } from "../subject.ts";

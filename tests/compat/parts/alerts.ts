@@ -4,7 +4,7 @@
  */
 import { batchOf, fetchPartitions, produceBatch } from "../../../broker/testing/records.ts";
 import { createTopic, TestBroker } from "../../../broker/testing/test_broker.ts";
-import { commitOffsets } from "../../../client/group_offsets.ts";
+import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { pause } from "../../support/pause.ts";
 import { dataFolder, emptyFolder, PROJECT } from "../paths.ts";

@@ -4,8 +4,8 @@
  * each opens what the other has compacted.
  */
 import { ClusterClient } from "../../../client/cluster.ts";
-import { Producer } from "../../../client/producer.ts";
-import { listOffset } from "../../../client/reader.ts";
+import { Producer } from "../../../client/producer/producer.ts";
+import { listOffset } from "../../../client/consumer/reader.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { readTestArchive } from "../../../lib/testing/testdata.ts";
 import { batchesOf, readRecords } from "../../../protocol/records/read.ts";

@@ -3,8 +3,8 @@
  * holds the answers against it.
  */
 import { TestBroker } from "../../../broker/testing/test_broker.ts";
-import { commitOffsets } from "../../../client/group_offsets.ts";
-import { Producer } from "../../../client/producer.ts";
+import { commitOffsets } from "../../../client/admin/group_offsets.ts";
+import { Producer } from "../../../client/producer/producer.ts";
 import { CONSOLE } from "../../../services/console/mount.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { dataFolder, emptyFolder, PYTHON } from "../paths.ts";

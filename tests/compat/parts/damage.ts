@@ -5,8 +5,8 @@
  * it each time, Kafka with `COMPAT_AGAINST=kafka`.
  */
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
-import { Producer } from "../../../client/producer.ts";
-import { EARLIEST, LATEST, listOffset } from "../../../client/reader.ts";
+import { Producer } from "../../../client/producer/producer.ts";
+import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { ErrorCode, errorName, KafkaError } from "../../../protocol/errors.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";

@@ -4,7 +4,7 @@
  * goes on; in between they hold what Kafka has in them and nothing else.
  */
 import { ClusterClient } from "../../../client/cluster.ts";
-import { EARLIEST, listOffset } from "../../../client/reader.ts";
+import { EARLIEST, listOffset } from "../../../client/consumer/reader.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { LOG_SUFFIX, offsetFileName } from "../../../storage/segment/segment.ts";
 import { eventually } from "../eventually.ts";

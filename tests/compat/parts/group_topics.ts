@@ -1,6 +1,6 @@
 /** The topics that groups of the tools' checks consume; their records are the same in both brokers. */
 import { ClusterClient } from "../../../client/cluster.ts";
-import { Producer } from "../../../client/producer.ts";
+import { Producer } from "../../../client/producer/producer.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { requireTrue } from "../report.ts";
 

@@ -4,7 +4,7 @@
  * with them.
  */
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
-import { Producer } from "../../../client/producer.ts";
+import { Producer } from "../../../client/producer/producer.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { showFolder } from "../folders/show.ts";

@@ -1,6 +1,6 @@
 /** Movers of one kind between their two topics: kept at work until everything is moved. */
 import { ClusterClient } from "../../../client/cluster.ts";
-import { committedOffsets, partitionName } from "../../../client/group_offsets.ts";
+import { committedOffsets, partitionName } from "../../../client/admin/group_offsets.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { eventually } from "../eventually.ts";
 import { mustRun } from "../processes.ts";

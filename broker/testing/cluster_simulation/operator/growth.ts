@@ -1,6 +1,6 @@
 /** A single node grows into three, by the steps in docs/cluster.md, while it is written to. */
 import { type ClusterClient, requireNoError } from "../../../../client/cluster.ts";
-import { applyMinIsr, planConfiguredMinIsr } from "../../../../client/min_isr.ts";
+import { applyMinIsr, planConfiguredMinIsr } from "../../../../client/admin/min_isr.ts";
 import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { AlterPartitionReassignments } from "../../../../protocol/messages/45_alter_partition_reassignments.ts";

@@ -1,7 +1,7 @@
 import { createTopic } from "../../../../broker/testing/test_broker.ts";
 import type { ClusterClient } from "../../../../client/cluster.ts";
-import { commitOffsets } from "../../../../client/group_offsets.ts";
-import { Producer } from "../../../../client/producer.ts";
+import { commitOffsets } from "../../../../client/admin/group_offsets.ts";
+import { Producer } from "../../../../client/producer/producer.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 

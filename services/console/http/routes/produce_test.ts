@@ -1,7 +1,7 @@
 import { SecuredBroker } from "../../../../broker/testing/secured_broker.ts";
 import { createTopic } from "../../../../broker/testing/test_broker.ts";
-import { fetchBatches } from "../../../../client/fetch.ts";
-import { Producer } from "../../../../client/producer.ts";
+import { fetchBatches } from "../../../../client/consumer/fetch.ts";
+import { Producer } from "../../../../client/producer/producer.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";
 import { registryOf } from "../../../registry/serdes.ts";

@@ -1,6 +1,6 @@
-import { commitOffsets } from "../../../../client/group_offsets.ts";
+import { commitOffsets } from "../../../../client/admin/group_offsets.ts";
 import { createTopic } from "../../../../broker/testing/test_broker.ts";
-import { Producer } from "../../../../client/producer.ts";
+import { Producer } from "../../../../client/producer/producer.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 

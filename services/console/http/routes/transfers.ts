@@ -11,7 +11,7 @@ import {
   ResendRequest,
   Resent,
 } from "../../api/transfers.ts";
-import { findTarget, requireWriteAccess } from "../../../../client/record_files/import_target.ts";
+import { findTarget, requireWriteAccess } from "../../../../client/record_files/import/target.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { createImport } from "../../records/import_records.ts";
 import { importsOf } from "../../records/imports.ts";

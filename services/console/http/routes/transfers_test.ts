@@ -1,6 +1,6 @@
 import { createTopic } from "../../../../broker/testing/test_broker.ts";
-import { Producer } from "../../../../client/producer.ts";
-import { fetchRecords } from "../../../../client/reader.ts";
+import { Producer } from "../../../../client/producer/producer.ts";
+import { fetchRecords } from "../../../../client/consumer/reader.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";

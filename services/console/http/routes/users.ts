@@ -7,7 +7,7 @@ import {
   SCRAM_MECHANISMS,
   setPassword,
   userNotFound,
-} from "../../../../client/scram_passwords.ts";
+} from "../../../../client/admin/scram_passwords.ts";
 import { DescribeUserScramCredentials } from "../../../../protocol/messages/50_describe_user_scram_credentials.ts";
 import {
   AccessChangeQuery,

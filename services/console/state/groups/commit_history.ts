@@ -1,6 +1,6 @@
 /** What a group has committed lately: the records of its partition of `__consumer_offsets`, with their times. */
-import { LATEST, listOffsets } from "../../../../client/reader.ts";
-import { partitionName } from "../../../../client/group_offsets.ts";
+import { LATEST, listOffsets } from "../../../../client/consumer/reader.ts";
+import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
 import { hashOf } from "../../../../lib/crypto/java_hash.ts";
 import { groupRecords } from "../../../../protocol/group_records/mod.ts";

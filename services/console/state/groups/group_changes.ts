@@ -8,8 +8,12 @@ import {
   comparePartitions,
   type NotedOffset,
   partitionName,
-} from "../../../../client/group_offsets.ts";
-import { deleteGroup, describeGroup, type GroupDescription } from "../../../../client/groups.ts";
+} from "../../../../client/admin/group_offsets.ts";
+import {
+  deleteGroup,
+  describeGroup,
+  type GroupDescription,
+} from "../../../../client/admin/groups.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts";
 import type { Notice } from "../../api/common.ts";

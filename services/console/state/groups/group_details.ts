@@ -5,13 +5,13 @@ import {
   committedOffsets,
   comparePartitions,
   partitionName,
-} from "../../../../client/group_offsets.ts";
+} from "../../../../client/admin/group_offsets.ts";
 import {
   type Assignment,
   describeGroup,
   type GroupDescription,
-} from "../../../../client/groups.ts";
-import { LATEST } from "../../../../client/reader.ts";
+} from "../../../../client/admin/groups.ts";
+import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { Notice } from "../../api/common.ts";
 import type { GroupDetails, GroupPartition } from "../../api/groups.ts";
 import type { By } from "../caller_context.ts";

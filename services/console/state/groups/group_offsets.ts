@@ -1,8 +1,8 @@
 /** All groups, and what they have committed: many at once, from each coordinator. */
 import type { TopicImage } from "../../../../server/service_host.ts";
 import { ascending, unavailableCoordinators } from "../../../../client/availability.ts";
-import { TOPIC_NAMES_VERSION_MAX } from "../../../../client/group_offsets.ts";
-import { GROUP_TYPES } from "../../../../client/groups.ts";
+import { TOPIC_NAMES_VERSION_MAX } from "../../../../client/admin/group_offsets.ts";
+import { GROUP_TYPES } from "../../../../client/admin/groups.ts";
 import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";

@@ -1,6 +1,6 @@
 /** Reads of one group on behalf of a caller, which fail promptly if its coordinator is unavailable. */
 import { groupUnavailableError, readGroup } from "../../../../client/availability.ts";
-import { partitionName } from "../../../../client/group_offsets.ts";
+import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
 import { hashOf } from "../../../../lib/crypto/java_hash.ts";
 import type { By } from "../caller_context.ts";

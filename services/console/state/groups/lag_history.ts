@@ -3,9 +3,9 @@
  * times, and its topics know which offset came next at a time.
  */
 import { ascending } from "../../../../client/availability.ts";
-import { committedOffsets, type PartitionOffset } from "../../../../client/group_offsets.ts";
-import { describeGroup } from "../../../../client/groups.ts";
-import { LATEST } from "../../../../client/reader.ts";
+import { committedOffsets, type PartitionOffset } from "../../../../client/admin/group_offsets.ts";
+import { describeGroup } from "../../../../client/admin/groups.ts";
+import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { GroupHistory } from "../../api/groups.ts";
 import type { By } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";

@@ -1,6 +1,6 @@
 /** Records that are written by HTTP. */
-import { BatchWriter } from "../../../../client/batch_writer.ts";
-import { partitionForKey } from "../../../../client/partitioner.ts";
+import { BatchWriter } from "../../../../client/producer/batch_writer.ts";
+import { partitionForKey } from "../../../../client/producer/partitioner.ts";
 import { Turns } from "../../../../lib/async/event_loop_yield.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";

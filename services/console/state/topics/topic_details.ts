@@ -1,5 +1,5 @@
 /** One topic, as its page shows it. */
-import { LATEST } from "../../../../client/reader.ts";
+import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { TopicDetails } from "../../api/topics.ts";
 import type { By } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";

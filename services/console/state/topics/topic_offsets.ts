@@ -1,7 +1,7 @@
 /** Where partitions begin and end, for many topics at once. */
 import type { TopicImage } from "../../../../server/service_host.ts";
 import { partitionsUnavailableError } from "../../../../client/availability.ts";
-import { EARLIEST, LATEST } from "../../../../client/reader.ts";
+import { EARLIEST, LATEST } from "../../../../client/consumer/reader.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { ListOffsets } from "../../../../protocol/messages/02_list_offsets.ts";
 import type { Nodes } from "../nodes.ts";

@@ -1,0 +1,62 @@
+/** `client list`: who is connected to a node, and how these clients are. */
+import type { ClientReport } from "../../server/monitoring/client_report.ts";
+import { type HttpRequest, httpRequest } from "../../lib/net/http_client.ts";
+import { type Command, ExitCode, InputError, JSON_OPTION, noArguments } from "../command.ts";
+import { HTTP_LOGIN_OPTIONS, httpLogin, httpUrl } from "../connection/http_credentials.ts";
+import { printLine } from "../format/output.ts";
+import { table } from "../format/table.ts";
+
+const DEFAULT_ADDRESS = "127.0.0.1:8080";
+
+/** How long the node may take, in milliseconds. */
+const ANSWER_MS_MAX = 10_000;
+
+async function ask(address: string, login: HttpRequest): Promise<ClientReport[]> {
+  const url = `${httpUrl(address)}/clients`;
+  try {
+    const response = await httpRequest(url, { ...login, timeoutMs: ANSWER_MS_MAX });
+    if (response.ok) return await response.json();
+    throw new InputError(`${url} answers ${response.status}: ${await response.text()}`);
+  } catch (error) {
+    if (error instanceof InputError) throw error;
+    const why = error instanceof Error ? error.message : String(error);
+    throw new InputError(`${url} does not answer; --http names takhin.http.address (${why})`);
+  }
+}
+
+/** A number as it is read at a glance; nothing where there is none. */
+function rounded(value: number | undefined): string {
+  if (value === undefined || !Number.isFinite(value)) return "";
+  return String(value >= 10 ? Math.round(value) : Math.round(value * 100) / 100);
+}
+
+export const clientList: Command = {
+  name: "client list",
+  summary: "Lists who is connected to a node, and how these clients are.",
+  usage: "client list [--http HOST:PORT] [--api-key-file FILE] [--ca-file FILE] [--json]",
+  options: {
+    http: { value: "HOST:PORT", summary: `Where the node serves HTTP (${DEFAULT_ADDRESS}).` },
+    ...HTTP_LOGIN_OPTIONS,
+    json: JSON_OPTION,
+  },
+  notes: "Times and lag are the clients' own. They tell them if they are asked to (KIP-714):\n" +
+    "kafka-configs --alter --entity-type client-metrics --entity-name all \\\n" +
+    "  --add-config interval.ms=60000,metrics='*'",
+  async run(args) {
+    noArguments(args);
+    const clients = await ask(args.text("http") ?? DEFAULT_ADDRESS, httpLogin(args));
+    if (args.has("json")) {
+      for (const client of clients) printLine(JSON.stringify(client));
+      return ExitCode.OK;
+    }
+    const rows = clients.map(({ clientId, host, user, software, connections, metrics }) => [
+      ...[clientId, host, user, software, String(connections)],
+      ...[rounded(metrics.requestLatencyMs), rounded(metrics.throttleMs)],
+      ...[rounded(metrics.queueMs), rounded(metrics.recordsLag)],
+    ]);
+    const names = ["CLIENT", "HOST", "USER", "SOFTWARE", "CONNECTIONS"];
+    const metrics = ["REQUEST-MS", "THROTTLE-MS", "QUEUE-MS", "LAG"];
+    table([...names, ...metrics], rows).forEach(printLine);
+    return ExitCode.OK;
+  },
+};

@@ -1,0 +1,78 @@
+/** `cluster set-min-isr`, and what other commands print about `min.insync.replicas`. */
+import { type ClusterClient, ConnectionError } from "../../../client/cluster.ts";
+import {
+  applyMinIsr,
+  type MinIsrChange,
+  planMinIsr,
+  readMinIsr,
+} from "../../../client/admin/min_isr.ts";
+import { ArgumentError } from "../../../lib/text/args.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import { type Command, ExitCode, onlyArgument } from "../../command.ts";
+import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
+import { complain, printLine } from "../../format/output.ts";
+import type { PlacedPartition } from "./placement.ts";
+
+/** Further topics are only counted; the JSON output has all of them. */
+const TOPICS_SHOWN_MAX = 20;
+
+export function printMinIsrChanges(changes: readonly MinIsrChange[]): void {
+  for (const { topic, from, to } of changes) {
+    printLine(`min.insync.replicas of ${topic ?? "the cluster"}  ${from} -> ${to}`);
+  }
+}
+
+/**
+ * The replicated topics whose leader acknowledges acks=all even if it is alone in the ISR. Prints a warning and
+ * returns null if topic configs cannot be read.
+ */
+export async function readMinIsrOneTopics(
+  cluster: ClusterClient,
+  partitions: readonly PlacedPartition[],
+): Promise<string[] | null> {
+  const replicated = partitions.filter(({ replicas }) => replicas.length > 1);
+  const topics = [...new Set(replicated.map(({ topic }) => topic))];
+  try {
+    const values = await readMinIsr(cluster, topics);
+    return topics.filter((topic) => values.get(topic) === 1);
+  } catch (error) {
+    if (!(error instanceof KafkaError || error instanceof ConnectionError)) throw error;
+    complain(`failed to read min.insync.replicas of the topics: ${error.message}`);
+    return null;
+  }
+}
+
+/** The section of `cluster status`; empty if there is nothing to report. */
+export function printMinIsrOneTopics(topics: readonly string[] | null): void {
+  if (topics === null || topics.length === 0) return;
+  printLine(`replicated topics with min.insync.replicas=1: ${topics.length}`);
+  for (const topic of topics.slice(0, TOPICS_SHOWN_MAX)) printLine(`  ${topic}`);
+  const more = topics.length - TOPICS_SHOWN_MAX;
+  if (more > 0) printLine(`  and ${more} more (--json shows all)`);
+  printLine(
+    "  One failed disk can lose acknowledged records. See: takhin cluster set-min-isr --help",
+  );
+}
+
+export const clusterSetMinIsr: Command = {
+  name: "cluster set-min-isr",
+  summary: "Set min.insync.replicas for the cluster and its internal topics.",
+  usage: "cluster set-min-isr N [--dry-run] [OPTION]...",
+  options: { ...CONNECT_OPTIONS, "dry-run": { summary: "Only show what would change." } },
+  notes: "The cluster-wide value overrides the configuration files. Use 2 with three replicas.\n" +
+    "Other topics with a topic-level value keep it; remove one with\n" +
+    "`takhin topic alter NAME --delete-config min.insync.replicas`.",
+  run(args) {
+    const text = onlyArgument(args, "the minimum number of in-sync replicas");
+    if (!/^[1-9]\d{0,3}$/.test(text)) {
+      throw new ArgumentError(`invalid minimum "${text}": expected an integer from 1 to 9999`);
+    }
+    return withCluster(args, async (cluster) => {
+      const changes = await cluster.retrying(() => planMinIsr(cluster, Number(text)));
+      if (args.has("dry-run")) printLine("Would change:");
+      else await cluster.retrying(() => applyMinIsr(cluster, changes));
+      printMinIsrChanges(changes);
+      return ExitCode.OK;
+    });
+  },
+};

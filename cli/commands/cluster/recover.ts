@@ -1,0 +1,67 @@
+/** `cluster recover`: makes one controller the only voter after the majority has lost its disks. */
+import { MetadataRecovery } from "../../../cluster/metadata/metadata_recovery.ts";
+import { ArgumentError } from "../../../lib/text/args.ts";
+import { systemClock } from "../../../lib/async/clock.ts";
+import { lockFile } from "../../../lib/fs/file_lock.ts";
+import { systemFiles } from "../../../lib/fs/files.ts";
+import { systemRandom } from "../../../lib/random.ts";
+import { MalformedFileError } from "../../../storage/text_formats.ts";
+import { DirectoryUnusableError, lockDirectory } from "../../../storage/manager/log_directory.ts";
+import { type Command, ExitCode, InputError, onlyArgument } from "../../command.ts";
+import { printLine } from "../../format/output.ts";
+
+const WARNING =
+  "Metadata changes that this node has not received are lost permanently: topics, configs, users,\n" +
+  "ACLs and ISR changes. Partitions may therefore lose acknowledged records. Stop all nodes first,\n" +
+  "including broker-only nodes. Recover only one controller: the one with the highest epoch, and\n" +
+  "then the highest offset. See docs/disaster-recovery.md.";
+
+async function recover(directory: string, isApplied: boolean): Promise<number> {
+  const world = { files: systemFiles, clock: systemClock, random: systemRandom };
+  const recovery = new MetadataRecovery(world, directory);
+  try {
+    const { nodeId, known: { epoch, endOffset, voters } } = recovery;
+    printLine(`Node ${nodeId} has the metadata log up to epoch ${epoch}, offset ${endOffset}.`);
+    printLine(`The other voters are ${recovery.otherVoterIds().join(", ")}.`);
+    if (!isApplied) {
+      printLine(`\n${WARNING}\n\nNothing was changed. Add --apply to make it the only voter.`);
+      return ExitCode.OK;
+    }
+    await recovery.apply();
+    printLine(`Node ${nodeId} is now the only voter. Start it first, then the broker-only nodes.`);
+    if (voters === null) {
+      printLine(
+        `The quorum is static: first remove the other voters from its controller.quorum.voters.`,
+      );
+    }
+    return ExitCode.OK;
+  } finally {
+    await recovery.close();
+  }
+}
+
+export const clusterRecover: Command = {
+  name: "cluster recover",
+  summary: "Make one controller the only voter after most controllers have lost their disks.",
+  usage: "cluster recover FOLDER [--apply]",
+  options: {
+    apply: { summary: "Perform the recovery (default: only show the node's metadata state)." },
+  },
+  notes: `FOLDER is the data directory of a stopped controller.\n\n${WARNING}`,
+  async run(args) {
+    const directory = systemFiles.absolutePath(onlyArgument(args, "the node's data directory"));
+    if (!systemFiles.exists(directory)) throw new ArgumentError(`${directory} does not exist`);
+    try {
+      const lock = lockDirectory(systemFiles, lockFile, directory);
+      try {
+        return await recover(directory, args.has("apply"));
+      } finally {
+        lock.release();
+      }
+    } catch (error) {
+      const isOperators = error instanceof DirectoryUnusableError ||
+        error instanceof MalformedFileError;
+      throw isOperators ? new InputError(error.message) : error;
+    }
+  },
+};

@@ -1,0 +1,164 @@
+/** `cluster status`: who is there, who leads, and what is not as it should be. */
+import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
+import { type Command, ExitCode, JSON_OPTION, noArguments } from "../../command.ts";
+import { CONNECT_OPTIONS, withMonitoredCluster } from "../../connection/connect.ts";
+import { complain, counted, printLine } from "../../format/output.ts";
+import { table } from "../../format/table.ts";
+import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
+import {
+  type ClusterNode,
+  type ClusterPartition,
+  latestReplica,
+  nameOf,
+  type Quorum,
+  readNodes,
+  readPartitions,
+  readQuorum,
+  stalledVoters,
+} from "./state.ts";
+
+/** More partitions than this are only counted: the others are in the JSON form. */
+const SHOWN_MAX = 20;
+
+const NO_QUORUM = { leaderId: -1, currentVoters: [], observers: [] };
+
+interface NodeStatus extends ClusterNode {
+  /** Of the metadata quorum; an observer follows its log without a vote. */
+  readonly role: "controller" | "voter" | "observer" | null;
+  /** Records of the metadata log that the node does not have yet; null where that is not known. */
+  readonly metadataLag: number | null;
+  readonly leads: number;
+  readonly replicas: number;
+  /** Replicas that do not have all that is committed. */
+  readonly behind: number;
+}
+
+function statusOf(
+  node: ClusterNode,
+  partitions: readonly ClusterPartition[],
+  quorum: Quorum | null,
+): NodeStatus {
+  const { id } = node;
+  const { leaderId, currentVoters, observers } = quorum ?? NO_QUORUM;
+  const voter = currentVoters.find(({ replicaId }) => replicaId === id);
+  // A process with the voter's node id but another directory id is only an observer.
+  const isFetching = voter !== undefined && !stalledVoters(quorum!).includes(voter);
+  const state = isFetching ? voter : latestReplica([...currentVoters, ...observers], id);
+  const end = currentVoters.find(({ replicaId }) => replicaId === leaderId)?.logEndOffset ?? -1;
+  const isKnown = state !== undefined && state.logEndOffset >= 0 && end >= 0;
+  const own = partitions.filter(({ replicas }) => replicas.includes(id));
+  return {
+    ...node,
+    role: id === leaderId ? "controller" : !state ? null : state === voter ? "voter" : "observer",
+    metadataLag: isKnown ? end - state.logEndOffset : null,
+    leads: partitions.filter(({ leader }) => leader === id).length,
+    replicas: own.length,
+    behind: own.filter(({ inSync }) => !inSync.includes(id)).length,
+  };
+}
+
+async function unresponsive(
+  monitor: BrokerMonitor,
+  nodes: readonly ClusterNode[],
+): Promise<number[]> {
+  const unfenced = nodes.filter(({ isUp }) => isUp);
+  const responded = await Promise.all(unfenced.map((node) => monitor.responds(node)));
+  return unfenced.filter((_, i) => !responded[i]).map(({ id }) => id);
+}
+
+function printPartitions(what: string, partitions: readonly ClusterPartition[]): void {
+  printLine(`${what}: ${partitions.length === 0 ? "none" : partitions.length}`);
+  for (const partition of partitions.slice(0, SHOWN_MAX)) {
+    const { leader, replicas, inSync } = partition;
+    printLine(
+      `  ${nameOf(partition)}  leader ${leader ?? "none"}  replicas ${replicas}  in sync ${
+        inSync.length === 0 ? "none" : inSync
+      }`,
+    );
+  }
+  const more = partitions.length - SHOWN_MAX;
+  if (more > 0) printLine(`  and ${more} more (--json shows all)`);
+}
+
+export const clusterStatus: Command = {
+  name: "cluster status",
+  summary: "Shows the nodes, the controller, and partitions that lack replicas.",
+  usage: "cluster status [OPTION]...",
+  options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
+  notes: "METADATA LAG: records of the metadata log that a node does not have yet.\n" +
+    "BEHIND: replicas on a node that are not in sync.",
+  run(args) {
+    noArguments(args);
+    return withMonitoredCluster(args, async ({ cluster, monitor }) => {
+      const { clusterId, nodes: registered } = await readNodes(cluster);
+      const assigned = await readPartitions(cluster);
+      const minIsrOneTopics = await readMinIsrOneTopics(cluster, assigned);
+      // Last, since nothing is answered behind it on the connection where it waits for a leader.
+      const quorum = await readQuorum(cluster);
+      // Without a controller, dead brokers are not fenced and remain leaders in the metadata.
+      const dead = quorum === null ? await unresponsive(monitor, registered) : [];
+      const nodes = registered.map((node) =>
+        dead.includes(node.id) ? { ...node, isUp: false } : node
+      );
+      const partitions = assigned.map((each) =>
+        dead.includes(each.leader ?? -1) ? { ...each, leader: null } : each
+      );
+      const states = nodes.map((node) => statusOf(node, partitions, quorum));
+      const offline = partitions.filter(({ leader }) => leader === null);
+      const underReplicated = partitions.filter(({ leader, replicas, inSync }) =>
+        leader !== null && inSync.length < replicas.length
+      );
+      const controller = quorum?.leaderId ?? null;
+      const epoch = quorum?.leaderEpoch ?? null;
+      const votersNotFetching = (quorum === null ? [] : stalledVoters(quorum))
+        .map(({ replicaId: id, replicaDirectoryId: directoryId }) => ({ id, directoryId }));
+      if (args.has("json")) {
+        const counts = {
+          partitions: partitions.length,
+          underReplicated,
+          offline,
+          votersNotFetching,
+          minIsrOneTopics,
+        };
+        printLine(JSON.stringify({ clusterId, controller, epoch, nodes: states, ...counts }));
+        return ExitCode.OK;
+      }
+      const parts = [
+        `cluster ${clusterId}`,
+        quorum === null ? "no controller" : `controller ${controller} (epoch ${epoch})`,
+        counted(nodes.length, "node"),
+        counted(partitions.length, "partition"),
+      ];
+      printLine(`${parts.join("  ")}\n`);
+      if (quorum === null) {
+        complain("most controllers do not answer; what follows is what was known last");
+      }
+      const header = "NODE,ADDRESS,RACK,STATE,METADATA,METADATA LAG,LEADS,REPLICAS,BEHIND";
+      const rows = states.map((node) => [
+        node.id,
+        `${node.host}:${node.port}`,
+        node.rack,
+        node.isUp ? "up" : "down",
+        node.role,
+        node.metadataLag,
+        node.leads,
+        node.replicas,
+        node.behind,
+      ]);
+      table(header.split(","), rows).forEach(printLine);
+      printLine("");
+      if (votersNotFetching.length > 0) {
+        printLine(
+          `voters not fetching: ${votersNotFetching.length} of ${quorum!.currentVoters.length}`,
+        );
+      }
+      for (const { id, directoryId } of votersNotFetching) {
+        printLine(`  node ${id}  directory ${directoryId}`);
+      }
+      printPartitions("offline partitions", offline);
+      printPartitions("under-replicated partitions", underReplicated);
+      printMinIsrOneTopics(minIsrOneTopics);
+      return ExitCode.OK;
+    });
+  },
+};

@@ -1,0 +1,114 @@
+/** `config check|show|list`: what is wrong with a configuration, its values, and all keys. */
+import { BROKER_CONFIGS, type BrokerConfigName } from "../../config/broker/mod.ts";
+import { BrokerConfig, brokerConfigKey, checkBrokerConfigs } from "../../config/broker_config.ts";
+import { REQUIRED } from "../../config/define.ts";
+import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
+import { environmentName } from "../config/keys.ts";
+import { CONFIG_OPTIONS, givenConfig, requireUsable } from "../config/options.ts";
+import { type GivenConfig, type Origin, originText, valuesOf } from "../config/sources.ts";
+import { complain, counted, printLine } from "../format/output.ts";
+import { table } from "../format/table.ts";
+
+export const configCheck: Command = {
+  name: "config check",
+  summary: "Checks a configuration without starting anything.",
+  usage: "config check [--config FILE] [--set KEY=VALUE]...",
+  options: CONFIG_OPTIONS,
+  async run(args) {
+    const given = givenConfig(args);
+    for (const { key, reason } of await requireUsable(given)) {
+      complain(`${key} has no effect: ${reason}`);
+    }
+    printLine(`The configuration is valid: ${counted(given.size, "key is", "keys are")} set.`);
+    return ExitCode.OK;
+  },
+};
+
+/** Two names of one key: setting either sets both. */
+const NODE_ID_NAMES = ["node.id", "broker.id"];
+
+interface ShownValue {
+  readonly name: string;
+  /** Null if the key is unset or secret. */
+  readonly value: string | null;
+  readonly isSecret: boolean;
+  readonly origin: Origin | null;
+}
+
+/** Every key with its value in force, in order. */
+function shownValues(given: GivenConfig): ShownValue[] {
+  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(valuesOf(given))));
+  const names = new Set([...Object.keys(BROKER_CONFIGS), ...given.keys()]);
+  return [...names].sort().map((name) => {
+    const sources = NODE_ID_NAMES.includes(name) ? [name, ...NODE_ID_NAMES] : [name];
+    const origin = config.given.has(name)
+      ? sources.map((source) => given.get(source)).find((value) => value !== undefined)!.origin
+      : null;
+    const value = config.value(name);
+    const isSecret = value !== null && brokerConfigKey(name)!.type === "password";
+    return { name, value: isSecret ? null : value, isSecret, origin };
+  });
+}
+
+export const configShow: Command = {
+  name: "config show",
+  summary: "Shows the value that each key has, and where it comes from.",
+  usage: "config show [--config FILE] [--set KEY=VALUE]... [--given] [--json]",
+  options: {
+    ...CONFIG_OPTIONS,
+    given: { summary: "Leaves out keys that have their default." },
+    json: JSON_OPTION,
+  },
+  notes: "Secrets are hidden. Changes made on a running node are shown by kafka-configs.",
+  run(args) {
+    const shown = shownValues(givenConfig(args))
+      .filter(({ origin }) => origin !== null || !args.has("given"));
+    if (args.has("json")) {
+      for (const { name, value, isSecret: secret, origin } of shown) {
+        const { source = "default", name: place = null, line = null } = origin ?? {};
+        printLine(JSON.stringify({ name, value, secret, source, place, line }));
+      }
+      return ExitCode.OK;
+    }
+    const rows = shown.map(({ name, value, isSecret, origin }) => [
+      name,
+      origin === null ? "default" : originText(origin),
+      isSecret ? "(hidden)" : value === "" ? '""' : value,
+    ]);
+    table(["KEY", "FROM", "VALUE"], rows).forEach(printLine);
+    return ExitCode.OK;
+  },
+};
+
+export const configList: Command = {
+  name: "config list",
+  summary: "Lists all keys with their defaults and meaning.",
+  usage: "config list [--json]",
+  options: { json: JSON_OPTION },
+  run(args) {
+    noArguments(args);
+    for (const name of Object.keys(BROKER_CONFIGS).sort() as BrokerConfigName[]) {
+      const key = BROKER_CONFIGS[name];
+      const value = key.default === REQUIRED ? null : key.default;
+      if (args.has("json")) {
+        printLine(JSON.stringify({
+          name,
+          environment: environmentName(name),
+          type: key.type,
+          default: value,
+          update: key.update ?? "read-only",
+          doc: key.doc,
+          unused: key.unused ?? null,
+        }));
+        continue;
+      }
+      printLine(`${name} (${key.type}, default ${value === "" ? '""' : value ?? "none"})`);
+      printLine(`    ${key.doc}`);
+      if (key.unused !== undefined) printLine(`    No effect: ${key.unused}`);
+      if (typeof key.ifIgnored === "function") {
+        printLine("    A value that Takhin cannot honor stops the start.");
+      }
+    }
+    return ExitCode.OK;
+  },
+};

@@ -1,0 +1,120 @@
+import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { batchOf, produceBatch } from "../../broker/testing/records.ts";
+import { createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
+import { gunzip } from "../../lib/compression/gzip.ts";
+import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
+import { run } from "../testing/run.ts";
+
+const BUNDLE_BYTES_MAX = 64 * 1024 * 1024;
+
+/** The files of an archive as they stand there. */
+async function unpack(path: string): Promise<Map<string, string>> {
+  const bytes = gunzip(await Deno.readFile(path), BUNDLE_BYTES_MAX);
+  const text = (from: number, length: number) =>
+    new TextDecoder().decode(bytes.subarray(from, from + length)).replace(/\0.*$/s, "");
+  const files = new Map<string, string>();
+  for (let at = 0; bytes[at] !== 0;) {
+    const size = parseInt(text(at + 124, 12), 8);
+    files.set(text(at, 100), text(at + 512, size));
+    at += 512 + Math.ceil(size / 512) * 512;
+  }
+  return files;
+}
+
+async function observedNode() {
+  const node = await TestBroker.start({
+    "takhin.http.address": "127.0.0.1:0",
+    "initial.users": "bob:hidden-password",
+  });
+  const folder = await Deno.makeTempDir({ prefix: "takhin_" });
+  const client = await node.connect("billing-app");
+  await createTopic(client, "orders", { configs: { "retention.ms": "-1" } });
+  await produceBatch(client, "orders", batchOf(["hidden record"]));
+  const log = `${folder}/takhin.log`;
+  const line = {
+    time: new Date().toISOString(),
+    message: "orders-0 is here",
+    clientId: "billing-app",
+  };
+  await Deno.writeTextFile(log, `{"time":"2001-01-01T00:00:00.000Z"}\n${JSON.stringify(line)}\n`);
+  const settings = {
+    "log.dirs": node.folder,
+    "listeners": `PLAINTEXT://127.0.0.1:${node.port}`,
+    "takhin.http.address": new URL(node.broker.httpUrl!).host,
+    "takhin.log.file": log,
+    "initial.users": "bob:hidden-password",
+  };
+  const to = `${folder}/bundle.tar.gz`;
+  const bundle = (...args: string[]) => {
+    const configs = Object.entries(settings).flatMap((
+      [key, value],
+    ) => ["--set", `${key}=${value}`]);
+    return run("debug", "bundle", "--to", to, "--interval", "0", ...configs, ...args);
+  };
+  return {
+    ...{ node, client, to, bundle },
+    async [Symbol.asyncDispose]() {
+      await node[Symbol.asyncDispose]();
+      await Deno.remove(folder, { recursive: true });
+    },
+  };
+}
+
+Deno.test("debug bundle: has what the node, the cluster and the folders tell, and no secrets", async () => {
+  await using made = await observedNode();
+  const { client, node, to, bundle } = made;
+  await client.request(IncrementalAlterConfigs, 1, {
+    resources: [{
+      resourceType: 4,
+      resourceName: "1",
+      configs: [{ name: "some.plugin.key", value: "hidden-by-plugin", configOperation: 0 }],
+    }],
+  });
+  const { code, out, err } = await bundle();
+  assertEquals([code, err], [0, ""]);
+  assertMatch(out, /bundle.tar.gz has \d+ parts/);
+  assertEquals((await Deno.stat(to)).mode! & 0o777, 0o600);
+  const files = await unpack(to);
+  const has = (name: string, what: RegExp) => assertMatch(files.get(name) ?? "", what);
+  has("health.json", /"state": "running"/);
+  has("metrics-1.txt", /kafka_log_log_size\{topic="orders"/);
+  has("metrics-2.txt", /takhin_build_info/);
+  has("kafka/topics.jsonl", /"topic":"orders"/);
+  has("kafka/topic_configs.jsonl", /\["retention.ms","-1"\]/);
+  has("kafka/cluster.jsonl", /"leaderId":1/);
+  has("files.txt", /orders-0\/00000000000000000000.log/);
+  has("states.txt", /node.id=1/);
+  has("metadata_log.jsonl", /"type":"TopicRecord"/);
+  has("metadata_log.jsonl", /"name":"some.plugin.key","value":"\(hidden\)"/);
+  has("config.jsonl", /"name":"initial.users","value":"\(hidden\)"/);
+  has("log.txt", /orders-0 is here/);
+  assert(!files.get("log.txt")!.includes("2001"), "it is older than was asked for");
+  const { parts } = JSON.parse(files.get("manifest.json")!);
+  assertEquals(parts.filter(({ incomplete }: { incomplete: unknown }) => incomplete !== null), []);
+  const all = [...files.values()].join("\n");
+  assertEquals(/hidden[- ](password|record|by-plugin)/.exec(all), null);
+  assert(!all.includes("ScramCredential"), "not even who has one");
+  assert(node.broker.httpUrl !== null);
+});
+
+Deno.test("debug bundle: without names, and still of one piece", async () => {
+  await using made = await observedNode();
+  assertEquals((await made.bundle("--anonymize")).code, 0);
+  const files = await unpack(made.to);
+  const all = [...files.values()].join("\n");
+  assertEquals(/orders|billing/.exec(all), null);
+  const [, topic] = /"topic":"(topic-\d+)"/.exec(files.get("kafka/topics.jsonl")!)!;
+  assert(files.get("files.txt")!.includes(`/${topic}-0/`));
+  assert(files.get("log.txt")!.includes(`"${topic}-0 is here"`));
+});
+
+Deno.test("debug bundle: beside a node that does not answer, with what is on its disk", async () => {
+  await using made = await observedNode();
+  made.node.broker.abandon();
+  const { code, err } = await made.bundle();
+  assertEquals(code, 0);
+  assertMatch(err, /health.json is incomplete: /);
+  const files = await unpack(made.to);
+  assertMatch(files.get("metadata_log.jsonl")!, /"name":"orders"/);
+  assertMatch(files.get("manifest.json")!, /"name": "kafka\/topics.jsonl",\s+"bytes": 0/);
+});

@@ -1,0 +1,63 @@
+/** `export`: writes a topic's records to a file, in the same formats as the export API. */
+import type { ExportFormat } from "../../client/record_files/write.ts";
+import type { Format } from "../../services/console/records/content.ts";
+import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
+import { type Command, onlyArgument, timestamp } from "../command.ts";
+import { CONNECT_OPTIONS } from "../connection/connect.ts";
+import { choice, ISOLATION_OPTION } from "../records/read_options.ts";
+
+const FORMATS: readonly ExportFormat[] = ["jsonl", "csv"];
+const ENCODINGS: readonly Format[] = ["auto", "text", "json", "hex", "base64", "schema"];
+
+export const exportCommand: Command = {
+  name: "export",
+  summary: "Export a topic's records as JSON Lines or CSV.",
+  usage: "export TOPIC [OPTION]...",
+  options: {
+    ...CONNECT_OPTIONS,
+    output: { value: "FILE", letter: "o", summary: "File to write (default: standard output)." },
+    format: {
+      value: "FORMAT",
+      summary: "jsonl or csv (default: jsonl, or csv for FILE.csv).",
+    },
+    bom: { summary: "Start with a byte-order mark, which Excel needs." },
+    partition: {
+      value: "N",
+      letter: "p",
+      repeated: true,
+      summary: "Partition to export (default: all).",
+    },
+    from: { value: "TIME", summary: "Earliest timestamp: ISO 8601 or Unix milliseconds." },
+    to: { value: "TIME", summary: "Export only records before this timestamp." },
+    isolation: ISOLATION_OPTION,
+    "key-as": { value: "ENCODING", summary: "text, json, hex or base64 (default: auto)." },
+    "value-as": { value: "ENCODING", summary: "text, json, hex or base64 (default: auto)." },
+  },
+  notes:
+    "FILE is created or replaced only if the export succeeds. `takhin import` reads both formats.",
+  async run(args) {
+    const topic = onlyArgument(args, "the topic's name");
+    const file = args.text("output");
+    const [from, to] = [timeOption(args, "from"), timeOption(args, "to")];
+    if (from !== undefined && to !== undefined && from >= to) {
+      throw new ArgumentError("--from must be earlier than --to");
+    }
+    const request = {
+      topic,
+      file: file === "-" ? undefined : file,
+      format: choice(args, "format", FORMATS) ?? (/\.csv$/i.test(file ?? "") ? "csv" : "jsonl"),
+      bom: args.has("bom"),
+      from,
+      to,
+      keyFormat: choice(args, "key-as", ENCODINGS) ?? "auto",
+      valueFormat: choice(args, "value-as", ENCODINGS) ?? "auto",
+    } as const;
+    const { exportTopic } = await import("../records/export_topic.ts");
+    return await exportTopic(args, request);
+  },
+};
+
+function timeOption(args: Arguments, name: string): number | undefined {
+  const text = args.text(name);
+  return text === undefined ? undefined : timestamp(text, name);
+}

@@ -1,0 +1,347 @@
+/** `group list|describe|members|delete`; `group reset-offsets` has a file of its own. */
+import {
+  availableOffsets,
+  coordinatorsUnavailableError,
+  type MonitoredCluster,
+  partitionsUnavailableError,
+  readGroup,
+} from "../../client/availability.ts";
+import {
+  committedOffsets,
+  comparePartitions,
+  partitionName,
+} from "../../client/admin/group_offsets.ts";
+import {
+  type Assignment,
+  deleteGroup,
+  describeGroup,
+  GROUP_STATES,
+  GROUP_TYPES,
+  type GroupDescription,
+  type GroupMember,
+  listAvailableGroups,
+} from "../../client/admin/groups.ts";
+import { LATEST } from "../../client/consumer/reader.ts";
+import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import { readNodes } from "./cluster/state.ts";
+import {
+  type Command,
+  ExitCode,
+  JSON_OPTION,
+  noArguments,
+  onlyArgument,
+  PROGRAM,
+} from "../command.ts";
+import { CONNECT_OPTIONS, withCluster, withMonitoredCluster } from "../connection/connect.ts";
+import { printable } from "../../lib/text/printable.ts";
+import { complain, printLine } from "../format/output.ts";
+import { type Cell, table } from "../format/table.ts";
+
+/** The words given for an option, as Kafka spells them. Throws `ArgumentError` for unknown ones. */
+function wordsFrom(args: Arguments, option: string, known: readonly string[]): string[] {
+  return args.texts(option).flatMap((text) => text.split(",")).map((text) => {
+    const word = known.find((each) => each.toLowerCase() === text.trim().toLowerCase());
+    if (word !== undefined) return word;
+    throw new ArgumentError(`--${option}: "${text}" is none of ${known.join(", ")}`);
+  });
+}
+
+function printTable(header: readonly string[], rows: readonly (readonly Cell[])[]): void {
+  if (rows.length > 0) table(header, rows).forEach(printLine);
+}
+
+/** Reports why the output is incomplete, and returns the exit code. */
+function reportIncomplete(errors: readonly KafkaError[]): number {
+  for (const { errorName, message } of errors) complain(`${PROGRAM}: ${errorName}: ${message}`);
+  return errors.length === 0 ? ExitCode.OK : ExitCode.FAILED;
+}
+
+/** If the offsets topic is hidden, a fenced broker may or may not have been a coordinator. */
+async function warnOfFencedBrokers({ cluster }: MonitoredCluster): Promise<void> {
+  const { nodes } = await readNodes(cluster).catch((error) => {
+    // Brokers before Kafka 4.0 cannot list fenced brokers.
+    if (error instanceof KafkaError && error.errorName === "UNSUPPORTED_VERSION") {
+      return { nodes: [] };
+    }
+    throw error;
+  });
+  const fenced = nodes.filter(({ isUp }) => !isUp).map(({ id }) => id);
+  if (fenced.length > 0) {
+    complain(`The list may be incomplete: broker ${fenced.join(", ")} is down.`);
+  }
+}
+
+export const groupList: Command = {
+  name: "group list",
+  summary: "Lists the groups of all coordinators.",
+  usage: "group list [OPTION]...",
+  options: {
+    ...CONNECT_OPTIONS,
+    state: { value: "STATE,...", repeated: true, summary: "Only groups in one of these states." },
+    type: { value: "TYPE,...", repeated: true, summary: "Only groups of one of these types." },
+    json: JSON_OPTION,
+  },
+  notes: [
+    `STATE: ${GROUP_STATES.slice(0, 4).join(", ")},`,
+    `  ${GROUP_STATES.slice(4).join(", ")}.`,
+    `TYPE: ${GROUP_TYPES.join(", ")}. Upper and lower case are the same.`,
+    "If a coordinator is unavailable, its groups are missing and the exit code is 1.",
+  ].join("\n"),
+  run(args) {
+    noArguments(args);
+    const filter = {
+      states: wordsFrom(args, "state", GROUP_STATES),
+      types: wordsFrom(args, "type", GROUP_TYPES),
+    };
+    return withMonitoredCluster(args, async (monitored) => {
+      const { groups, unavailableCoordinators: missing, isVerified } = await listAvailableGroups(
+        monitored.cluster,
+        filter,
+        monitored.monitor,
+      );
+      if (!isVerified) await warnOfFencedBrokers(monitored);
+      const errors = missing.length === 0 ? [] : [coordinatorsUnavailableError(missing)];
+      if (args.has("json")) {
+        for (const { groupId, type, protocolType, state } of groups) {
+          printLine(JSON.stringify({ group: groupId, type, protocolType, state }));
+        }
+        return reportIncomplete(errors);
+      }
+      printTable(
+        ["GROUP", "TYPE", "PROTOCOL", "STATE"],
+        groups.map(({ groupId, type, protocolType, state }) => [
+          groupId,
+          type || null,
+          protocolType || null,
+          state || null,
+        ]),
+      );
+      return reportIncomplete(errors);
+    });
+  },
+};
+
+/** How a group reads a partition: which member, up to where, and how much is left. */
+interface PartitionRow {
+  readonly topic: string;
+  readonly partition: number;
+  readonly committedOffset: number | null;
+  readonly committedLeaderEpoch: number | null;
+  readonly metadata: string | null;
+  readonly logEndOffset: number | null;
+  /** The records in between; null if one of the two offsets is unknown. */
+  readonly lag: number | null;
+  readonly memberId: string | null;
+  readonly clientHost: string | null;
+  readonly clientId: string | null;
+}
+
+interface TopicPartitions {
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
+function describe(monitored: MonitoredCluster, groupId: string): Promise<GroupDescription> {
+  return readGroup(monitored, groupId, () => describeGroup(monitored.cluster, groupId));
+}
+
+/** Partitions that are assigned or have a committed offset, in order. */
+async function partitionRows(
+  monitored: MonitoredCluster,
+  { groupId, members }: GroupDescription,
+): Promise<{ partitions: PartitionRow[]; unavailablePartitions: TopicPartitions[] }> {
+  const committed = await committedOffsets(monitored.cluster, groupId);
+  const readers: { topic: string; partition: number; member: GroupMember | null }[] = [];
+  const assigned = new Set<string>();
+  for (const member of members) {
+    for (const [topic, partitions] of member.assignment ?? []) {
+      for (const partition of partitions) {
+        readers.push({ topic, partition, member });
+        assigned.add(partitionName(topic, partition));
+      }
+    }
+  }
+  for (const [name, { topic, partition }] of committed) {
+    if (!assigned.has(name)) readers.push({ topic, partition, member: null });
+  }
+  const ends = new Map<string, number>();
+  const unavailablePartitions: TopicPartitions[] = [];
+  await Promise.all(Array.from(Map.groupBy(readers, ({ topic }) => topic), async ([topic, own]) => {
+    const indexes = own.map(({ partition }) => partition);
+    const { offsets, unavailable } = await availableOffsets(monitored, topic, indexes, LATEST);
+    for (const [partition, end] of offsets) ends.set(partitionName(topic, partition), end);
+    if (unavailable.length > 0) unavailablePartitions.push({ topic, partitions: unavailable });
+  }));
+  unavailablePartitions.sort((a, b) => a.topic < b.topic ? -1 : 1);
+  const partitions = readers
+    .sort(comparePartitions)
+    .map(({ topic, partition, member }) => {
+      const name = partitionName(topic, partition);
+      const offset = committed.get(name);
+      const end = ends.get(name);
+      return {
+        topic,
+        partition,
+        committedOffset: offset?.offset ?? null,
+        committedLeaderEpoch: offset?.leaderEpoch ?? null,
+        metadata: offset?.metadata ?? null,
+        logEndOffset: end ?? null,
+        lag: offset === undefined || end === undefined ? null : end - offset.offset,
+        memberId: member?.memberId ?? null,
+        clientHost: member?.clientHost ?? null,
+        clientId: member?.clientId ?? null,
+      };
+    });
+  return { partitions, unavailablePartitions };
+}
+
+/** A group in one line. */
+function headline({ coordinator: { id, host, port }, ...group }: GroupDescription): string {
+  const { groupId, type, state, protocolType, assignor, groupEpoch, assignmentEpoch } = group;
+  const parts = [
+    groupId,
+    `type ${type}`,
+    `state ${state}`,
+    `protocol ${protocolType || "-"}${assignor === "" ? "" : ` (${assignor})`}`,
+    `coordinator ${id} (${host}:${port})`,
+    `members ${group.members.length}`,
+  ];
+  if (groupEpoch !== null) parts.push(`epoch ${groupEpoch}`);
+  if (assignmentEpoch !== null) parts.push(`assignment epoch ${assignmentEpoch}`);
+  return printable(parts.join("  "));
+}
+
+export const groupDescribe: Command = {
+  name: "group describe",
+  summary: "Shows a group's state, its committed offsets and how far behind they are.",
+  usage: "group describe GROUP [OPTION]...",
+  options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
+  notes: 'If a partition is unavailable, its end offset and lag are "-" and the exit code is 1.',
+  run(args) {
+    const groupId = onlyArgument(args, "the group's name");
+    return withMonitoredCluster(args, async (monitored) => {
+      const description = await describe(monitored, groupId);
+      const { partitions, unavailablePartitions } = await partitionRows(monitored, description);
+      const errors = unavailablePartitions.map(({ topic, partitions }) =>
+        partitionsUnavailableError(topic, partitions)
+      );
+      if (args.has("json")) {
+        const { groupId: group, members, ...facts } = description;
+        const numbers = { members: members.length, partitions, unavailablePartitions };
+        printLine(JSON.stringify({ group, ...facts, ...numbers }));
+        return reportIncomplete(errors);
+      }
+      printLine(headline(description));
+      printTable(
+        [
+          "TOPIC",
+          "PARTITION",
+          "CURRENT-OFFSET",
+          "LOG-END-OFFSET",
+          "LAG",
+          "CONSUMER-ID",
+          "HOST",
+          "CLIENT-ID",
+        ],
+        partitions.map((row) => [
+          row.topic,
+          row.partition,
+          row.committedOffset,
+          row.logEndOffset,
+          row.lag,
+          row.memberId,
+          row.clientHost,
+          row.clientId,
+        ]),
+      );
+      return reportIncomplete(errors);
+    });
+  },
+};
+
+/** `orders:0,1;audit:2`, or null for no partitions. */
+function assignmentText(assignment: Assignment | null): string | null {
+  const topics = [...assignment ?? []].map(([topic, partitions]) => `${topic}:${partitions}`);
+  return topics.length === 0 ? null : topics.join(";");
+}
+
+function partitionCount(assignment: Assignment | null): number | null {
+  return assignment && [...assignment.values()].reduce((sum, { length }) => sum + length, 0);
+}
+
+function memberJson(groupId: string, member: GroupMember): string {
+  const { assignment, targetAssignment, ...facts } = member;
+  return JSON.stringify({
+    group: groupId,
+    ...facts,
+    assignment: assignment && Object.fromEntries(assignment),
+    targetAssignment: targetAssignment && Object.fromEntries(targetAssignment),
+  });
+}
+
+function printMembers({ type, assignmentEpoch, members }: GroupDescription): void {
+  const header = ["CONSUMER-ID", "HOST", "CLIENT-ID", "GROUP-INSTANCE-ID", "#PARTITIONS"];
+  header.push("CURRENT-ASSIGNMENT");
+  const isConsumer = type === "Consumer";
+  if (isConsumer) header.push("CURRENT-EPOCH", "TARGET-EPOCH", "TARGET-ASSIGNMENT", "MEMBER-TYPE");
+  const rows = members.map((member) => {
+    const row: Cell[] = [
+      member.memberId,
+      member.clientHost,
+      member.clientId,
+      member.groupInstanceId,
+      partitionCount(member.assignment),
+      assignmentText(member.assignment),
+    ];
+    if (isConsumer) {
+      const target = assignmentText(member.targetAssignment);
+      row.push(member.memberEpoch, assignmentEpoch, target, member.memberType);
+    }
+    return row;
+  });
+  printTable(header, rows);
+}
+
+export const groupMembers: Command = {
+  name: "group members",
+  summary: "Shows the members of a group and what they are assigned.",
+  usage: "group members GROUP [OPTION]...",
+  options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
+  run(args) {
+    const groupId = onlyArgument(args, "the group's name");
+    return withMonitoredCluster(args, async (monitored) => {
+      const group = await describe(monitored, groupId);
+      if (args.has("json")) {
+        for (const member of group.members) printLine(memberJson(groupId, member));
+      } else printMembers(group);
+      if (group.members.length === 0) complain(`Group ${groupId} has no members.`);
+      return ExitCode.OK;
+    });
+  },
+};
+
+export const groupDelete: Command = {
+  name: "group delete",
+  summary: "Deletes groups without members, and their committed offsets.",
+  usage: "group delete GROUP... [OPTION]...",
+  options: CONNECT_OPTIONS,
+  notes: "Goes on after a group that cannot be deleted; the exit code is 1 then.",
+  run(args) {
+    if (args.positional.length === 0) throw new ArgumentError("the group's name is missing");
+    return withCluster(args, async (cluster) => {
+      let exitCode: number = ExitCode.OK;
+      for (const groupId of args.positional) {
+        try {
+          await deleteGroup(cluster, groupId);
+          printLine(`Group ${groupId} is deleted.`);
+        } catch (error) {
+          if (!(error instanceof KafkaError)) throw error;
+          complain(`${PROGRAM}: ${error.errorName}: ${groupId}: ${error.message}`);
+          exitCode = ExitCode.FAILED;
+        }
+      }
+      return exitCode;
+    });
+  },
+};

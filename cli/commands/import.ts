@@ -1,0 +1,172 @@
+/** `import`: writes the records of a CSV or JSON file to a topic. */
+import { formatHintOf, tableOptions } from "../../client/record_files/import/options.ts";
+import type { PreviewContent } from "../../client/record_files/import/preview.ts";
+import type { ImportReport } from "../../client/record_files/import/report.ts";
+import { findTarget, requireWriteAccess } from "../../client/record_files/import/target.ts";
+import { InvalidOptionError } from "../../client/record_files/import/types.ts";
+import { readRecordFile } from "../../client/record_files/read/read.ts";
+import type { ReadOptions } from "../../client/record_files/types.ts";
+import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
+import { type Command, ExitCode, InputError } from "../command.ts";
+import { CONNECT_OPTIONS } from "../connection/connect.ts";
+import {
+  encodingFrom,
+  printNotes,
+  printOutcome,
+  printProblem,
+  runPass,
+  withDestination,
+  WRITE_OPTIONS,
+} from "../records/import_run.ts";
+import { InputFile } from "../format/input_file.ts";
+import { complain, counted, printLine } from "../format/output.ts";
+import { choice } from "../records/read_options.ts";
+
+const OPTION_NAMES = {
+  encoding: "--encoding",
+  format: "--format",
+  separator: "--separator",
+  columns: "--columns",
+  table: "--table",
+  keyColumn: "--key-column",
+  types: "--type",
+  dialect: "--dialect",
+  discardTimestamps: "--discard-timestamps",
+} as const;
+
+function readOptionsFrom(args: Arguments): ReadOptions {
+  const separator = args.text("separator")?.replace(/^(?:\\t|tab)$/, "\t");
+  if (separator !== undefined && separator.length !== 1) {
+    throw new ArgumentError(`--separator: expected one character, got "${separator}"`);
+  }
+  const format = choice(args, "format", ["csv", "json", "jsonl"]);
+  const table = {
+    table: args.has("table"),
+    keyColumn: args.text("key-column"),
+    types: args.texts("type"),
+  };
+  try {
+    return {
+      encoding: encodingFrom(args),
+      format: format === "jsonl" ? "json" : format,
+      separator,
+      columns: args.text("columns")?.split(","),
+      table: tableOptions(table, OPTION_NAMES),
+      dialect: choice(args, "dialect", ["export", "compact"]),
+      discardTimestamps: args.has("discard-timestamps"),
+      discardPartitions: !args.has("keep-partitions"),
+      optionNames: OPTION_NAMES,
+    };
+  } catch (error) {
+    if (!(error instanceof InvalidOptionError)) throw error;
+    throw new ArgumentError(`${OPTION_NAMES[error.option]}: ${error.message}`);
+  }
+}
+
+function shown(content: PreviewContent | null): string {
+  if (content === null) return "null";
+  const { encoding, data, truncated, schemaId } = content;
+  const text = encoding === "text"
+    ? JSON.stringify(data)
+    : `[${encoding === "hex" ? "hex" : `schema ${schemaId}`}] ${data}`;
+  return truncated ? `${text}...` : text;
+}
+
+function printPlan({ detected, preview, records, tombstones, rejected }: ImportReport): void {
+  if (detected !== null) {
+    const { format, encoding, separator, columns } = detected;
+    printLine(`Format: ${format}, encoding: ${encoding}`);
+    if (columns !== undefined) {
+      printLine(`Separator: ${JSON.stringify(separator)}, columns: ${columns.join(", ")}`);
+    }
+  }
+  for (const { line, partition, key, value, headers } of preview) {
+    const rest = headers.map(({ name, value }) => `, header ${name} ${shown(value)}`).join("");
+    printLine(
+      `Line ${line}: partition ${partition}, key ${shown(key)}, value ${shown(value)}${rest}`,
+    );
+  }
+  printLine(
+    `Dry run: ${counted(records, "record")} to write (${counted(tombstones, "tombstone")}), ` +
+      `${rejected} rejected.`,
+  );
+}
+
+function exitCodeOf({ records, hasRejections, skipped, alreadyWritten }: ImportReport): number {
+  if (hasRejections) return ExitCode.FAILED;
+  if (records + skipped + alreadyWritten > 0) return ExitCode.OK;
+  throw new InputError("the file contains no records");
+}
+
+export const importCommand: Command = {
+  name: "import",
+  summary: "Write the records of a CSV, JSON Lines or JSON file to a topic.",
+  usage: "import TOPIC FILE [OPTION]...",
+  options: {
+    ...CONNECT_OPTIONS,
+    "dry-run": { summary: "Check the file and show its first records, but write nothing." },
+    encoding: { value: "NAME", summary: "Text encoding (default: detect UTF-8, -16 and -32)." },
+    format: { value: "FORMAT", summary: "csv or json (default: detected)." },
+    separator: { value: "CHAR", summary: "CSV separator; \\t is a tab (default: detected)." },
+    columns: { value: "NAMES", summary: "Comma-separated columns of a headerless CSV file." },
+    table: { summary: "Write each row as one JSON object." },
+    "key-column": { value: "NAME", summary: "With --table: the column that has the key." },
+    type: {
+      value: "COLUMN:TYPE",
+      repeated: true,
+      summary: "With --table: number, boolean or json.",
+    },
+    dialect: { value: "NAME", summary: "How to read ambiguous JSON: export or compact." },
+    "keep-partitions": { summary: "Use the partitions in the file (default: by key)." },
+    "discard-timestamps": { summary: "Use the current time (default: the file's timestamps)." },
+    ...WRITE_OPTIONS,
+  },
+  notes: [
+    "FILE may be - for standard input. A regular file is checked first: if it cannot be read to its",
+    "end, nothing is written. Rejected records are listed, the others are written, and the exit code",
+    "is 1. After a failure or rejection, --resume writes exactly the missing records.",
+  ].join("\n"),
+  async run(args) {
+    if (args.positional.length !== 2) throw new ArgumentError("expected a topic and a file");
+    const [topic, path] = args.positional;
+    const readOptions = { ...readOptionsFrom(args), formatHint: formatHintOf(path) };
+    using input = await InputFile.open(path === "-" ? undefined : path);
+    return await withDestination(args, topic, true, async (destination) => {
+      const options = {
+        ...destination,
+        target: await findTarget(destination.cluster, topic),
+        read: (chunks: AsyncIterable<Uint8Array>) => readRecordFile(chunks, readOptions),
+        keepPartitions: args.has("keep-partitions"),
+        discardTimestampsName: OPTION_NAMES.discardTimestamps,
+      };
+      if (args.has("dry-run")) {
+        await requireWriteAccess(destination.cluster, topic);
+        const dryRun = { ...options, dryRun: true, onRejected: printProblem };
+        const { report, failure } = await runPass(dryRun, input.chunks());
+        printNotes(report);
+        printPlan(report);
+        if (failure !== null) throw failure;
+        return exitCodeOf(report);
+      }
+      if (input.isRegular) {
+        const check = { ...options, dryRun: true, predictsRejections: false };
+        const { failure } = await runPass(check, input.chunks());
+        if (failure !== null) {
+          complain(`0 records written to ${topic}.`);
+          throw failure;
+        }
+      }
+      const pass = await runPass({ ...options, onRejected: printProblem }, input.chunks());
+      printOutcome(pass, topic);
+      const { report, failure } = pass;
+      if (failure !== null) throw failure;
+      if (report.rejected > 0) {
+        complain(
+          `${counted(report.rejected, "record")} rejected. To write only those, fix them in ` +
+            `place and repeat this with --resume ${report.resumeToken}`,
+        );
+      }
+      return exitCodeOf(report);
+    });
+  },
+};

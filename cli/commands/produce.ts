@@ -1,0 +1,166 @@
+/** `produce`: writes the lines of standard input or a file as records. */
+import type { ClusterClient } from "../../client/cluster.ts";
+import { findTarget, type ImportTarget } from "../../client/record_files/import/target.ts";
+import { readRecordFile } from "../../client/record_files/read/read.ts";
+import type { FileRecord, ReadItem } from "../../client/record_files/types.ts";
+import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
+import { type Command, ExitCode, InputError, keyValue, onlyArgument } from "../command.ts";
+import { CONNECT_OPTIONS } from "../connection/connect.ts";
+import {
+  encodingFrom,
+  printOutcome,
+  printProblem,
+  runPass,
+  withDestination,
+  WRITE_OPTIONS,
+} from "../records/import_run.ts";
+import { InputFile } from "../format/input_file.ts";
+import { inputLines, LINE_BYTES_MAX } from "../format/input_lines.ts";
+import { separatorFrom } from "../format/record_text.ts";
+
+const encoder = new TextEncoder();
+
+/** After so many lines that are no records, the input is taken for something else. */
+const REFUSED_LINES_MAX = 100;
+
+type Read = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<ReadItem>;
+
+/** Returns the line's record, the reason why it has none, or null for a line to skip. */
+type LineParser = (line: Uint8Array) => FileRecord | string | null;
+
+function lineParser(args: Arguments): LineParser {
+  const headers = args.texts("header").map((text) => {
+    const [name, value] = keyValue(text, "header");
+    return [encoder.encode(name), encoder.encode(value)] as const;
+  });
+  const key = args.text("key");
+  const fixedKey = key === undefined ? null : encoder.encode(key);
+  const recordOf = (key: Uint8Array | null, value: Uint8Array) => (
+    { key, value, headers, timestamp: undefined, partition: undefined }
+  );
+  const separator = separatorFrom(args);
+  if (separator === undefined) return (value) => recordOf(fixedKey, value);
+  const separatorBytes = encoder.encode(separator);
+  return (line) => {
+    if (line.length === 0) return null;
+    const at = indexOf(line, separatorBytes);
+    if (at < 0) return `there is no ${JSON.stringify(separator)} in it`;
+    return recordOf(line.subarray(0, at), line.subarray(at + separatorBytes.length));
+  };
+}
+
+function indexOf(bytes: Uint8Array, wanted: Uint8Array): number {
+  for (let at = bytes.indexOf(wanted[0]); at >= 0; at = bytes.indexOf(wanted[0], at + 1)) {
+    if (wanted.every((byte, i) => bytes[at + i] === byte)) return at;
+  }
+  return -1;
+}
+
+function textReader(args: Arguments): Read {
+  if (args.text("encoding") !== undefined) throw new ArgumentError("--encoding requires --json");
+  const parse = lineParser(args);
+  return async function* (chunks) {
+    let ordinal = 0;
+    for await (const { number: line, bytes } of inputLines(chunks)) {
+      const parsed = bytes === null ? `it has more than ${LINE_BYTES_MAX} bytes` : parse(bytes);
+      if (parsed === null) continue;
+      ordinal++;
+      yield typeof parsed === "string"
+        ? { type: "rejected", line, ordinal, message: parsed, options: [] }
+        : { type: "record", line, ordinal, record: parsed };
+    }
+  };
+}
+
+function jsonReader(args: Arguments): Read {
+  const encoding = encodingFrom(args);
+  return (chunks) =>
+    readRecordFile(chunks, {
+      encoding,
+      format: "json",
+      defaultDialect: "compact",
+      optionNames: {
+        encoding: "--encoding",
+        format: "takhin import --format",
+        table: "takhin import --table",
+        dialect: "takhin import --dialect",
+        discardTimestamps: "takhin import --discard-timestamps",
+      },
+    });
+}
+
+/** Creates the topic if the cluster creates topics automatically. */
+function findOrCreate(cluster: ClusterClient, topic: string): Promise<ImportTarget> {
+  return cluster.retrying(async () => {
+    await cluster.metadata([topic], true);
+    return await findTarget(cluster, topic);
+  });
+}
+
+export const produce: Command = {
+  name: "produce",
+  summary: "Writes each line of standard input (or a file) to a topic, with acks=all.",
+  usage: "produce TOPIC [OPTION]...",
+  options: {
+    ...CONNECT_OPTIONS,
+    file: { value: "FILE", letter: "f", summary: "Reads from a file instead." },
+    partition: { value: "N", letter: "p", summary: "Writes to this partition only." },
+    key: { value: "TEXT", letter: "k", summary: "The key of all records." },
+    "key-separator": {
+      value: "TEXT",
+      letter: "K",
+      summary: "What stands between key and value of a line; \\t is a tab.",
+    },
+    header: {
+      value: "NAME=VALUE",
+      letter: "H",
+      repeated: true,
+      summary: "A header of all records.",
+    },
+    json: { summary: "Lines are objects of key, value, headers, timestamp, partition." },
+    encoding: { value: "NAME", summary: "With --json: the text encoding (default: Unicode)." },
+    ...WRITE_OPTIONS,
+  },
+  notes: [
+    "A line that cannot be written is named, and the others are written; the exit code is 1 then.",
+    "In JSON, key and value are text, or any other JSON, which is written as it stands; bytes go into",
+    "keyBase64 and valueBase64. `consume --json` writes the same form. A tombstone needs",
+    '"value": null. Exports and the JSON of kcat and rpk are accepted too.',
+  ].join("\n"),
+  async run(args) {
+    const topic = onlyArgument(args, "the topic's name");
+    const partition = args.integer("partition", 0);
+    const parse = args.has("json") ? jsonReader(args) : textReader(args);
+    let rejected = 0;
+    const read: Read = async function* (chunks) {
+      for await (const item of parse(chunks)) {
+        if (rejected >= REFUSED_LINES_MAX) {
+          throw new InputError(`stopped after ${rejected} lines that cannot be written`);
+        }
+        yield item;
+      }
+    };
+    using input = await InputFile.open(args.text("file"));
+    return await withDestination(args, topic, args.has("json"), async (destination) => {
+      const target = await findOrCreate(destination.cluster, topic);
+      if (partition !== undefined && partition >= target.partitionCount) {
+        const last = target.partitionCount - 1;
+        throw new ArgumentError(`${topic} has partitions 0 to ${last}, not ${partition}`);
+      }
+      const pass = await runPass({
+        ...destination,
+        target,
+        read,
+        partition,
+        keepPartitions: true,
+        onRejected(problem) {
+          rejected++;
+          printProblem(problem);
+        },
+      }, input.chunks());
+      printOutcome(pass, topic);
+      if (pass.failure !== null) throw pass.failure;
+      return pass.report.hasRejections ? ExitCode.FAILED : ExitCode.OK;
+    });
+  },
+};

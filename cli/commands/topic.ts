@@ -1,0 +1,257 @@
+/** `topic create|list|describe|delete|alter`. */
+import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
+import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
+import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
+import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
+import { CreatePartitions } from "../../protocol/messages/37_create_partitions.ts";
+import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
+import {
+  type Command,
+  ExitCode,
+  JSON_OPTION,
+  keyValue,
+  noArguments,
+  onlyArgument,
+  PROGRAM,
+} from "../command.ts";
+import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
+import { complain, counted, printLine } from "../format/output.ts";
+
+/** How long the controller may take, in milliseconds. */
+const TIMEOUT_MS = 30_000;
+
+export const TOPIC_RESOURCE = 2;
+const TOPIC_CONFIG_SOURCE = 1;
+const SET = 0;
+const DELETE = 1;
+
+/** Leaves the number of partitions or replicas to the broker. */
+const BROKER_DEFAULT = -1;
+
+const CONFIG_OPTION = {
+  value: "KEY=VALUE",
+  letter: "c",
+  repeated: true,
+  summary: "Sets a config of the topic.",
+} as const;
+
+function configsFrom(args: Arguments): [key: string, value: string][] {
+  return args.texts("config").map((text) => keyValue(text, "config"));
+}
+
+export const topicCreate: Command = {
+  name: "topic create",
+  summary: "Creates a topic.",
+  usage: "topic create NAME [OPTION]...",
+  options: {
+    ...CONNECT_OPTIONS,
+    partitions: {
+      value: "N",
+      letter: "p",
+      summary: "Number of partitions (the broker's num.partitions).",
+    },
+    "replication-factor": {
+      value: "N",
+      letter: "r",
+      summary: "Replicas per partition (the broker's default).",
+    },
+    config: CONFIG_OPTION,
+    "if-not-exists": { summary: "Does nothing if the topic exists." },
+  },
+  run: (args) =>
+    withCluster(args, async (cluster) => {
+      const name = onlyArgument(args, "the topic's name");
+      const answer = await cluster.ask(CreateTopics, {
+        topics: [{
+          name,
+          numPartitions: args.integer("partitions", 1) ?? BROKER_DEFAULT,
+          replicationFactor: args.integer("replication-factor", 1) ?? BROKER_DEFAULT,
+          configs: configsFrom(args).map(([name, value]) => ({ name, value })),
+        }],
+        timeoutMs: TIMEOUT_MS,
+      });
+      const [{ errorCode, errorMessage, numPartitions }] = answer.topics;
+      if (errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && args.has("if-not-exists")) {
+        printLine(`Topic ${name} exists already.`);
+        return ExitCode.OK;
+      }
+      requireNoError(errorCode, errorMessage);
+      printLine(`Topic ${name} is created, with ${counted(numPartitions, "partition")}.`);
+      return ExitCode.OK;
+    }),
+};
+
+export const topicList: Command = {
+  name: "topic list",
+  summary: "Lists the topics.",
+  usage: "topic list [OPTION]...",
+  options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
+  run(args) {
+    noArguments(args);
+    return withCluster(args, async (cluster) => {
+      const { topics } = await cluster.metadata(null);
+      for (const topic of topics.sort((a, b) => a.name! < b.name! ? -1 : 1)) {
+        printLine(
+          args.has("json")
+            ? JSON.stringify({
+              name: topic.name,
+              id: topic.topicId,
+              partitions: topic.partitions.length,
+            })
+            : topic.name!,
+        );
+      }
+      return ExitCode.OK;
+    });
+  },
+};
+
+/** Of the configs that DescribeConfigs returns, those that were set for the topic itself. */
+export function ownConfigsOf(
+  configs: readonly { name: string; value: string | null; configSource: number }[],
+): Record<string, string> {
+  return Object.fromEntries(
+    configs.filter(({ configSource }) => configSource === TOPIC_CONFIG_SOURCE)
+      .map(({ name, value }) => [name, value ?? ""]),
+  );
+}
+
+async function ownConfigs(cluster: ClusterClient, name: string): Promise<Record<string, string>> {
+  const answer = await cluster.ask(DescribeConfigs, {
+    resources: [{ resourceType: TOPIC_RESOURCE, resourceName: name, configurationKeys: null }],
+  });
+  const [{ errorCode, errorMessage, configs }] = answer.results;
+  requireNoError(errorCode, errorMessage);
+  return ownConfigsOf(configs);
+}
+
+function printTopic(topic: TopicMetadata, configs: Record<string, string>, asJson: boolean): void {
+  const partitions = topic.partitions.map((p) => ({
+    partition: p.partitionIndex,
+    leader: p.leaderId,
+    leaderEpoch: p.leaderEpoch,
+    replicas: p.replicaNodes,
+    inSync: p.isrNodes,
+  })).sort((a, b) => a.partition - b.partition);
+  const { name, topicId: id } = topic;
+  if (asJson) return printLine(JSON.stringify({ name, id, configs, partitions }));
+  printLine(`${name}  id ${id}  partitions ${partitions.length}`);
+  for (const [key, value] of Object.entries(configs)) printLine(`  ${key}=${value}`);
+  for (const { partition, leader, leaderEpoch, replicas, inSync } of partitions) {
+    printLine(
+      `  partition ${partition}  leader ${leader} (epoch ${leaderEpoch})  ` +
+        `replicas ${replicas.join(",")}  in sync ${inSync.join(",")}`,
+    );
+  }
+}
+
+/** Does something with each topic. If one fails, says so and goes on with the others. */
+async function forEach<T extends { readonly name: string | null }>(
+  topics: readonly T[],
+  run: (topic: T) => void | Promise<void>,
+): Promise<number> {
+  let exitCode: number = ExitCode.OK;
+  for (const topic of topics) {
+    try {
+      await run(topic);
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+      complain(`${PROGRAM}: ${error.errorName}: topic ${topic.name}: ${error.message}`);
+      exitCode = ExitCode.FAILED;
+    }
+  }
+  return exitCode;
+}
+
+export const topicDescribe: Command = {
+  name: "topic describe",
+  summary: "Shows partitions, leaders and configs of topics.",
+  usage: "topic describe NAME... [OPTION]...",
+  options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
+  run: (args) =>
+    withCluster(args, async (cluster) => {
+      if (args.positional.length === 0) throw new ArgumentError("the topic's name is missing");
+      const { topics } = await cluster.metadata(args.positional);
+      return await forEach(topics, async (topic) => {
+        requireNoError(topic.errorCode);
+        printTopic(topic, await ownConfigs(cluster, topic.name!), args.has("json"));
+      });
+    }),
+};
+
+export const topicDelete: Command = {
+  name: "topic delete",
+  summary: "Deletes topics and their records.",
+  usage: "topic delete NAME... [OPTION]...",
+  options: {
+    ...CONNECT_OPTIONS,
+    "if-exists": { summary: "Does nothing if the topic does not exist." },
+  },
+  run: (args) =>
+    withCluster(args, async (cluster) => {
+      if (args.positional.length === 0) throw new ArgumentError("the topic's name is missing");
+      const answer = await cluster.ask(DeleteTopics, {
+        topics: args.positional.map((name) => ({ name })),
+        topicNames: [],
+        timeoutMs: TIMEOUT_MS,
+      });
+      return await forEach(answer.responses, ({ name, errorCode, errorMessage }) => {
+        const missing = errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+        if (missing && args.has("if-exists")) return;
+        requireNoError(errorCode, errorMessage);
+        printLine(`Topic ${name} is deleted.`);
+      });
+    }),
+};
+
+async function alterConfigs(cluster: ClusterClient, name: string, args: Arguments) {
+  const set = configsFrom(args).map(([name, value]) => ({ name, value, configOperation: SET }));
+  const deleted = args.texts("delete-config")
+    .map((name) => ({ name, value: null, configOperation: DELETE }));
+  const configs = [...set, ...deleted];
+  if (configs.length === 0) return;
+  const answer = await cluster.ask(IncrementalAlterConfigs, {
+    resources: [{ resourceType: TOPIC_RESOURCE, resourceName: name, configs }],
+  });
+  requireNoError(answer.responses[0].errorCode, answer.responses[0].errorMessage);
+}
+
+export const topicAlter: Command = {
+  name: "topic alter",
+  summary: "Adds partitions to a topic, sets or removes its configs.",
+  usage: "topic alter NAME [OPTION]...",
+  options: {
+    ...CONNECT_OPTIONS,
+    partitions: { value: "N", letter: "p", summary: "The new number of partitions." },
+    config: CONFIG_OPTION,
+    "delete-config": {
+      value: "KEY",
+      repeated: true,
+      summary: "Sets a config back to its default.",
+    },
+  },
+  run: (args) =>
+    withCluster(args, async (cluster) => {
+      const name = onlyArgument(args, "the topic's name");
+      const count = args.integer("partitions", 1);
+      const nothing = count === undefined && args.texts("config").length === 0 &&
+        args.texts("delete-config").length === 0;
+      if (nothing) {
+        throw new ArgumentError(
+          "there is nothing to alter; give --partitions, --config or --delete-config",
+        );
+      }
+      await alterConfigs(cluster, name, args);
+      if (count !== undefined) {
+        const answer = await cluster.ask(CreatePartitions, {
+          topics: [{ name, count, assignments: null }],
+          timeoutMs: TIMEOUT_MS,
+        });
+        requireNoError(answer.results[0].errorCode, answer.results[0].errorMessage);
+      }
+      printLine(`Topic ${name} is altered.`);
+      return ExitCode.OK;
+    }),
+};

@@ -1,0 +1,138 @@
+/**
+ * Checks the variables of the Apache, Confluent and Bitnami Kafka images. Takhin does not read them
+ * (ADR 16), so a node must not start if they would have secured it.
+ */
+import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
+import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
+import { ConfigError } from "../../config/parse.ts";
+import { isSecuritySetting, mentionsSecureProtocol } from "../../config/security_keys.ts";
+import { decodeVariable, keyOfVariable, LISTENER_KEYS } from "./environment.ts";
+import { ENVIRONMENT_PREFIX, environmentName } from "./keys.ts";
+
+const KAFKA_PREFIX = /^KAFKA_(?:CFG_)?/;
+const JAAS_FILE = "java.security.auth.login.config";
+const PROTOCOL_MAP = "listener.security.protocol.map";
+
+/** Security keys that only brokers have. Applications use names like the others for their clients. */
+const BROKER_ONLY = new RegExp(
+  "^(?:" + [
+    "listener\\.name\\.|authorizer\\.|super\\.users$|allow\\.everyone\\.|principal\\.builder\\.",
+    "ssl\\.(?:client\\.auth|principal\\.mapping\\.rules)$",
+    "sasl\\.(?:enabled\\.mechanisms|mechanism\\.(?:inter\\.broker|controller)\\.protocol)$",
+    "sasl\\.(?:server\\.callback|kerberos\\.principal\\.to|oauthbearer\\.(?:jwks|expected))\\.",
+    "connections\\.max\\.reauth\\.ms$|(?:create\\.topic|alter\\.config)\\.policy\\.",
+    "(?:confluent|strimzi|opa)\\.(?:authoriz|security|metadata\\.server)",
+  ].join("|") + ")",
+);
+
+/** Bitnami's own variables, each with the key that replaces it. */
+const BITNAMI_VARIABLES: readonly (readonly [pattern: RegExp, key: string])[] = [
+  [/^KAFKA_CLIENT_(?:USERS|PASSWORDS)(?:_FILE)?$/, "initial.users"],
+  [
+    /^KAFKA_(?:INTER_BROKER|CONTROLLER)_(?:USER|PASSWORD)(?:_FILE)?$/,
+    "listener.name.LISTENER.MECHANISM.sasl.jaas.config",
+  ],
+  [/^KAFKA_TLS_(?:\w+_)?CLIENT_AUTH(?:_FILE)?$/, "ssl.client.auth"],
+];
+
+/** A JAAS file larger than this is not read. */
+const JAAS_BYTES_MAX = 1024 * 1024;
+
+type Environment = Readonly<Record<string, string>>;
+
+/** Whether `checkKafkaVariables` inspects a variable. */
+export function isKafkaVariable(name: string): boolean {
+  return KAFKA_PREFIX.test(name);
+}
+
+/**
+ * Throws `ConfigError` for a broker's security setting that `config` does not have too, and warns about
+ * other broker settings. Variables of clients and of Kubernetes are skipped.
+ */
+export function checkKafkaVariables(
+  environment: Environment,
+  config: BrokerConfig,
+  warn: (message: string) => void,
+): void {
+  const variables = Object.entries(environment)
+    .filter(([name, value]) => isKafkaVariable(name) && value.trim() !== "");
+  const asOwn = (name: string): string => name.replace(KAFKA_PREFIX, ENVIRONMENT_PREFIX);
+  const listenerValues = [
+    ...LISTENER_KEYS.map((key) => config.given.get(key) ?? ""),
+    ...variables.filter(([name]) => LISTENER_KEYS.map(environmentName).includes(asOwn(name)))
+      .map(([, value]) => value),
+  ];
+  const unsafe: string[] = [];
+  const ignored: string[] = [];
+  for (const [name, text] of variables) {
+    const value = text.trim();
+    if (name === "KAFKA_OPTS") {
+      const file = ignoredJaasFile(value, config);
+      if (file === "server") unsafe.push(`${name} (set ${JAAS_FILE})`);
+      else if (file === "unreadable") ignored.push(name);
+      continue;
+    }
+    const replacement = BITNAMI_VARIABLES.find(([pattern]) => pattern.test(name))?.[1];
+    if (replacement !== undefined) {
+      if (replacement === "ssl.client.auth" && value === "none") continue;
+      unsafe.push(`${name} (set ${replacement})`);
+      continue;
+    }
+    const key = isKafkaKey(name) ? keyOfVariable(asOwn(name), listenerValues) : null;
+    if (key === null || [config.given.get(key)?.trim(), config.value(key)].includes(value)) {
+      continue;
+    }
+    const isKnown = brokerConfigKey(key) !== undefined;
+    if (securesBroker(name, key, value)) {
+      unsafe.push(`${name} (${isKnown ? `rename it to ${asOwn(name)}` : "not supported"})`);
+    } else if (isKnown) ignored.push(name);
+  }
+  if (unsafe.length > 0) {
+    throw new ConfigError(
+      "environment",
+      "Takhin does not read KAFKA_ variables, and would start without the security settings in " +
+        `${unsafe.sort().join(", ")}; unset each variable after you have replaced it`,
+    );
+  }
+  if (ignored.length === 0) return;
+  warn(`${ignored.sort().join(", ")}: ignored; Takhin reads only ${ENVIRONMENT_PREFIX} variables`);
+}
+
+/** `KAFKA_LOG_LEVEL` does not stand for `takhin.log.level`, although `TAKHIN_LOG_LEVEL` does. */
+function isKafkaKey(name: string): boolean {
+  return !Object.hasOwn(BROKER_CONFIGS, `takhin.${decodeVariable(name.replace(KAFKA_PREFIX, ""))}`);
+}
+
+function securesBroker(name: string, key: string, value: string): boolean {
+  if (key === PROTOCOL_MAP) {
+    // Many maps list SSL:SSL without using it; `listeners` shows whether they do.
+    return value.split(",").some((entry) => {
+      const [listener, protocol = ""] = entry.split(":").map((part) => part.trim().toUpperCase());
+      return listener !== protocol && mentionsSecureProtocol(protocol);
+    });
+  }
+  if (/^(?:(?:advertised\.)?listeners|security\.inter\.broker\.protocol)$/.test(key)) {
+    return mentionsSecureProtocol(value);
+  }
+  if (/^(?:inter\.broker|controller)\.listener\./.test(key)) return mentionsSecureProtocol(value);
+  if (key === "allow.everyone.if.no.acl.found" && value.toLowerCase() === "true") return false;
+  if (brokerConfigKey(key)?.ifIgnored === "harmless" || !isSecuritySetting(key)) return false;
+  return name.startsWith("KAFKA_CFG_") || BROKER_ONLY.test(key);
+}
+
+/**
+ * Classifies the JAAS file that JVM options name. Returns null if there is none, if Takhin reads it too, or
+ * if it has no server section, as in shells that are set up for Kafka's command-line tools.
+ */
+function ignoredJaasFile(options: string, config: BrokerConfig): "server" | "unreadable" | null {
+  const path = /-Djava\.security\.auth\.login\.config==?["']?([^\s"']+)/.exec(options)?.[1];
+  if (path === undefined || path === config.text(JAAS_FILE)) return null;
+  try {
+    const { isFile, size } = Deno.statSync(path);
+    if (!isFile || size > JAAS_BYTES_MAX) return "unreadable";
+    return Deno.readTextFileSync(path).includes("KafkaServer") ? "server" : null;
+  } catch {
+    // Kafka could not secure a listener with this file either, so the caller only warns.
+    return "unreadable";
+  }
+}

@@ -1,0 +1,22 @@
+/** Names of broker keys as people write them: in the environment, and misspelt. */
+import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
+import { nearest } from "../../lib/text/spelling.ts";
+import { TOPIC_SYNONYMS, type TopicConfigName } from "../../config/topic/topic_configs.ts";
+
+export const ENVIRONMENT_PREFIX = "TAKHIN_";
+
+/** The environment variable for a key, with the escapes of Apache Kafka's Docker image. */
+export function environmentName(key: string): string {
+  const name = key.startsWith("takhin.") ? key.slice("takhin.".length) : key;
+  return ENVIRONMENT_PREFIX +
+    name.toUpperCase().replaceAll("_", "__").replaceAll("-", "___").replaceAll(".", "_");
+}
+
+/** `; did you mean num.partitions?`, or nothing where no broker key is near. */
+export function suggestion(key: string): string {
+  const [, prefix = "", name] = /^(listener\.name\.[^.]+\.)?(.*)$/s.exec(key)!;
+  const near = Object.hasOwn(TOPIC_SYNONYMS, key) && !Object.hasOwn(BROKER_CONFIGS, key)
+    ? TOPIC_SYNONYMS[key as TopicConfigName]![0].name
+    : nearest(name, Object.keys(BROKER_CONFIGS));
+  return near === null ? "" : `; did you mean ${prefix}${near}?`;
+}

@@ -1,0 +1,85 @@
+/** The options by which a command is given a node's configuration. */
+import { checkNodeConfig, type IgnoredKey } from "../../broker/configs/node_config.ts";
+import { checkStart } from "../../server/start_broker.ts";
+import { BrokerConfig } from "../../config/broker_config.ts";
+import { ConfigError } from "../../config/parse.ts";
+import type { Arguments, Options } from "../../lib/text/args.ts";
+import { type RootLog, silentLog } from "../../lib/logging/log_output.ts";
+import { keyValue, noArguments } from "../command.ts";
+import { gatherConfig, type GivenConfig, placed, valuesOf } from "./sources.ts";
+import { checkKafkaVariables } from "./kafka_variables.ts";
+import { complain } from "../format/output.ts";
+
+export const CONFIG_OPTIONS = {
+  config: {
+    value: "FILE",
+    letter: "c",
+    summary: "Reads the configuration from a YAML or Kafka .properties file.",
+  },
+  set: {
+    value: "KEY=VALUE",
+    letter: "s",
+    repeated: true,
+    summary: "Sets one key; wins over file and environment.",
+  },
+} as const satisfies Options;
+
+/**
+ * The values that arguments, environment and file give; warnings go to standard error.
+ * Throws `ConfigError` and `ArgumentError`.
+ */
+export function givenConfig(args: Arguments): GivenConfig {
+  noArguments(args, "; a configuration file is named with --config");
+  return gatherConfig({
+    file: args.text("config"),
+    settings: args.texts("set").map((text) => keyValue(text, "set")),
+    environment: Deno.env.toObject(),
+    warn: complain,
+  });
+}
+
+/** The same, as keys with their values. */
+export function configFrom(args: Arguments): Record<string, string> {
+  return valuesOf(givenConfig(args));
+}
+
+/**
+ * The configuration as a whole, if a node can start with it. Throws `ConfigError`, which names the
+ * place of the value that stands in the way.
+ */
+export function usableConfig(
+  given: GivenConfig,
+  addedListeners: readonly string[] = [],
+): BrokerConfig {
+  try {
+    checkKafkaVariables(
+      Deno.env.toObject(),
+      new BrokerConfig(new Map(Object.entries(valuesOf(given)))),
+      complain,
+    );
+    return checkNodeConfig(valuesOf(given), addedListeners).config;
+  } catch (error) {
+    throw withPlace(error, given);
+  }
+}
+
+function withPlace(error: unknown, given: GivenConfig): unknown {
+  const origin = error instanceof ConfigError ? given.get(error.key)?.origin : undefined;
+  return origin === undefined ? error : placed(origin, error as ConfigError);
+}
+
+/**
+ * Runs the checks of a start, which also read keys, certificates and JAAS files, and prints their
+ * warnings. Returns the settings that have no effect. Throws as `usableConfig` does.
+ */
+export async function requireUsable(given: GivenConfig): Promise<readonly IgnoredKey[]> {
+  usableConfig(given);
+  const warn: RootLog["warn"] = (message, fields) =>
+    complain(fields === undefined ? message : `${message} ${JSON.stringify(fields)}`);
+  const logger: RootLog = { ...silentLog, level: "warn", warn };
+  try {
+    return await checkStart({ config: valuesOf(given), logger });
+  } catch (error) {
+    throw withPlace(error, given);
+  }
+}

@@ -1,0 +1,184 @@
+/**
+ * Where a node's configuration comes from: a file, `TAKHIN_` environment variables, `--set`; later
+ * ones win. Every value remembers its place, so that a message about it can name it.
+ */
+import { brokerConfigKey } from "../../config/broker_config.ts";
+import { canonicalValue, ConfigError } from "../../config/parse.ts";
+import { isUnknownSecurityKey } from "../../config/security_keys.ts";
+import { expandHome, NoHomeFolderError } from "../../lib/fs/home_directory.ts";
+import { checkDuplicates } from "./duplicates.ts";
+import { isListenerVariable, keyOfVariable, LISTENER_KEYS } from "./environment.ts";
+import { readConfigFile } from "./file.ts";
+import { isProviderKey, referenceResolver } from "./providers.ts";
+import { ENVIRONMENT_PREFIX, suggestion } from "./keys.ts";
+
+export interface ConfigSources {
+  readonly file: string | undefined;
+  /** `key=value` pairs of `--set`. */
+  readonly settings: readonly (readonly [key: string, value: string])[];
+  readonly environment: Readonly<Record<string, string>>;
+  /** Receives warnings, such as keys of a `.properties` file that are ignored. */
+  readonly warn: (message: string) => void;
+}
+
+/** The place of a value: a file and its line, a variable, or `--set`. */
+export interface Origin {
+  readonly source: "file" | "environment" | "flag";
+  readonly name: string;
+  readonly line?: number;
+}
+
+export interface GivenValue {
+  readonly value: string;
+  readonly origin: Origin;
+}
+
+/** The values that were given, by key. */
+export type GivenConfig = ReadonlyMap<string, GivenValue>;
+
+interface GivenEntry extends GivenValue {
+  readonly key: string;
+}
+
+/** `server.properties:3`, `TAKHIN_LOG_DIRS` or `--set`. */
+export function originText({ name, line }: Origin): string {
+  return line === undefined ? name : `${name}:${line}`;
+}
+
+/** Collects all values. Throws `ConfigError`, which names the place and what to do. */
+export function gatherConfig(sources: ConfigSources): GivenConfig {
+  const given = new Map<string, GivenEntry>();
+  const { environment, warn } = sources;
+  const file = fromFile(sources);
+  const flags = sources.settings.map(([key, value]): GivenEntry => {
+    return { key, value, origin: { source: "flag", name: "--set" } };
+  });
+  // The variables of listeners can only be resolved once all sources have named the listeners.
+  const variables = Object.entries(environment)
+    .filter(([name]) => name.startsWith(ENVIRONMENT_PREFIX));
+  const general = fromEnvironment(variables.filter(([name]) => !isListenerVariable(name)), []);
+  const listeners = listenerValues([...file, ...general, ...flags], environment);
+  const entries = [...file, ...fromEnvironment(variables, listeners), ...flags];
+  for (const entry of entries) {
+    if (brokerConfigKey(entry.key) === undefined && !isProviderKey(entry.key)) {
+      const hint = `${suggestion(entry.key)} (\`config list\` shows all keys)`;
+      throw placed(entry.origin, new ConfigError(entry.key, `unknown key ${entry.key}${hint}`));
+    }
+    given.set(entry.key, entry);
+  }
+  const resolve = referenceResolver((key) => given.get(key)?.value, environment);
+  return new Map(
+    [...given].filter(([key]) => !isProviderKey(key)).map(([key, entry]) => {
+      const value = resolvedValue(entry, resolve);
+      return [key, acceptedValue({ ...entry, value }, environment.HOME, warn)];
+    }),
+  );
+}
+
+export function valuesOf(given: GivenConfig): Record<string, string> {
+  return Object.fromEntries([...given].map(([key, { value }]) => [key, value]));
+}
+
+/** The same error, its message beginning with the place of the value. */
+export function placed(origin: Origin, error: ConfigError): ConfigError {
+  return new ConfigError(error.key, `${originText(origin)}: ${error.message}`);
+}
+
+function fromFile({ file, warn }: ConfigSources): GivenEntry[] {
+  if (file === undefined) return [];
+  const read = readConfigFile(file, "--config");
+  checkDuplicates(read, warn);
+  const { path, format, entries } = read;
+  return entries.flatMap(({ key, value, line }) => {
+    const origin: Origin = { source: "file", name: path, line };
+    const isKnown = brokerConfigKey(key) !== undefined || isProviderKey(key);
+    if (format === "yaml" || isKnown) return [{ key, value, origin }];
+    if (isUnknownSecurityKey(key, value)) {
+      const problem = `unknown key ${key} looks like a security setting, which Takhin does not ` +
+        `ignore${suggestion(key) || "; correct or remove it"}`;
+      throw placed(origin, new ConfigError(key, problem));
+    }
+    // Kafka ignores them too: the file may be one that other programs read.
+    warn(`${originText(origin)}: unknown key ${key} is ignored${suggestion(key)}`);
+    return [];
+  });
+}
+
+function resolvedValue(
+  { key, value, origin }: GivenEntry,
+  resolve: (key: string, value: string) => string,
+): string {
+  try {
+    return resolve(key, value);
+  } catch (error) {
+    throw error instanceof ConfigError ? placed(origin, error) : error;
+  }
+}
+
+/** The values that name listeners, with references to config providers resolved. */
+function listenerValues(
+  entries: readonly GivenEntry[],
+  environment: ConfigSources["environment"],
+): string[] {
+  const given = new Map(entries.map((entry) => [entry.key, entry]));
+  const resolve = referenceResolver((key) => given.get(key)?.value, environment);
+  return LISTENER_KEYS.flatMap((key) => given.get(key) ?? [])
+    .map((entry) => resolvedValue(entry, resolve));
+}
+
+/** Variables have no order, so two that set one key must agree. */
+function fromEnvironment(
+  variables: readonly (readonly [name: string, value: string])[],
+  listeners: readonly string[],
+): GivenEntry[] {
+  const entries = new Map<string, GivenEntry>();
+  for (const [name, value] of variables) {
+    const key = keyOfVariable(name, listeners);
+    const other = entries.get(key);
+    if (other !== undefined && other.value !== value) {
+      const both = `${other.origin.name} and ${name}`;
+      throw new ConfigError(key, `${both} set ${key} to different values; unset one of them`);
+    }
+    entries.set(key, { key, value, origin: { source: "environment", name } });
+  }
+  return [...entries.values()];
+}
+
+const QUOTED = /^\s*["'“”‘’].*["'“”‘’]\s*$/s;
+
+/** What people take for syntax, but is part of the value. */
+function misunderstanding(value: string): string | null {
+  if (QUOTED.test(value)) return "the quotes are part of the value; leave them out";
+  if (/\s#/.test(value)) {
+    return "what follows # is part of the value; put the comment on a line of its own";
+  }
+  return null;
+}
+
+/** Checks a value and writes out the home folder in it. */
+function acceptedValue(
+  { key: name, value: given, origin }: GivenEntry,
+  home: string | undefined,
+  warn: ConfigSources["warn"],
+): GivenValue {
+  const key = brokerConfigKey(name)!;
+  const fail = (problem: string): never => {
+    throw placed(origin, new ConfigError(name, `${name}: ${problem}`));
+  };
+  const cause = misunderstanding(given);
+  let value = given;
+  try {
+    if (key.isPath) value = expandHome(given, home);
+    canonicalValue(name, key, value);
+  } catch (error) {
+    if (error instanceof NoHomeFolderError) fail(error.message);
+    if (!(error instanceof ConfigError)) throw error;
+    const hint = cause === null ? "" : ` (${cause})`;
+    throw placed(origin, new ConfigError(name, `${error.message}${hint}`));
+  }
+  if (cause !== null) {
+    if (key.isPath && QUOTED.test(given)) fail(cause);
+    warn(`${originText(origin)}: ${name}: ${cause}`);
+  }
+  return { value, origin };
+}

@@ -1,0 +1,40 @@
+/** Connections as a client's properties ask for them: with TLS, and as somebody. */
+import { BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
+import { ListenerConfig } from "../../config/listener_config.ts";
+import { ConfigError } from "../../config/parse.ts";
+import { requireHonored } from "../../config/security_rules.ts";
+import { systemClock } from "../../lib/async/clock.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
+import { systemRandom } from "../../lib/random.ts";
+import type { Connect } from "../../lib/net/sockets.ts";
+import { readClientSecurity } from "../../security/client_security.ts";
+import { secureConnect } from "../../security/secure_connect.ts";
+import type { SecurityEntries } from "./client_config.ts";
+
+const PROTOCOLS = ["SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+
+/** Throws `ConfigError`, which names file, line and key. */
+export async function securedConnect({ path, entries }: SecurityEntries): Promise<Connect> {
+  const valueOf = (key: string) => entries.get(key)?.value.trim();
+  const protocol = valueOf("security.protocol")!.toUpperCase();
+  try {
+    if (!PROTOCOLS.includes(protocol)) {
+      const key = "security.protocol";
+      throw new ConfigError(key, `${key}: it is none of PLAINTEXT, ${PROTOCOLS.join(", ")}`);
+    }
+    const mechanism = protocol.startsWith("SASL_") ? valueOf("sasl.mechanism") ?? "GSSAPI" : null;
+    // These keys of clients are those of listeners, with the same meaning.
+    const given = [...entries].filter(([key]) => brokerConfigKey(key) !== undefined)
+      .map(([key, { value }]): [string, string] => [key, value]);
+    const config = ListenerConfig.ofClient(new BrokerConfig(new Map(given)));
+    requireHonored(config, { isClient: true, usesTls: protocol.endsWith("SSL"), mechanism });
+    const source = { config, files: systemFiles, clock: systemClock };
+    const security = await readClientSecurity(source, protocol.endsWith("SSL"), mechanism);
+    return secureConnect(Deno.connect, security, systemRandom);
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    const line = entries.get(error.key)?.line;
+    const place = line === undefined ? path : `${path}:${line}`;
+    throw new ConfigError(error.key, `${place}: ${error.message}`);
+  }
+}

@@ -1,0 +1,72 @@
+/** The options by which every client command finds its cluster. */
+import type { MonitoredCluster } from "../../client/availability.ts";
+import { BrokerMonitor } from "../../client/broker_monitor.ts";
+import { ClusterClient } from "../../client/cluster.ts";
+import type { Arguments, Options } from "../../lib/text/args.ts";
+import { type ClientConfig, readClientConfig } from "./client_config.ts";
+import { securedConnect } from "./client_security.ts";
+import { complain } from "../format/output.ts";
+
+export const CONNECT_OPTIONS = {
+  "bootstrap-server": {
+    value: "HOST:PORT",
+    letter: "b",
+    summary: "Where the cluster is reached (127.0.0.1:9092).",
+  },
+  "command-config": {
+    value: "FILE",
+    summary: "Reads a Kafka client's properties, such as bootstrap.servers.",
+  },
+} as const satisfies Options;
+
+const BOOTSTRAP_SERVERS = "127.0.0.1:9092";
+
+/** Makes clients of the cluster that the options name, and says how they are set up. */
+export interface ClusterOpener {
+  readonly open: () => ClusterClient;
+  readonly config: ClientConfig;
+}
+
+/** An option wins over the file, and both over `bootstrapServers`. */
+export async function clusterOpener(
+  args: Arguments,
+  bootstrapServers = BOOTSTRAP_SERVERS,
+): Promise<ClusterOpener> {
+  const file = args.text("command-config");
+  const config = file === undefined ? {} : readClientConfig(file, complain);
+  const connect = config.security && await securedConnect(config.security);
+  const open = () =>
+    new ClusterClient({
+      connect,
+      bootstrapServers: args.text("bootstrap-server") ?? config.bootstrapServers ??
+        bootstrapServers,
+      clientId: config.clientId ?? "takhin-cli",
+      requestTimeoutMs: config.requestTimeoutMs,
+    });
+  return { open, config };
+}
+
+/** Like `withCluster`, for commands that must not wait for a dead or hung broker. */
+export async function withMonitoredCluster<T>(
+  args: Arguments,
+  run: (monitored: MonitoredCluster) => Promise<T>,
+): Promise<T> {
+  const { open } = await clusterOpener(args);
+  using cluster = open();
+  return await run({ cluster, monitor: new BrokerMonitor({ open }) });
+}
+
+/** Runs something with a client of `clusterOpener`, which is closed afterwards. */
+export async function withCluster<T>(
+  args: Arguments,
+  run: (cluster: ClusterClient, config: ClientConfig) => Promise<T>,
+  bootstrapServers?: string,
+): Promise<T> {
+  const { open, config } = await clusterOpener(args, bootstrapServers);
+  const cluster = open();
+  try {
+    return await run(cluster, config);
+  } finally {
+    cluster.close();
+  }
+}

@@ -1,0 +1,50 @@
+/** The cluster's schema registry, read and written by Kafka's protocol: no other address or login is needed. */
+import type { Arguments } from "../../lib/text/args.ts";
+import { afterSockets, systemClock } from "../../lib/async/clock.ts";
+import { Pacer } from "../../lib/async/pacer.ts";
+import { RegistryError } from "../../services/registry/core/errors.ts";
+import { Registry } from "../../services/registry/registry.ts";
+import { Serdes } from "../../services/registry/serdes.ts";
+import { InputError, PROGRAM } from "../command.ts";
+import { clusterOpener } from "./connect.ts";
+import { complain } from "../format/output.ts";
+
+/** Leaves the number of replicas to the cluster. */
+const BROKER_DEFAULT = -1;
+
+const log = {
+  debug() {},
+  info() {},
+  warn: (message: string, fields = {}) =>
+    complain(`${PROGRAM}: ${message} ${JSON.stringify(fields)}`),
+  error: (message: string, fields = {}) =>
+    complain(`${PROGRAM}: ${message} ${JSON.stringify(fields)}`),
+};
+
+/** Runs something with the registry. What it refuses becomes an `InputError`. */
+export async function withRegistry<T>(
+  args: Arguments,
+  run: (registry: Registry) => Promise<T>,
+): Promise<T> {
+  const { open } = await clusterOpener(args);
+  const registry = new Registry({
+    connect: open,
+    clock: systemClock,
+    pacer: new Pacer(systemClock, (run) => afterSockets(systemClock, run)),
+    logger: log,
+    replicationFactor: BROKER_DEFAULT,
+  });
+  try {
+    return await run(registry);
+  } catch (error) {
+    if (error instanceof RegistryError) throw new InputError(error.message);
+    throw error;
+  } finally {
+    registry.close();
+  }
+}
+
+/** The same for whoever reads and writes records by their schemas. */
+export function withSerdes<T>(args: Arguments, run: (serdes: Serdes) => Promise<T>): Promise<T> {
+  return withRegistry(args, (registry) => run(new Serdes(registry, () => systemClock.monotonic())));
+}

@@ -1,0 +1,116 @@
+/** The topics of a running broker as the source of a snapshot, asked for by Kafka's APIs. */
+import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
+import { EARLIEST, LATEST } from "../../client/consumer/reader.ts";
+import { ErrorCode, errorMessage, isRetriable } from "../../protocol/errors.ts";
+import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
+import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
+import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
+import {
+  type PartitionOffsets,
+  SnapshotError,
+  type SnapshotSource,
+  type SourceTopic,
+} from "../../storage/backup/create.ts";
+import { ChangedMeanwhileError } from "../../storage/backup/pinned_partition.ts";
+import { ownConfigsOf, TOPIC_RESOURCE } from "../commands/topic.ts";
+
+const CONSUMER_REPLICA_ID = -1;
+const READ_COMMITTED = 1;
+
+export class BrokerSource implements SnapshotSource {
+  /** `chosen` are the names of the topics; null for all. */
+  constructor(
+    private readonly cluster: ClusterClient,
+    private readonly nodeId: number,
+    private readonly chosen: readonly string[] | null,
+  ) {}
+
+  async topics(): Promise<SourceTopic[]> {
+    const { topics } = await this.cluster.metadata(this.chosen);
+    const configs = await this.configs(topics.map(({ name }) => name!));
+    return topics.map((topic) => ({
+      name: topic.name!,
+      id: topic.topicId,
+      configs: configs.get(topic.name!) ?? {},
+      leaderEpochs: this.leaderEpochs(topic),
+    })).sort((a, b) => a.name < b.name ? -1 : 1);
+  }
+
+  private leaderEpochs({ name, errorCode, partitions }: TopicMetadata): number[] {
+    if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+      throw new SnapshotError(`there is no topic ${name}`);
+    }
+    requireNoError(errorCode, `topic ${name}: ${errorMessage(errorCode)}`);
+    const epochs: number[] = [];
+    for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
+      if (leaderId < 0) throw new ChangedMeanwhileError(`${name}-${partitionIndex} has no leader`);
+      if (leaderId !== this.nodeId) {
+        const elsewhere = `${name}-${partitionIndex} is led by node ${leaderId}`;
+        throw new SnapshotError(`${elsewhere}, whose folders are not those of node ${this.nodeId}`);
+      }
+      epochs[partitionIndex] = leaderEpoch;
+    }
+    return epochs;
+  }
+
+  private async configs(names: readonly string[]): Promise<Map<string, Record<string, string>>> {
+    if (names.length === 0) return new Map();
+    const { results } = await this.cluster.ask(DescribeConfigs, {
+      resources: names.map((resourceName) => ({
+        resourceType: TOPIC_RESOURCE,
+        resourceName,
+        configurationKeys: null,
+      })),
+    });
+    return new Map(results.map(({ resourceName, errorCode, errorMessage, configs }) => {
+      if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return [resourceName, {}];
+      requireNoError(errorCode, errorMessage);
+      return [resourceName, ownConfigsOf(configs)];
+    }));
+  }
+
+  startOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
+    return this.offsets(topics, EARLIEST);
+  }
+
+  endOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
+    return this.offsets(topics, LATEST);
+  }
+
+  async nextProducerId(): Promise<number> {
+    const answer = await this.cluster.ask(InitProducerId, {
+      transactionalId: null,
+      transactionTimeoutMs: 0,
+    });
+    requireNoError(answer.errorCode);
+    return answer.producerId + 1;
+  }
+
+  /** One request for all partitions: the broker answers it without doing anything in between. */
+  private async offsets(
+    topics: readonly SourceTopic[],
+    timestamp: number,
+  ): Promise<PartitionOffsets> {
+    const node = (await this.cluster.nodes()).find(({ id }) => id === this.nodeId);
+    if (node === undefined) throw new ChangedMeanwhileError(`node ${this.nodeId} is not there`);
+    const answer = await this.cluster.askNode(node, ListOffsets, {
+      replicaId: CONSUMER_REPLICA_ID,
+      isolationLevel: READ_COMMITTED,
+      topics: topics.map(({ name, leaderEpochs }) => ({
+        name,
+        partitions: leaderEpochs.map((_, partitionIndex) => ({ partitionIndex, timestamp })),
+      })),
+    });
+    const offsets = new Map<string, number>();
+    for (const { name, partitions } of answer.topics) {
+      for (const { partitionIndex, errorCode, offset } of partitions) {
+        const partition = `${name}-${partitionIndex}`;
+        const why = `${partition}: ${errorMessage(errorCode)}`;
+        if (isRetriable(errorCode)) throw new ChangedMeanwhileError(why);
+        requireNoError(errorCode, why);
+        offsets.set(partition, offset);
+      }
+    }
+    return offsets;
+  }
+}

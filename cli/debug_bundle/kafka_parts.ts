@@ -1,0 +1,107 @@
+/** What the cluster tells by Kafka's own requests: topics, groups, producers, the quorum. */
+import type { ClusterClient, Node } from "../../client/cluster.ts";
+import { committedOffsets } from "../../client/admin/group_offsets.ts";
+import { describeGroup, listAvailableGroups } from "../../client/admin/groups.ts";
+import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
+import { ConfigSource } from "../../config/broker_config.ts";
+import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
+import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts";
+import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
+import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
+import { DescribeProducers } from "../../protocol/messages/61_describe_producers.ts";
+import { ListTransactions } from "../../protocol/messages/66_list_transactions.ts";
+import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
+import { pieces } from "../chunks.ts";
+import type { Part } from "./bundle.ts";
+
+const BYTES_MAX = 20 * 1024 * 1024;
+
+/** How many topics are asked about at one time. */
+const TOPICS_AT_ONCE = 100;
+
+function line(value: unknown): string {
+  return `${
+    JSON.stringify(value, (_, each) => {
+      if (typeof each === "bigint") return String(each);
+      return each instanceof Map ? Object.fromEntries(each) : each;
+    })
+  }\n`;
+}
+
+/** The parts; `cluster` is asked as they are collected. */
+export function kafkaParts(cluster: ClusterClient): Part[] {
+  const part = (name: string, collect: Part["collect"]): Part => ({
+    name: `kafka/${name}.jsonl`,
+    bytesMax: BYTES_MAX,
+    collect,
+  });
+  const ofNodes = async function* (ask: (node: Node) => Promise<unknown>) {
+    for (const node of await cluster.nodes()) {
+      yield line({ node: node.id, ...await ask(node) as object });
+    }
+  };
+  return [
+    part("cluster", async function* () {
+      yield line(await cluster.ask(DescribeCluster, {}));
+      const topics = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
+      yield line(await cluster.ask(DescribeQuorum, { topics }));
+    }),
+    part("topics", async function* () {
+      for (const { name: topic, ...rest } of (await cluster.metadata(null)).topics) {
+        yield line({ topic, ...rest });
+      }
+    }),
+    part("topic_configs", async function* () {
+      const { topics } = await cluster.metadata(null);
+      for (const some of pieces(topics, TOPICS_AT_ONCE)) {
+        const resources = some.map(({ name }) => ({
+          resourceType: ConfigResourceType.TOPIC,
+          resourceName: name!,
+        }));
+        const { results } = await cluster.ask(DescribeConfigs, { resources });
+        for (const { resourceName: topic, configs } of results) {
+          // What a topic may have are declared keys without secrets; others tell no value.
+          const own = configs.filter(({ configSource }) =>
+            configSource === ConfigSource.TOPIC_CONFIG
+          );
+          if (own.length > 0) {
+            yield line({ topic, configs: own.map(({ name, value }) => [name, value]) });
+          }
+        }
+      }
+    }),
+    part(
+      "log_dirs",
+      () => ofNodes((node) => cluster.askNode(node, DescribeLogDirs, { topics: null })),
+    ),
+    part("transactions", () => ofNodes((node) => cluster.askNode(node, ListTransactions, {}))),
+    part("producers", async function* () {
+      for (const { name, partitions } of (await cluster.metadata(null)).topics) {
+        const indexes = partitions.map(({ partitionIndex }) => partitionIndex);
+        for (const [, led] of await cluster.leaders(name!, indexes)) {
+          const topics = [{ name: name!, partitionIndexes: led }];
+          const answer = await cluster.askLeader(name!, led[0], DescribeProducers, { topics });
+          for (const partition of answer.topics.flatMap((topic) => topic.partitions)) {
+            if (partition.activeProducers.length > 0) yield line({ topic: name, ...partition });
+          }
+        }
+      }
+    }),
+    part("groups", async function* () {
+      const { groups, unavailableCoordinators } = await listAvailableGroups(cluster, {
+        types: [],
+        states: [],
+      });
+      if (unavailableCoordinators.length > 0) yield line({ unavailableCoordinators });
+      for (const { groupId } of groups) {
+        // Whoever commits may write anything beside an offset: that is left out.
+        const committed = await committedOffsets(cluster, groupId);
+        const offsets = Array.from(
+          committed.values(),
+          ({ topic, partition, offset }) => [topic, partition, offset],
+        );
+        yield line({ ...await describeGroup(cluster, groupId), offsets });
+      }
+    }),
+  ];
+}

@@ -1,0 +1,19 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { Arguments } from "../../lib/text/args.ts";
+import { displayText, separatorFrom } from "./record_text.ts";
+
+const bytes = (text: string) => new TextEncoder().encode(text);
+
+Deno.test("key separator: escapes stand for what is hard to type", () => {
+  const separator = (text: string) => separatorFrom(new Arguments([], { "key-separator": text }));
+  const cases = [["\\t", "\t"], ["\\x1f", "\x1f"], ["\\\\t", "\\t"], ["::", "::"], ["\\|", "\\|"]];
+  for (const [given, expected] of cases) assertEquals(separator(given), expected);
+  assertEquals(separatorFrom(new Arguments([], {})), undefined);
+});
+
+Deno.test("records as text: bytes that are no text are base64 in brackets", () => {
+  assertEquals(displayText(bytes("a b")), "a b");
+  assertEquals(displayText(Uint8Array.of(0xff)), "[base64 /w==]");
+  assertEquals(displayText(null), "null");
+  assertEquals(displayText(new Uint8Array(0)), "");
+});

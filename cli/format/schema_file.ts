@@ -1,0 +1,53 @@
+/** Reads the schema file of `schema register` and `schema check`. */
+import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
+import { decodeText, TextEncodingError } from "../../lib/text/text_encoding.ts";
+import { SCHEMA_TYPES, type SchemaType } from "../../services/registry/schemas/parsed_schema.ts";
+
+export const SCHEMA_FILE_OPTIONS = {
+  type: { value: "TYPE", summary: "avro, json or protobuf (default: from the file extension)." },
+  encoding: {
+    value: "NAME",
+    summary: "Text encoding of the file, such as windows-1252 or gbk (default: detect Unicode).",
+  },
+} as const;
+
+/** Notepad appends `.txt` to the name that the user typed. */
+const TYPE_BY_EXTENSION: readonly (readonly [RegExp, SchemaType])[] = [
+  [/\.(?:avsc|avsc\.json|avro\.json)(?:\.txt)?$/i, "AVRO"],
+  [/\.json(?:\.txt)?$/i, "JSON"],
+  [/\.proto(?:\.txt)?$/i, "PROTOBUF"],
+];
+
+export interface SchemaFile {
+  readonly type: SchemaType;
+  readonly text: string;
+}
+
+function typeOf(args: Arguments, path: string): SchemaType {
+  const named = args.text("type");
+  const type = named === undefined
+    ? TYPE_BY_EXTENSION.find(([extension]) => extension.test(path))?.[1]
+    : SCHEMA_TYPES.find((each) => each === named.toUpperCase());
+  if (type !== undefined) return type;
+  throw new ArgumentError(
+    named === undefined
+      ? `cannot infer the schema type of ${path}; use --type avro, json or protobuf`
+      : `--type: expected avro, json or protobuf, got ${named}`,
+  );
+}
+
+/** Throws `ArgumentError`. */
+export async function readSchemaFile(args: Arguments, path: string): Promise<SchemaFile> {
+  const type = typeOf(args, path);
+  try {
+    const text = decodeText(await Deno.readFile(path), args.text("encoding"));
+    // In Protobuf only LF ends a comment, so with CR line endings the first comment would hide the rest of the file.
+    return { type, text: text.replace(/\r(?!\n)/g, "\n") };
+  } catch (error) {
+    const [likely] = error instanceof TextEncodingError ? error.candidates : [];
+    const hint = likely === undefined
+      ? ""
+      : `, or name its encoding: --encoding ${likely.encoding}`;
+    throw new ArgumentError(`cannot read ${path}: ${(error as Error).message}${hint}`);
+  }
+}

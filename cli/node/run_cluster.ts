@@ -1,0 +1,152 @@
+/** `start --nodes N`: a whole cluster on this machine, each node a process of its own. */
+import { checkNodeConfig } from "../../broker/configs/node_config.ts";
+import { ConfigError } from "../../config/parse.ts";
+import { systemClock } from "../../lib/async/clock.ts";
+import { lockFile } from "../../lib/fs/file_lock.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
+import { LOG_LEVELS, type LogLevel, logsAt, textLine } from "../../lib/logging/log_output.ts";
+import { systemRandom } from "../../lib/random.ts";
+import { notifyServiceManager } from "../../lib/os/service_manager.ts";
+import { launchBy } from "../../server/local_cluster/child_node.ts";
+import { writeConfigs } from "../../server/local_cluster/cluster_directory.ts";
+import { type ClusterPlan, planCluster } from "../../server/local_cluster/cluster_plan.ts";
+import { isFree } from "../../server/local_cluster/free_ports.ts";
+import { replacedSettings } from "../../server/local_cluster/internal_listeners.ts";
+import { type Configs, HTTP_PORT_STEP } from "../../server/local_cluster/node_configs.ts";
+import { ClusterFailedError, Supervisor } from "../../server/local_cluster/supervisor.ts";
+import { MalformedFileError } from "../../storage/text_formats.ts";
+import { DirectoryUnusableError, lockDirectory } from "../../storage/manager/log_directory.ts";
+import { ExitCode } from "../command.ts";
+import { ENVIRONMENT_PREFIX } from "../config/keys.ts";
+import { isKafkaVariable } from "../config/kafka_variables.ts";
+import type { NodeLog } from "./node_log.ts";
+import { splitSecrets } from "./node_secrets.ts";
+import { complain } from "../format/output.ts";
+import { ownProgram } from "./self_command.ts";
+import { onRenewalAsked } from "./signals.ts";
+
+/** Nodes tell by a line of this level that they are ready, whoever wants to see it. */
+const READY_LEVEL = "info";
+
+const REPLACED_REASON =
+  "the nodes connect to each other over loopback, with a generated password " +
+  "and without TLS";
+
+const rank = (level: LogLevel) => LOG_LEVELS.indexOf(level);
+
+/** Shows a line of a node's log, with the node's id. */
+function relay({ level, format, write }: NodeLog, nodeId: number, line: string): void {
+  if (!line.startsWith("{")) return complain(`node ${nodeId}: ${line}`);
+  const own = JSON.parse(line).level as LogLevel;
+  if (!logsAt(level, own)) return;
+  const named = `{"node":${nodeId},${line.slice(1)}`;
+  write(format === "json" ? `${named}\n` : textLine(named), own);
+}
+
+/** Where the first node serves HTTP, if the configuration does not say; the others follow. */
+const HTTP_PORTS = {
+  "takhin.http.address": 8080,
+  "takhin.registry.address": 8081,
+  "takhin.proxy.address": 8082,
+};
+
+/** The configuration with addresses for HTTP, unless it has one or somebody else is there. */
+function withHttp(common: Configs, count: number): Configs {
+  const free = Object.entries(HTTP_PORTS).filter(([key, first]) => {
+    const ports = Array.from({ length: count }, (_, i) => first + i * HTTP_PORT_STEP);
+    return !(key in common) && ports.every(isFree);
+  });
+  const defaults = free.map(([key, port]) => [key, `127.0.0.1:${port}`]);
+  return { ...Object.fromEntries(defaults), ...common };
+}
+
+/** The environment without what is for this process alone. */
+function nodeEnvironment(): Record<string, string> {
+  const entries = Object.entries(Deno.env.toObject());
+  return Object.fromEntries(
+    entries.filter(([name]) =>
+      !name.startsWith(ENVIRONMENT_PREFIX) && !isKafkaVariable(name) && name !== "NOTIFY_SOCKET"
+    ),
+  );
+}
+
+/** Runs the cluster until `stop` fulfils. Returns the exit code; failures that can be mended are told. */
+export async function runNodes(
+  common: Configs,
+  count: number,
+  log: NodeLog,
+  stop: Promise<string>,
+): Promise<number> {
+  const level = rank(log.level) > rank(READY_LEVEL) ? READY_LEVEL : log.level;
+  const configs = {
+    ...withHttp(common, count),
+    "takhin.log.level": level,
+    "takhin.log.format": "json",
+    "takhin.log.file": "", // This process writes it for all of them.
+  };
+  const options = { files: systemFiles, random: systemRandom };
+  let code: number = ExitCode.USAGE;
+  try {
+    const plan = planCluster(configs, count, options);
+    using _ports = plan.reserved;
+    for (const node of plan.nodes) checkNodeConfig(node.configs);
+    for (const key of replacedSettings(common, plan.nodes[0].configs)) {
+      log.logger.warn("a setting has no effect", { key, reason: REPLACED_REASON });
+    }
+    const lock = lockDirectory(systemFiles, lockFile, plan.folder);
+    try {
+      await supervise(plan, log, stop, () => code = ExitCode.FAILED);
+    } finally {
+      lock.release();
+    }
+    return ExitCode.OK;
+  } catch (error) {
+    const isOperatorError = error instanceof ClusterFailedError || error instanceof ConfigError ||
+      error instanceof DirectoryUnusableError || error instanceof MalformedFileError;
+    if (!isOperatorError) throw error;
+    complain(`takhin: ${error.message}`);
+    return code;
+  }
+}
+
+async function supervise(
+  { folder, nodes, bootstrapServers }: ClusterPlan,
+  log: NodeLog,
+  stop: Promise<string>,
+  onReady: () => void,
+): Promise<void> {
+  const { logger } = log;
+  // All nodes have the same secrets, in the same order.
+  const secrets = splitSecrets(nodes[0].configs).environment;
+  const configFiles = new Map(nodes.map(({ id, configs }) => {
+    const node = { id, configs: splitSecrets(configs).configs };
+    return [id, writeConfigs(folder, node)];
+  }));
+  const supervisor = new Supervisor({
+    configFiles,
+    launch: launchBy(ownProgram(), { ...nodeEnvironment(), ...secrets }),
+    clock: systemClock,
+    logger,
+    onLog: (nodeId, line) => relay(log, nodeId, line),
+    onError: (nodeId, line) => complain(`node ${nodeId}: ${line}`),
+  });
+  onRenewalAsked(() => supervisor.renew());
+  // Asked to stop once more, this process ends at once, and so do they.
+  addEventListener("unload", () => void supervisor.kill());
+  try {
+    const ready = supervisor.start().then(() => {
+      onReady();
+      logger.info("the cluster is ready", { bootstrapServers, data: folder, pid: Deno.pid });
+      notifyServiceManager("READY=1");
+      return stop;
+    });
+    const cause = await Promise.race([stop, supervisor.ended, ready]);
+    if (cause instanceof Error) throw cause;
+    logger.info("stopping the cluster", { signal: cause });
+    notifyServiceManager("STOPPING=1");
+    await supervisor.stop();
+    logger.info("the cluster has stopped");
+  } finally {
+    await supervisor.kill();
+  }
+}

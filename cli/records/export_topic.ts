@@ -1,0 +1,88 @@
+/** Runs `export` with the scan that the export API uses, so that both write the same bytes. */
+import type { ClusterClient } from "../../client/cluster.ts";
+import type { Format } from "../../services/console/records/content.ts";
+import {
+  blockedPartitions,
+  type ExportOptions,
+  ExportText,
+} from "../../services/console/search/export_text.ts";
+import { searchPiece, type SearchSpec } from "../../services/console/search/piece.ts";
+import { type RangeRequest, rangesOf } from "../../services/console/search/ranges.ts";
+import { TopicScan } from "../../services/console/search/topic_scan.ts";
+import { withSchemas } from "../../services/console/search/with_schemas.ts";
+import type { Arguments } from "../../lib/text/args.ts";
+import type { Serdes } from "../../services/registry/serdes.ts";
+import { ExitCode, PROGRAM } from "../command.ts";
+import { withCluster } from "../connection/connect.ts";
+import { complain, counted, print, Progress } from "../format/output.ts";
+import { writeFileAtomically } from "../format/output_file.ts";
+import { chosenPartitions, isolationFrom, openTransactionWarning } from "./read_options.ts";
+import { withSerdes } from "../connection/schema_registry.ts";
+
+export interface ExportRequest extends ExportOptions, Pick<RangeRequest, "from" | "to"> {
+  readonly topic: string;
+  /** Undefined for standard output. */
+  readonly file: string | undefined;
+  readonly keyFormat: Format;
+  readonly valueFormat: Format;
+}
+
+export function exportTopic(args: Arguments, request: ExportRequest): Promise<number> {
+  const { topic, file, from, to } = request;
+  return withSerdes(args, (serdes) =>
+    withCluster(args, async (cluster, config) => {
+      const isolation = isolationFrom(args, config);
+      const partitions = chosenPartitions(args, await cluster.topic(topic));
+      const range = { partitions, from, to, isolation };
+      const text = new ExportText(await openScan(cluster, serdes, request, range), request);
+      const blocked = await blockedPartitions(cluster, topic, range);
+      if (file === undefined) await writeAll(text, print);
+      else await writeFileAtomically(file, (write) => writeAll(text, write));
+      if (blocked.length > 0) complain(`${PROGRAM}: ${openTransactionWarning(blocked)}`);
+      if (file !== undefined || Deno.stderr.isTerminal()) {
+        complain(`${counted(text.records, "record")} exported.`);
+      }
+      return ExitCode.OK;
+    }));
+}
+
+async function openScan(
+  client: ClusterClient,
+  serdes: Serdes,
+  { topic, format, keyFormat, valueFormat }: ExportRequest,
+  range: RangeRequest,
+): Promise<TopicScan> {
+  const spec: SearchSpec = {
+    topic,
+    filter: { isolation: range.isolation },
+    fromTime: range.from ?? -Infinity,
+    toTime: range.to ?? Infinity,
+    masks: [],
+    keyFormat,
+    valueFormat,
+    export: { format, topicId: (await client.topic(topic)).topicId },
+  };
+  // With an explicit encoding, the export works without access to the registry.
+  const registryFor = (isKey: boolean) => {
+    const encoding = isKey ? keyFormat : valueFormat;
+    return Promise.resolve(encoding === "auto" || encoding === "schema" ? serdes : null);
+  };
+  const search = withSchemas(registryFor, searchPiece);
+  return new TopicScan(
+    { client, spec, search },
+    await rangesOf(client, topic, range, null),
+    "oldest",
+  );
+}
+
+async function writeAll(text: ExportText, write: (chunk: string) => void): Promise<void> {
+  const progress = new Progress(() => `${counted(text.records, "record")} exported`);
+  try {
+    while (!text.isDone) {
+      write(await text.next());
+      if (!Deno.stdout.isTerminal() || write !== print) progress.tick();
+    }
+  } finally {
+    progress.end();
+  }
+}

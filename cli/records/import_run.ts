@@ -1,0 +1,176 @@
+/** Runs the import pipeline for `import` and `produce`, and reports the outcome on standard error. */
+import type { ClusterClient } from "../../client/cluster.ts";
+import { type ImportOptions, RecordImport } from "../../client/record_files/import/import.ts";
+import type { ImportReport } from "../../client/record_files/import/report.ts";
+import { ResumeError } from "../../client/record_files/import/resume_token.ts";
+import { RecordFileError } from "../../client/record_files/types.ts";
+import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
+import { afterSockets, systemClock } from "../../lib/async/clock.ts";
+import { Pacer } from "../../lib/async/pacer.ts";
+import { encodingNamed, TextEncodingError } from "../../lib/text/text_encoding.ts";
+import { Turns } from "../../lib/async/event_loop_yield.ts";
+import {
+  type CompressionId,
+  compressionId,
+} from "../../protocol/records/compression/compression.ts";
+import { ExitCode, InputError, PROGRAM } from "../command.ts";
+import { withCluster } from "../connection/connect.ts";
+import { complain, counted, OutputClosedError, Progress } from "../format/output.ts";
+import { choice } from "./read_options.ts";
+import { onInterrupt } from "../node/signals.ts";
+
+/** Responses and signals wait at most this long for the parser. */
+const EVENT_LOOP_HELD_MS_MAX = 10;
+
+export const WRITE_OPTIONS = {
+  compression: {
+    value: "CODEC",
+    letter: "z",
+    summary: "Compress with gzip, snappy, lz4 or zstd (default: none).",
+  },
+  schema: {
+    value: "SUBJECT|ID",
+    summary: "Serialize JSON values with this schema from the registry.",
+  },
+  "key-schema": { value: "SUBJECT|ID", summary: "The same for keys." },
+  message: { value: "NAME", summary: "Full name of the Protobuf message of values." },
+  "key-message": { value: "NAME", summary: "The same for keys." },
+  "schema-id-in": {
+    value: "WHERE",
+    summary: "Put schema IDs in a prefix (default) or a header.",
+  },
+  resume: { value: "TOKEN", summary: "Write only the records that an earlier run did not." },
+} as const satisfies Options;
+
+/** The options that are the same for every pass over the input. */
+export type Destination = Pick<
+  ImportOptions,
+  "cluster" | "topic" | "openSchemas" | "serializesAll" | "compression" | "resumeToken"
+>;
+
+/** Throws `ArgumentError`. */
+export function encodingFrom(args: Arguments): string | undefined {
+  const label = args.text("encoding");
+  try {
+    return label === undefined ? undefined : encodingNamed(label);
+  } catch (error) {
+    if (!(error instanceof TextEncodingError)) throw error;
+    throw new ArgumentError(`--encoding: ${error.message}`);
+  }
+}
+
+function compressionFrom(args: Arguments): CompressionId | undefined {
+  const codec = args.text("compression");
+  const id = codec === undefined ? undefined : compressionId(codec);
+  if (codec === undefined || id !== undefined) return id;
+  throw new ArgumentError(`--compression: unknown codec ${codec}`);
+}
+
+/** Connects to the cluster, and to its registry if the options or the input (`mayNameSchemas`) can refer to it. */
+export async function withDestination(
+  args: Arguments,
+  topic: string,
+  mayNameSchemas: boolean,
+  run: (destination: Destination) => Promise<number>,
+): Promise<number> {
+  const codec = compressionFrom(args);
+  const serializesAll = (args.text("schema") ?? args.text("key-schema")) !== undefined;
+  if (choice(args, "schema-id-in", ["prefix", "header"]) !== undefined && !serializesAll) {
+    throw new ArgumentError("--schema-id-in requires --schema or --key-schema");
+  }
+  for (const prefix of mayNameSchemas ? [] : ["", "key-"]) {
+    if (args.text(`${prefix}message`) !== undefined && args.text(`${prefix}schema`) === undefined) {
+      throw new ArgumentError(`--${prefix}message requires --${prefix}schema`);
+    }
+  }
+  const connect = (openSchemas: Destination["openSchemas"]) =>
+    withCluster(args, (cluster: ClusterClient, config) =>
+      run({
+        cluster,
+        topic,
+        openSchemas,
+        serializesAll,
+        compression: codec ?? config.compression,
+        resumeToken: args.text("resume"),
+      }).catch((error) => {
+        // Unlike a command that only prints, this one has left records unwritten.
+        if (error instanceof OutputClosedError) return ExitCode.FAILED;
+        throw error;
+      }));
+  if (!serializesAll && !mayNameSchemas) return await connect(null);
+  const { withImportSchemas } = await import("./record_schemas.ts");
+  return await withImportSchemas(args, topic, connect);
+}
+
+export interface Pass {
+  readonly report: ImportReport;
+  /** Null if the input was read to its end and every write got a response. */
+  readonly failure: unknown;
+}
+
+export function printProblem({ line, message }: { line: number; message: string }): void {
+  complain(`${PROGRAM}: line ${line}: ${message}`);
+}
+
+function asInputError(error: unknown): unknown {
+  if (error instanceof RecordFileError) {
+    return new InputError(`line ${error.line}: ${error.reason}`);
+  }
+  return error instanceof ResumeError ? new InputError(error.message) : error;
+}
+
+/** Reads the input once. SIGINT and SIGTERM stop it as a failure. Throws only if it cannot start. */
+export async function runPass(
+  options: Omit<ImportOptions, "clock" | "turns" | "onProgress">,
+  input: AsyncIterable<Uint8Array>,
+): Promise<Pass> {
+  const clock = systemClock;
+  const pacer = new Pacer(clock, (run) => afterSockets(clock, run));
+  const turns = new Turns({ clock, pacer }, EVENT_LOOP_HELD_MS_MAX);
+  const progress = new Progress(() =>
+    options.dryRun
+      ? `${counted(job.report.records, "record")} checked`
+      : `${counted(job.report.written, "record")} written`
+  );
+  let job: RecordImport;
+  try {
+    job = new RecordImport({ ...options, clock, turns, onProgress: () => progress.tick() });
+  } catch (error) {
+    throw error instanceof ResumeError ? new ArgumentError(`--resume: ${error.message}`) : error;
+  }
+  using _signals = onInterrupt(() => job.stop(new InputError("interrupted")));
+  try {
+    await job.run(input);
+    return { report: job.report, failure: null };
+  } catch (error) {
+    return { report: job.report, failure: asInputError(error) };
+  } finally {
+    progress.end();
+  }
+}
+
+/** Prints the warnings and the counts of records that are omitted on purpose. */
+export function printNotes({ warnings, skipped, alreadyWritten }: ImportReport): void {
+  for (const { line, message } of warnings) {
+    complain(`${PROGRAM}: warning: ${line === null ? "" : `line ${line}: `}${message}`);
+  }
+  if (skipped > 0) complain(`${counted(skipped, "aborted, pending or control record")} skipped.`);
+  if (alreadyWritten > 0) complain(`${counted(alreadyWritten, "record")} skipped by --resume.`);
+}
+
+/** Prints what was written and, after a failure, how to continue. */
+export function printOutcome({ report, failure }: Pass, topic: string): void {
+  printNotes(report);
+  complain(`${counted(report.written, "record")} written to ${topic}.`);
+  for (const { partition, records, firstLine, lastLine } of report.unconfirmed) {
+    complain(
+      `Unconfirmed: ${counted(records, "record")} for partition ${partition}, from lines ` +
+        `${firstLine} to ${lastLine}. They may be in the topic, and resuming sends them again.`,
+    );
+  }
+  if (failure !== null && report.written + report.alreadyWritten > 0) {
+    complain(
+      `To write the rest, repeat this with the same input and --resume ${report.resumeToken}`,
+    );
+  }
+}

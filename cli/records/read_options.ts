@@ -1,0 +1,48 @@
+/** The options that `consume` and `export` share. */
+import type { TopicMetadata } from "../../client/cluster.ts";
+import type { Isolation } from "../../client/consumer/fetch.ts";
+import { ArgumentError, type Arguments, type Option } from "../../lib/text/args.ts";
+import type { ClientConfig } from "../connection/client_config.ts";
+
+export const ISOLATION_OPTION: Option = {
+  value: "LEVEL",
+  summary: "committed or uncommitted records (default: committed).",
+};
+
+/** The value of an option with a fixed set of values. Throws `ArgumentError`. */
+export function choice<T extends string>(
+  args: Arguments,
+  name: string,
+  choices: readonly T[],
+): T | undefined {
+  const text = args.text(name);
+  if (text === undefined) return undefined;
+  const chosen = choices.find((each) => each === text.toLowerCase());
+  if (chosen !== undefined) return chosen;
+  throw new ArgumentError(`--${name}: "${text}" is not one of ${choices.join(", ")}`);
+}
+
+/** `--isolation` overrides `isolation.level` of the client properties, and accepts its values too. */
+export function isolationFrom(args: Arguments, { readsCommitted }: ClientConfig): Isolation {
+  const levels = ["committed", "uncommitted", "read_committed", "read_uncommitted"];
+  const level = choice(args, "isolation", levels);
+  const isUncommitted = level?.endsWith("uncommitted") ?? readsCommitted === false;
+  return isUncommitted ? "uncommitted" : "committed";
+}
+
+export function openTransactionWarning(partitions: readonly number[]): string {
+  const where = `${partitions.length === 1 ? "partition" : "partitions"} ${partitions.join(", ")}`;
+  return `stopped at an open transaction in ${where}; use --isolation uncommitted to read past it`;
+}
+
+/** The partitions that were asked for, or all. Throws `ArgumentError` for one that there is not. */
+export function chosenPartitions(args: Arguments, { name, partitions }: TopicMetadata): number[] {
+  const all = partitions.map(({ partitionIndex }) => partitionIndex).sort((a, b) => a - b);
+  const chosen = args.texts("partition");
+  if (chosen.length === 0) return all;
+  return [...new Set(chosen)].map((text) => {
+    const partition = all.find((index) => String(index) === text);
+    if (partition !== undefined) return partition;
+    throw new ArgumentError(`--partition: ${name} has no partition ${text}`);
+  });
+}

@@ -1,0 +1,176 @@
+/** Reading partitions of a topic, once to their end or on and on. */
+import { type ClusterClient, mayPass } from "../../client/cluster.ts";
+import type { FetchedBatches, Isolation } from "../../client/consumer/fetch.ts";
+import {
+  LATEST,
+  listOffsets,
+  resolvePosition,
+  type StartPosition,
+} from "../../client/consumer/reader.ts";
+import type { CompactRecord } from "../../client/record_files/write_compact.ts";
+import { fetchExisting, unreadableError } from "../../services/console/records/complete_read.ts";
+import { fetchStored } from "../../services/console/records/fetch_stored.ts";
+import { storedBatches } from "../../services/console/records/stored_records.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
+
+export interface ReadingOptions {
+  /** The maximum number of records, over all partitions. */
+  readonly max: number;
+  readonly isolation: Isolation;
+  readonly onRecord: (partition: number, record: CompactRecord) => void;
+  /** Called after each fetch response. */
+  readonly onProgress: () => void;
+  readonly warn: (message: string) => void;
+  /** Transforms each record before `onRecord`. */
+  readonly prepare?: (record: CompactRecord) => Promise<CompactRecord>;
+}
+
+/** Reads partitions of a topic until enough records have come, over all of them. */
+export class Reading {
+  count = 0;
+  /** The partitions in which `read` stopped at an open transaction. */
+  readonly blocked: number[] = [];
+
+  constructor(
+    private readonly cluster: ClusterClient,
+    private readonly topic: string,
+    private readonly options: ReadingOptions,
+  ) {}
+
+  private get isEnough(): boolean {
+    return this.count >= this.options.max;
+  }
+
+  /** Where reading begins, and where the partition ends at present. */
+  private async range(partition: number, position: StartPosition) {
+    const { cluster, topic } = this;
+    const start = await resolvePosition(
+      cluster,
+      topic,
+      partition,
+      position,
+      this.options.isolation,
+    );
+    const end = await resolvePosition(cluster, topic, partition, "end");
+    if (start <= end) return { start, end };
+    throw new KafkaError(
+      "OFFSET_OUT_OF_RANGE",
+      `partition ${partition} of ${topic} ends at ${end}, before ${start}`,
+    );
+  }
+
+  /** Emits the records from `offset` up to `end`, and returns the next offset to fetch. */
+  private async emit(
+    partition: number,
+    fetched: FetchedBatches,
+    offset: number,
+    end: number,
+  ): Promise<number> {
+    const { isolation, prepare, onRecord } = this.options;
+    let next = offset;
+    for (const batch of storedBatches(fetched, offset, null, MAX_DECOMPRESSED_BATCH_BYTES)) {
+      if (this.isEnough || next >= end) break;
+      if (batch.unreadable !== null) throw unreadableError(this.topic, partition, batch.unreadable);
+      for (const record of batch.records) {
+        if (this.isEnough || record.offset >= end) break;
+        if (record.control !== null) continue;
+        if (isolation === "committed" && record.transaction === "aborted") continue;
+        this.count++;
+        onRecord(partition, prepare === undefined ? record : await prepare(record));
+      }
+      next = batch.nextOffset;
+    }
+    if (next > offset || fetched.bytes.length === 0 || this.isEnough) return next;
+    const reason = "The batch is incomplete or has invalid offsets";
+    throw unreadableError(this.topic, partition, { offset, lastOffset: offset, reason });
+  }
+
+  /** Reads one partition up to its present end. Throws if any record before that cannot be read. */
+  async read(partition: number, position: StartPosition): Promise<void> {
+    if (this.isEnough) return;
+    const { cluster, topic, options: { isolation, onProgress } } = this;
+    const { topicId } = await cluster.topic(topic);
+    const range = await this.range(partition, position);
+    const visible = await listOffsets(cluster, topic, [partition], LATEST, isolation);
+    const end = Math.min(range.end, visible.get(partition)!);
+    for (let offset = range.start; offset < end && !this.isEnough;) {
+      const at = { topic, topicId, partition, offset };
+      offset = await this.emit(
+        partition,
+        await fetchExisting(cluster, at, { isolation }),
+        offset,
+        end,
+      );
+      onProgress();
+    }
+    if (end < range.end && !this.isEnough) this.blocked.push(partition);
+  }
+
+  /** Reads partitions side by side, on and on, however long the broker is away meanwhile. */
+  async follow(partitions: readonly number[], position: StartPosition): Promise<void> {
+    const offsets = new Map<number, number>();
+    for (const partition of partitions) {
+      offsets.set(partition, (await this.range(partition, position)).start);
+    }
+    while (!this.isEnough) {
+      const fetched = await this.persistently(() => this.fetchAll(offsets))
+        .catch(async (error) => {
+          const isGone = error instanceof KafkaError && error.errorName === "OFFSET_OUT_OF_RANGE";
+          if (!isGone) throw error;
+          await this.persistently(() => this.returnIntoLogs(offsets));
+          return [];
+        });
+      for (const [partition, batches] of fetched) {
+        if (batches.bytes.length === 0) continue;
+        const nextOffset = await this.emit(partition, batches, offsets.get(partition)!, Infinity);
+        // Who had something comes last the next time, so that the byte limit starves nobody.
+        offsets.delete(partition);
+        offsets.set(partition, nextOffset);
+      }
+      this.options.onProgress();
+    }
+  }
+
+  /** Sends one fetch request to each leader. */
+  private fetchAll(offsets: ReadonlyMap<number, number>): Promise<[number, FetchedBatches][]> {
+    const { cluster, topic, options: { isolation } } = this;
+    return cluster.retrying(async () => {
+      const leaders = await cluster.leaders(topic, [...offsets.keys()]);
+      const responses = await Promise.all(Array.from(leaders.values(), (partitions) => {
+        const led = new Map(partitions.map((partition) => [partition, offsets.get(partition)!]));
+        return fetchStored(cluster, topic, led, { isolation });
+      }));
+      return responses.flatMap((response) => [...response]);
+    });
+  }
+
+  /** Tries for as long as the error may pass, and says once that it waits. */
+  private async persistently<T>(run: () => Promise<T>): Promise<T> {
+    for (let isWaiting = false;;) {
+      try {
+        const result = await run();
+        if (isWaiting) this.options.warn("the broker answers again");
+        return result;
+      } catch (error) {
+        if (!mayPass(error)) throw error;
+        if (!isWaiting) this.options.warn(`${error.message}; waiting until it is back`);
+        isWaiting = true;
+      }
+    }
+  }
+
+  /** Retention has passed a reader that was away, or the topic was made anew: both go on at its start. */
+  private async returnIntoLogs(offsets: Map<number, number>): Promise<void> {
+    const { cluster, topic } = this;
+    for (const [partition, offset] of offsets) {
+      const start = await resolvePosition(cluster, topic, partition, "beginning");
+      const end = await resolvePosition(cluster, topic, partition, "end");
+      if (offset >= start && offset <= end) continue;
+      this.options.warn(
+        `partition ${partition} has no offset ${offset} any more; it goes on at ${start}`,
+      );
+      offsets.set(partition, start);
+    }
+  }
+}

@@ -1,0 +1,88 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { batchOf } from "../../broker/testing/records.ts";
+import { ClusterClient } from "../../client/cluster.ts";
+import { FakeBroker } from "../../peers/testing/fake_broker.ts";
+import { type Clock, systemClock } from "../../lib/async/clock.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
+import { Metadata } from "../../protocol/messages/03_metadata.ts";
+import { Reading } from "./reading.ts";
+
+/** A client whose pauses before it tries again are over at once. */
+function impatientClient(bootstrapServers: string): ClusterClient {
+  const clock: Clock = {
+    ...systemClock,
+    schedule: (delayMs, run) => systemClock.schedule(delayMs === 250 ? 0 : delayMs, run),
+  };
+  return new ClusterClient({ bootstrapServers, clock });
+}
+
+/** A broker with a topic `t` of one partition with the offsets from `start()` to 100. */
+function brokerWithTopic(start: () => number): FakeBroker {
+  const broker = FakeBroker.listen();
+  return broker
+    .on(Metadata, () => ({
+      brokers: [{ nodeId: 1, host: "127.0.0.1", port: broker.port }],
+      topics: [{ name: "t", partitions: [{ partitionIndex: 0, leaderId: 1 }] }],
+    }))
+    .on(ListOffsets, ({ topics: [{ name, partitions: [{ timestamp }] }] }) => {
+      const offset = timestamp === -1 ? 100 : start();
+      return { topics: [{ name, partitions: [{ partitionIndex: 0, offset }] }] };
+    });
+}
+
+async function follow(broker: FakeBroker, max: number) {
+  using cluster = impatientClient(broker.address);
+  const values: string[] = [];
+  const told: string[] = [];
+  const reading = new Reading(
+    cluster,
+    "t",
+    {
+      max,
+      isolation: "committed",
+      onRecord: (_, { value }) => values.push(new TextDecoder().decode(value!)),
+      onProgress() {},
+      warn: (message) => told.push(message),
+    },
+  );
+  await reading.follow([0], "beginning");
+  return { values, told };
+}
+
+Deno.test("following: a broker that is away for long is waited for", async () => {
+  let failures = 0;
+  await using broker = brokerWithTopic(() => 0);
+  broker.on(Fetch, ({ topics: [{ partitions: [{ fetchOffset }] }] }) => {
+    if (fetchOffset === 1 && failures < 50) {
+      failures++;
+      broker.disconnectAll();
+    }
+    const records = batchOf(["a", "b"].slice(fetchOffset, fetchOffset + 1), {
+      baseOffset: fetchOffset,
+    });
+    return { responses: [{ partitions: [{ partitionIndex: 0, highWatermark: 2, records }] }] };
+  });
+  const { values, told } = await follow(broker, 2);
+  assertEquals([values, failures], [["a", "b"], 50]);
+  assertEquals(told.length, 2, "once when it has gone, once when it is back");
+});
+
+Deno.test("following: where retention has passed the reader it goes on at the start", async () => {
+  let start = 0;
+  await using broker = brokerWithTopic(() => start);
+  broker.on(Fetch, ({ topics: [{ partitions: [{ fetchOffset }] }] }) => {
+    const partition = { partitionIndex: 0, highWatermark: 100 };
+    if (fetchOffset < start) {
+      const errorCode = ErrorCode.OFFSET_OUT_OF_RANGE;
+      return { responses: [{ partitions: [{ ...partition, errorCode }] }] };
+    }
+    start = 50;
+    const records = batchOf([`at ${fetchOffset}`], { baseOffset: fetchOffset });
+    return { responses: [{ partitions: [{ ...partition, records }] }] };
+  });
+  const { values, told } = await follow(broker, 2);
+  assertEquals(values, ["at 0", "at 50"]);
+  assertEquals(told, ["partition 0 has no offset 1 any more; it goes on at 50"]);
+});

@@ -1,0 +1,77 @@
+/** All groups of consumers, described: some requests to each node, however many groups there are. */
+import { isRetriable } from "../../protocol/errors.ts";
+import { DescribeGroups } from "../../protocol/messages/15_describe_groups.ts";
+import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
+import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
+import {
+  coordinatorsUnavailableError,
+  ifAvailable,
+  type MonitoredCluster,
+  unavailableCoordinators,
+} from "../availability.ts";
+import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
+import {
+  classicDescription,
+  consumerDescription,
+  type GroupDescription,
+  isNoGroup,
+} from "./groups.ts";
+
+/** So many groups are described by one request. */
+const GROUPS_AT_ONCE = 200;
+
+/** Of consumers; empty for groups that only have committed offsets. */
+const PROTOCOL_TYPES: readonly string[] = ["consumer", ""];
+
+/** Ids in the pieces that are asked for together. */
+function* inPieces(ids: readonly string[]): Generator<string[]> {
+  for (let from = 0; from < ids.length; from += GROUPS_AT_ONCE) {
+    yield ids.slice(from, from + GROUPS_AT_ONCE);
+  }
+}
+
+async function groupsOf(cluster: ClusterClient, node: Node): Promise<GroupDescription[]> {
+  const listed = await cluster.askNode(node, ListGroups, { statesFilter: [], typesFilter: [] });
+  requireNoError(listed.errorCode);
+  const ids = Map.groupBy(
+    listed.groups.filter(({ protocolType }) => PROTOCOL_TYPES.includes(protocolType)),
+    ({ groupType }) => groupType.toLowerCase(),
+  );
+  const idsOf = (type: string) => inPieces((ids.get(type) ?? []).map(({ groupId }) => groupId));
+  const groups: GroupDescription[] = [];
+  for (const groupIds of idsOf("consumer")) {
+    const answer = await cluster.askNode(node, ConsumerGroupDescribe, { groupIds });
+    const found = answer.groups.filter(isDescribed);
+    groups.push(...found.map((group) => consumerDescription(group, node)));
+  }
+  for (const classicIds of idsOf("classic")) {
+    const answer = await cluster.askNode(node, DescribeGroups, { groups: classicIds });
+    const found = answer.groups.filter((group) => isDescribed(group) && !isNoGroup(group));
+    groups.push(...found.map((group) => classicDescription(group, node)));
+  }
+  return groups;
+}
+
+/** A group that was deleted or is hidden is omitted, but an unavailable one fails the list. */
+function isDescribed({ errorCode }: { readonly errorCode: number }): boolean {
+  if (isRetriable(errorCode)) requireNoError(errorCode);
+  return errorCode === 0;
+}
+
+/**
+ * In the order of their ids. `offsetsPartitions` are those of the offsets topic, which the caller may not be
+ * allowed to describe. Throws COORDINATOR_NOT_AVAILABLE if some groups are missing.
+ */
+export async function describeAllGroups(
+  { cluster, monitor }: MonitoredCluster,
+  offsetsPartitions: Parameters<typeof unavailableCoordinators>[0],
+): Promise<GroupDescription[]> {
+  const nodes = await cluster.nodes();
+  const lists = await Promise.all(
+    nodes.map((node) => ifAvailable(monitor.read(node, () => groupsOf(cluster, node)))),
+  );
+  const responded = new Set(nodes.filter((_, i) => lists[i] !== null).map(({ id }) => id));
+  const unavailable = unavailableCoordinators(offsetsPartitions, responded);
+  if (unavailable.length > 0) throw coordinatorsUnavailableError(unavailable);
+  return lists.flatMap((groups) => groups ?? []).sort((a, b) => a.groupId < b.groupId ? -1 : 1);
+}

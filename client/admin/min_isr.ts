@@ -1,0 +1,145 @@
+/** Reads and changes `min.insync.replicas` across a cluster, using only Kafka's admin requests. */
+import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
+import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
+import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
+
+const MIN_ISR = "min.insync.replicas";
+const ResourceType = { TOPIC: 2, BROKER: 4 } as const;
+const SET_OPERATION = 0;
+
+/** The source that DescribeConfigs reports for a value from the configuration file. */
+const STATIC_BROKER_CONFIG = 4;
+
+/** Bounds the size of a DescribeConfigs request and its response. */
+const TOPICS_PER_REQUEST = 500;
+
+/** Internal topics that are created with a topic-level minimum, and the broker config it is copied from. */
+const PINNED_TOPICS: ReadonlyMap<string, string> = new Map([
+  ["__transaction_state", "transaction.state.log.min.isr"],
+  ["__share_group_state", "share.coordinator.state.topic.min.isr"],
+]);
+
+export interface MinIsrChange {
+  /** Null for the cluster-wide default. */
+  readonly topic: string | null;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The effective minimum of each topic. Topics that do not exist are omitted. */
+export async function readMinIsr(
+  cluster: ClusterClient,
+  topics: readonly string[],
+): Promise<Map<string, number>> {
+  const values = new Map<string, number>();
+  for (let start = 0; start < topics.length; start += TOPICS_PER_REQUEST) {
+    const { results } = await cluster.ask(DescribeConfigs, {
+      resources: topics.slice(start, start + TOPICS_PER_REQUEST).map((resourceName) => ({
+        resourceType: ResourceType.TOPIC,
+        resourceName,
+        configurationKeys: [MIN_ISR],
+      })),
+    });
+    for (const { resourceName, errorCode, errorMessage, configs } of results) {
+      if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
+      requireNoError(errorCode, errorMessage);
+      values.set(resourceName, Number(configs[0].value));
+    }
+  }
+  return values;
+}
+
+/** Throws a retriable error if all brokers are fenced, since an empty list would look like nothing to change. */
+async function liveBrokers(cluster: ClusterClient): Promise<Node[]> {
+  const nodes = await cluster.nodes();
+  if (nodes.length > 0) return nodes;
+  throw new KafkaError("LEADER_NOT_AVAILABLE", "All brokers are fenced; try again later");
+}
+
+interface BrokerMinIsr {
+  readonly effective: number;
+  /** The value in the broker's configuration file, or 1. */
+  readonly configured: number;
+  /** The minimum that this broker would give each of `PINNED_TOPICS` if it created the topic now. */
+  readonly pinned: ReadonlyMap<string, number>;
+}
+
+async function readBroker(cluster: ClusterClient, node: Node): Promise<BrokerMinIsr> {
+  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.askNode(
+    node,
+    DescribeConfigs,
+    {
+      resources: [{
+        resourceType: ResourceType.BROKER,
+        resourceName: String(node.id),
+        configurationKeys: [MIN_ISR, ...PINNED_TOPICS.values()],
+      }],
+      includeSynonyms: true,
+    },
+  );
+  requireNoError(errorCode, errorMessage);
+  const find = (key: string) => configs.find(({ name }) => name === key);
+  const inFile = find(MIN_ISR)?.synonyms
+    .find(({ source }) => source === STATIC_BROKER_CONFIG);
+  return {
+    effective: Number(find(MIN_ISR)?.value ?? 1),
+    configured: Number(inFile?.value ?? 1),
+    pinned: new Map(
+      Array.from(PINNED_TOPICS, ([topic, key]) => [topic, Number(find(key)?.value ?? 1)]),
+    ),
+  };
+}
+
+/**
+ * The changes that raise the stored minimums to those a new cluster would get from the brokers' configuration
+ * files. A cluster that started as a single node has stored 1. Nothing is ever lowered.
+ */
+export async function planConfiguredMinIsr(cluster: ClusterClient): Promise<MinIsrChange[]> {
+  const nodes = await liveBrokers(cluster);
+  const brokers = await Promise.all(nodes.map((node) => readBroker(cluster, node)));
+  const highest = (valueOf: (broker: BrokerMinIsr) => number) =>
+    Math.max(1, ...brokers.map(valueOf));
+  const pinned = await readMinIsr(cluster, [...PINNED_TOPICS.keys()]);
+  const changes: MinIsrChange[] = [
+    {
+      topic: null,
+      from: highest((each) => each.effective),
+      to: highest((each) => each.configured),
+    },
+    ...Array.from(pinned, ([topic, from]) => {
+      return { topic, from, to: highest((each) => each.pinned.get(topic)!) };
+    }),
+  ];
+  return changes.filter(({ from, to }) => to > from);
+}
+
+/**
+ * The changes that set the cluster-wide default and the internal topics to `to`. Unchanged values are included,
+ * because the responding broker's metadata may be stale.
+ */
+export async function planMinIsr(cluster: ClusterClient, to: number): Promise<MinIsrChange[]> {
+  const [node] = await liveBrokers(cluster);
+  const { effective } = await readBroker(cluster, node);
+  const pinned = await readMinIsr(cluster, [...PINNED_TOPICS.keys()]);
+  return [
+    { topic: null, from: effective, to },
+    ...Array.from(pinned, ([topic, from]) => ({ topic, from, to })),
+  ];
+}
+
+/** Applies the changes in one request. */
+export async function applyMinIsr(
+  cluster: ClusterClient,
+  changes: readonly MinIsrChange[],
+): Promise<void> {
+  if (changes.length === 0) return;
+  const { responses } = await cluster.ask(IncrementalAlterConfigs, {
+    resources: changes.map(({ topic, to }) => ({
+      resourceType: topic === null ? ResourceType.BROKER : ResourceType.TOPIC,
+      resourceName: topic ?? "",
+      configs: [{ name: MIN_ISR, value: String(to), configOperation: SET_OPERATION }],
+    })),
+  });
+  for (const { errorCode, errorMessage } of responses) requireNoError(errorCode, errorMessage);
+}

@@ -1,0 +1,104 @@
+/** Checks through Kafka's protocol whether nodes are back in sync, as a rolling restart requires. */
+import { ListPartitionReassignments } from "../../protocol/messages/46_list_partition_reassignments.ts";
+import { Metadata } from "../../protocol/messages/03_metadata.ts";
+import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
+import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
+import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
+
+const CONTROLLER_TIMEOUT_MS = 30_000;
+
+/** The number of partitions that a reason lists by name. */
+const PARTITIONS_NAMED_MAX = 5;
+
+export class NodeSyncCheck {
+  /**
+   * The active controller's clock at the first check in its epoch. A node that has caught up since then is alive
+   * and has current metadata. Its offset alone proves neither, because the metadata log can be idle.
+   */
+  private baseline: { readonly epoch: number; readonly timestampMs: number } | null = null;
+
+  /** With no `nodeIds`, checks every registered broker and every voter. */
+  constructor(
+    private readonly cluster: ClusterClient,
+    private readonly nodeIds: readonly number[],
+  ) {}
+
+  /** Why the nodes are not in sync yet, or null if they are. Call it repeatedly. Throws if a request fails. */
+  async pendingReason(): Promise<string | null> {
+    const { voterIds, caughtUpIds } = await this.readQuorum();
+    const { errorCode, errorMessage, brokers } = await this.cluster.ask(DescribeCluster, {
+      includeFencedBrokers: true,
+    });
+    requireNoError(errorCode, errorMessage);
+    const allIds = new Set([...brokers.map(({ brokerId }) => brokerId), ...voterIds]);
+    for (const id of this.nodeIds.length > 0 ? this.nodeIds : allIds) {
+      const broker = brokers.find(({ brokerId }) => brokerId === id);
+      if (!allIds.has(id)) return `node ${id} is neither a registered broker nor a voter`;
+      if (broker?.isFenced) return `node ${id} is fenced or down`;
+      if (!caughtUpIds.has(id)) return `node ${id} has not caught up with the metadata log`;
+      if (broker === undefined) continue;
+      const reason = await this.partitionsReason({ id, host: broker.host, port: broker.port });
+      if (reason !== null) return reason;
+    }
+    return null;
+  }
+
+  private async readQuorum(): Promise<{ voterIds: number[]; caughtUpIds: Set<number> }> {
+    const response = await this.cluster.ask(DescribeQuorum, {
+      topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
+    });
+    requireNoError(response.errorCode, response.errorMessage);
+    const [quorum] = response.topics[0].partitions;
+    requireNoError(quorum.errorCode, quorum.errorMessage);
+    const { leaderId, leaderEpoch: epoch, currentVoters, observers } = quorum;
+    if (this.baseline?.epoch !== epoch) {
+      const leader = [...currentVoters, ...observers].find((each) => each.replicaId === leaderId);
+      this.baseline = { epoch, timestampMs: leader?.lastFetchTimestamp ?? 0 };
+    }
+    const { timestampMs } = this.baseline;
+    const voterIds = currentVoters.map(({ replicaId }) => replicaId);
+    // A controller with a new disk is an observer until it has replaced its old voter entry.
+    const nonVoters = observers.filter(({ replicaId }) => !voterIds.includes(replicaId));
+    const caughtUp = [...currentVoters, ...nonVoters]
+      .filter(({ lastCaughtUpTimestamp }) => lastCaughtUpTimestamp >= timestampMs);
+    return { voterIds, caughtUpIds: new Set(caughtUp.map(({ replicaId }) => replicaId)) };
+  }
+
+  /** Queries the node itself: another broker may still list it in the ISRs that it had before its restart. */
+  private async partitionsReason(node: Node): Promise<string | null> {
+    // Reassignments come second, so that one that starts in between is not mistaken for a lagging replica.
+    const { brokers, topics } = await this.cluster.askNode(node, Metadata, {
+      topics: null,
+      allowAutoTopicCreation: false,
+    });
+    if (!brokers.some(({ nodeId }) => nodeId === node.id)) return `node ${node.id} is fenced`;
+    const lagging = topics.flatMap(({ name, partitions }) =>
+      partitions
+        .filter(({ replicaNodes, isrNodes, offlineReplicas, leaderId }) =>
+          replicaNodes.includes(node.id) &&
+          (leaderId < 0 || !isrNodes.includes(node.id) || offlineReplicas.includes(node.id))
+        )
+        .map(({ partitionIndex }) => `${name}-${partitionIndex}`)
+    );
+    if (lagging.length === 0) return null;
+    const adding = await this.partitionsAdding(node.id);
+    const pending = lagging.filter((name) => !adding.has(name));
+    if (pending.length === 0) return null;
+    const named = pending.slice(0, PARTITIONS_NAMED_MAX).join(", ");
+    const more = pending.length - PARTITIONS_NAMED_MAX;
+    return `node ${node.id} is not in the ISR of ${named}${more > 0 ? ` and ${more} more` : ""}`;
+  }
+
+  /** Partitions that a reassignment is still copying to the node. They do not depend on it yet. */
+  private async partitionsAdding(nodeId: number): Promise<Set<string>> {
+    const { errorCode, errorMessage, topics } = await this.cluster.ask(ListPartitionReassignments, {
+      timeoutMs: CONTROLLER_TIMEOUT_MS,
+    });
+    requireNoError(errorCode, errorMessage);
+    return new Set(topics.flatMap(({ name, partitions }) =>
+      partitions
+        .filter(({ addingReplicas }) => addingReplicas.includes(nodeId))
+        .map(({ partitionIndex }) => `${name}-${partitionIndex}`)
+    ));
+  }
+}

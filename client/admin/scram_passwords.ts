@@ -1,0 +1,100 @@
+/**
+ * Sets and removes the passwords by which users log in (SCRAM, RFC 5802): the cluster gets only what checks them.
+ * A request may alter each user once, so each mechanism takes a request of its own.
+ */
+import { systemRandom } from "../../lib/random.ts";
+import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import { DescribeUserScramCredentials } from "../../protocol/messages/50_describe_user_scram_credentials.ts";
+import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
+import {
+  saltPassword,
+  SCRAM_ITERATIONS_MIN,
+  SCRAM_MECHANISMS,
+  type ScramMechanism,
+} from "../../security/sasl/scram_keys.ts";
+import { type ClusterClient, requireNoError } from "../cluster.ts";
+
+export { SCRAM_MECHANISMS, type ScramMechanism };
+
+const SALT_BYTES = 16;
+
+export interface UserChange {
+  /** The mechanism of the caller's own connection. It is changed last, since that may close the connection. */
+  readonly ownMechanism?: string;
+}
+
+export interface PasswordChange extends UserChange {
+  /** If set, no credential is added for another mechanism. Existing ones are replaced regardless. */
+  readonly mechanism?: string;
+  readonly iterations?: number;
+}
+
+const inOrder = ({ ownMechanism }: UserChange): ScramMechanism[] =>
+  SCRAM_MECHANISMS.toSorted((a, b) =>
+    Number(a.name === ownMechanism) - Number(b.name === ownMechanism)
+  );
+
+/** Returns whether the credential existed. The controller knows that even if the broker's metadata lags. */
+async function deleteCredential(
+  cluster: ClusterClient,
+  name: string,
+  { code: mechanism }: ScramMechanism,
+): Promise<boolean> {
+  const { results: [{ errorCode, errorMessage }] } = await cluster.ask(AlterUserScramCredentials, {
+    deletions: [{ name, mechanism }],
+  });
+  if (errorCode === ErrorCode.RESOURCE_NOT_FOUND) return false;
+  requireNoError(errorCode, errorMessage);
+  return true;
+}
+
+/** The codes of the user's mechanisms, according to a broker. */
+async function describedMechanisms(cluster: ClusterClient, name: string): Promise<number[]> {
+  const { errorCode, errorMessage, results } = await cluster.ask(DescribeUserScramCredentials, {
+    users: [{ name }],
+  });
+  requireNoError(errorCode, errorMessage);
+  return results.flatMap(({ credentialInfos }) =>
+    credentialInfos.map(({ mechanism }) => mechanism)
+  );
+}
+
+/** Replaces all of the user's credentials, so that no old password stays valid. Throws `KafkaError`. */
+export async function setPassword(
+  cluster: ClusterClient,
+  name: string,
+  password: string,
+  change: PasswordChange = {},
+): Promise<void> {
+  const { mechanism: only, iterations = SCRAM_ITERATIONS_MIN } = change;
+  // Clients treat a failed authentication as fatal, so a known credential is replaced without a gap.
+  const existing = only === undefined ? [] : await describedMechanisms(cluster, name);
+  for (const mechanism of inOrder(change)) {
+    const isWanted = only === undefined || only === mechanism.name ||
+      existing.includes(mechanism.code);
+    if (!isWanted && !await deleteCredential(cluster, name, mechanism)) continue;
+    const salt = systemRandom.bytes(SALT_BYTES);
+    const saltedPassword = await saltPassword(mechanism, password, salt, iterations);
+    const { results: [{ errorCode, errorMessage }] } = await cluster.ask(
+      AlterUserScramCredentials,
+      { upsertions: [{ name, mechanism: mechanism.code, iterations, salt, saltedPassword }] },
+    );
+    requireNoError(errorCode, errorMessage);
+  }
+}
+
+export const userNotFound = (name: string): KafkaError =>
+  new KafkaError("RESOURCE_NOT_FOUND", `The cluster keeps no password of ${name}`);
+
+/** Removes all of the user's credentials. Throws `KafkaError`: RESOURCE_NOT_FOUND if there were none. */
+export async function removeUser(
+  cluster: ClusterClient,
+  name: string,
+  change: UserChange = {},
+): Promise<void> {
+  let existed = false;
+  for (const mechanism of inOrder(change)) {
+    if (await deleteCredential(cluster, name, mechanism)) existed = true;
+  }
+  if (!existed) throw userNotFound(name);
+}

@@ -1,0 +1,199 @@
+/**
+ * The classic protocol of groups: the members join together, and one of them assigns. For clusters or groups
+ * that do not speak the new one.
+ */
+import { decode, encodeBytes } from "../../protocol/codec/codec.ts";
+import { Reader } from "../../protocol/codec/reader.ts";
+import { ConsumerProtocolAssignment } from "../../protocol/data/consumer_protocol_assignment.ts";
+import { ConsumerProtocolSubscription } from "../../protocol/data/consumer_protocol_subscription.ts";
+import { type ErrorName, errorName } from "../../protocol/errors.ts";
+import { JoinGroup } from "../../protocol/messages/11_join_group.ts";
+import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
+import { LeaveGroup } from "../../protocol/messages/13_leave_group.ts";
+import { SyncGroup } from "../../protocol/messages/14_sync_group.ts";
+import type { Decoded } from "../../protocol/schema/schema.ts";
+import { requireNoError } from "../cluster.ts";
+import {
+  type Assigned,
+  type MemberIdentity,
+  NOTHING,
+  REBALANCE_TIMEOUT_MS,
+  type Session,
+  type SessionOptions,
+} from "./group_member_session.ts";
+
+const PROTOCOL_TYPE = "consumer";
+
+/** The assignor that all of Kafka's clients have, and the name that it has among them. */
+const RANGE = "range";
+
+const SESSION_TIMEOUT_MS = 45_000;
+const HEARTBEAT_MS = 3_000;
+
+/** Errors after which a member joins again; with the first ones as somebody new. */
+const FORGOTTEN: readonly ErrorName[] = ["UNKNOWN_MEMBER_ID", "ILLEGAL_GENERATION"];
+const JOIN_AGAIN: readonly ErrorName[] = [
+  ...FORGOTTEN,
+  "REBALANCE_IN_PROGRESS",
+  "MEMBER_ID_REQUIRED",
+];
+
+/** What one assigns, with each member's topics and each topic's number of partitions. */
+function assignRange(
+  members: ReadonlyMap<string, readonly string[]>,
+  partitionCounts: ReadonlyMap<string, number>,
+): Map<string, Map<string, number[]>> {
+  const assigned = new Map([...members.keys()].map((id) => [id, new Map<string, number[]>()]));
+  for (const [topic, count] of partitionCounts) {
+    const readers = [...members].filter(([, topics]) => topics.includes(topic))
+      .map(([id]) => id).sort();
+    const each = Math.floor(count / readers.length);
+    const more = count % readers.length;
+    let next = 0;
+    for (const [i, id] of readers.entries()) {
+      const length = each + (i < more ? 1 : 0);
+      if (length > 0) {
+        assigned.get(id)!.set(topic, Array.from({ length }, (_, j) => next + j));
+      }
+      next += length;
+    }
+  }
+  return assigned;
+}
+
+export class ClassicSession implements Session {
+  private memberId = "";
+  private generation = -1;
+  private topics: readonly string[] = [];
+  private hasJoined = false;
+
+  constructor(private readonly options: SessionOptions) {}
+
+  get identity(): MemberIdentity {
+    return { memberId: this.memberId, epoch: this.generation };
+  }
+
+  subscribe(topics: readonly string[]): void {
+    this.topics = topics;
+    this.hasJoined = false;
+  }
+
+  /** Whether the member has to join again after an error; throws another one. */
+  private mustRejoin(errorCode: number): boolean {
+    const name = errorName(errorCode);
+    if (!JOIN_AGAIN.includes(name)) {
+      requireNoError(errorCode);
+      return false;
+    }
+    if (FORGOTTEN.includes(name)) this.memberId = "";
+    this.hasJoined = false;
+    return true;
+  }
+
+  async exchange(): Promise<number> {
+    if (!this.hasJoined) return await this.join();
+    const { cluster, groupId } = this.options;
+    const { memberId, generation: generationId } = this;
+    const answer = await cluster.retrying(async () => {
+      const answer = await cluster.askCoordinator(groupId, Heartbeat, {
+        groupId,
+        memberId,
+        generationId,
+      });
+      this.mustRejoin(answer.errorCode);
+      return answer;
+    });
+    return answer.errorCode === 0 ? HEARTBEAT_MS : 0;
+  }
+
+  private async join(): Promise<number> {
+    // Whoever joins has nothing until all have joined.
+    await this.options.onAssignment(NOTHING);
+    const { cluster, groupId } = this.options;
+    const joined = await cluster.retrying(async () => {
+      const answer = await cluster.askCoordinator(groupId, JoinGroup, {
+        groupId,
+        sessionTimeoutMs: SESSION_TIMEOUT_MS,
+        rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
+        memberId: this.memberId,
+        protocolType: PROTOCOL_TYPE,
+        protocols: [{
+          name: RANGE,
+          metadata: versioned(
+            encodeBytes(ConsumerProtocolSubscription, 0, { topics: [...this.topics] }),
+          ),
+        }],
+      });
+      this.mustRejoin(answer.errorCode);
+      return answer;
+    });
+    if (errorName(joined.errorCode) === "MEMBER_ID_REQUIRED") this.memberId = joined.memberId;
+    if (joined.errorCode !== 0) return 0;
+    [this.memberId, this.generation] = [joined.memberId, joined.generationId];
+    const assigned = await this.sync(joined);
+    if (assigned === null) return 0;
+    this.hasJoined = true;
+    await this.options.onAssignment(assigned);
+    return HEARTBEAT_MS;
+  }
+
+  /** Returns what the member gets; null where it has to join again. */
+  private async sync(joined: Decoded<typeof JoinGroup.response>): Promise<Assigned | null> {
+    const { cluster, groupId } = this.options;
+    const isLeader = joined.leader === joined.memberId;
+    const answer = await cluster.askCoordinator(groupId, SyncGroup, {
+      groupId,
+      generationId: this.generation,
+      memberId: this.memberId,
+      protocolType: PROTOCOL_TYPE,
+      protocolName: RANGE,
+      assignments: isLeader ? await this.assign(joined.members) : [],
+    });
+    if (this.mustRejoin(answer.errorCode)) return null;
+    if (answer.assignment.length === 0) return NOTHING;
+    const { assignedPartitions } = decode(
+      ConsumerProtocolAssignment,
+      0,
+      unversioned(answer.assignment),
+    );
+    return new Map(assignedPartitions.map(({ topic, partitions }) => [topic, partitions]));
+  }
+
+  private async assign(members: Decoded<typeof JoinGroup.response>["members"]) {
+    const topicsOf = new Map(members.map(({ memberId, metadata }) => {
+      const { topics } = decode(ConsumerProtocolSubscription, 0, unversioned(metadata));
+      return [memberId, topics];
+    }));
+    const wanted = [...new Set([...topicsOf.values()].flat())];
+    const { topics } = await this.options.cluster.metadata(wanted);
+    const counts = new Map(
+      topics.filter(({ errorCode }) => errorCode === 0)
+        .map(({ name, partitions }) => [name!, partitions.length]),
+    );
+    return [...assignRange(topicsOf, counts)].map(([memberId, own]) => ({
+      memberId,
+      assignment: versioned(encodeBytes(ConsumerProtocolAssignment, 0, {
+        assignedPartitions: [...own].map(([topic, partitions]) => ({ topic, partitions })),
+      })),
+    }));
+  }
+
+  async leave(): Promise<void> {
+    if (this.memberId === "") return;
+    const { cluster, groupId } = this.options;
+    const { memberId } = this;
+    await cluster.askCoordinator(groupId, LeaveGroup, { groupId, members: [{ memberId }] });
+  }
+}
+
+/** What members tell each other begins with its version, here always 0. */
+function versioned(bytes: Uint8Array): Uint8Array {
+  const whole = new Uint8Array(2 + bytes.length);
+  whole.set(bytes, 2);
+  return whole;
+}
+
+/** A newer version only adds fields at the end. */
+function unversioned(bytes: Uint8Array): Reader {
+  return new Reader(bytes.subarray(2));
+}

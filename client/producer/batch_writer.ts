@@ -1,0 +1,133 @@
+/** Has the leaders of a topic's partitions write batches. A batch that is sent again is never written twice. */
+import { Produce } from "../../protocol/messages/00_produce.ts";
+import { ErrorCode, errorName, isRetriable, KafkaError } from "../../protocol/errors.ts";
+import { buildBatch, type RecordInput } from "../../protocol/records/builder.ts";
+import { Compression, type CompressionId } from "../../protocol/records/compression/compression.ts";
+import { type ClusterClient, requireNoError } from "../cluster.ts";
+import type { ProducerIdentity } from "./producer_identity.ts";
+
+const ACKS_ALL = -1;
+const PRODUCE_TIMEOUT_MS = 30_000;
+
+/** Of a batch with one of these errors, a part may still be taken. */
+const TOO_LARGE: readonly number[] = [ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE];
+
+/** The broker remembers something else of who writes: nothing more is taken from this identity. */
+const LOST: readonly number[] = [
+  ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  ErrorCode.INVALID_PRODUCER_EPOCH,
+  ErrorCode.UNKNOWN_PRODUCER_ID,
+];
+
+/** After any other failure, the leader may have appended the batch. */
+const NOT_APPENDED: readonly number[] = [
+  ErrorCode.LEADER_NOT_AVAILABLE,
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+  ErrorCode.INVALID_TOPIC_EXCEPTION,
+  ErrorCode.INVALID_RECORD,
+  ErrorCode.INVALID_TIMESTAMP,
+  ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+  ErrorCode.SASL_AUTHENTICATION_FAILED,
+  ...TOO_LARGE,
+  ...LOST,
+];
+
+/** Told what became of the records of a batch. */
+export interface BatchOutcome<R extends RecordInput> {
+  /** They have the offsets from `baseOffset` on. `logAppendTimeMs` is -1 where their own times count. */
+  written(records: readonly R[], baseOffset: number, logAppendTimeMs: number): void;
+  /** The broker will never take this one; the others are written. */
+  refused(record: R, error: KafkaError): void;
+  /** Called with true before the records are sent, and with false if no attempt so far can have written them. */
+  inDoubt?(records: readonly R[], isInDoubt: boolean): void;
+}
+
+export interface BatchWriterOptions {
+  readonly cluster: ClusterClient;
+  readonly topic: string;
+  readonly identity: ProducerIdentity;
+  readonly compression?: CompressionId;
+}
+
+export class BatchWriter {
+  constructor(private readonly options: BatchWriterOptions) {}
+
+  /** One batch for each partition at a time. Throws what concerns all records that were not told of. */
+  async write<R extends RecordInput>(
+    partition: number,
+    records: readonly R[],
+    outcome: BatchOutcome<R>,
+  ): Promise<void> {
+    const count = records.length;
+    const result = await this.produce(partition, records, outcome);
+    if (result.errorCode === ErrorCode.NONE) {
+      const { topic, identity } = this.options;
+      identity.wrote(topic, partition, count);
+      return outcome.written(records, result.baseOffset, result.logAppendTimeMs);
+    }
+    const error = new KafkaError(errorName(result.errorCode), result.errorMessage || undefined);
+    if (LOST.includes(error.code)) this.options.identity.isSpoilt = true;
+    if (count > 1 && TOO_LARGE.includes(error.code)) {
+      const half = count >> 1;
+      await this.write(partition, records.slice(0, half), outcome);
+      return this.write(partition, records.slice(half), outcome);
+    }
+    const causes = new Map(
+      result.recordErrors.map((each) => [each.batchIndex, each.batchIndexErrorMessage]),
+    );
+    if (count === 1) causes.set(0, causes.get(0) ?? null);
+    const others = records.filter((_, i) => !causes.has(i));
+    if (others.length === count) throw error; // It is not about single records.
+    for (const [i, cause] of causes) {
+      outcome.refused(records[i], new KafkaError(error.errorName, cause || error.message));
+    }
+    if (others.length > 0) await this.write(partition, others, outcome);
+  }
+
+  /** The leader's answer, which tells no error that may pass. */
+  private async produce<R extends RecordInput>(
+    partition: number,
+    records: readonly R[],
+    outcome: BatchOutcome<R>,
+  ) {
+    const { cluster, topic, identity, compression = Compression.NONE } = this.options;
+    const batch = buildBatch(records, {
+      compression,
+      producerId: identity.producerId,
+      producerEpoch: identity.producerEpoch,
+      baseSequence: identity.sequence(topic, partition),
+    });
+    let attemptsInDoubt = 0;
+    const failed = (code: number) => {
+      if (NOT_APPENDED.includes(code) && --attemptsInDoubt === 0) outcome.inDoubt?.(records, false);
+    };
+    try {
+      return await cluster.retrying(async () => {
+        const { topicId } = await cluster.topic(topic);
+        attemptsInDoubt++;
+        outcome.inDoubt?.(records, true);
+        const answer = await cluster.askLeader(topic, partition, Produce, {
+          acks: ACKS_ALL,
+          timeoutMs: PRODUCE_TIMEOUT_MS,
+          topicData: [{
+            name: topic,
+            topicId,
+            partitionData: [{ index: partition, records: batch }],
+          }],
+        }).catch((error) => {
+          if (error instanceof KafkaError) failed(error.code);
+          throw error;
+        });
+        const result = answer.responses[0].partitionResponses[0];
+        failed(result.errorCode);
+        if (isRetriable(result.errorCode)) requireNoError(result.errorCode, result.errorMessage);
+        return result;
+      });
+    } catch (error) {
+      identity.isSpoilt = true;
+      throw error;
+    }
+  }
+}

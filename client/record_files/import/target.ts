@@ -1,0 +1,109 @@
+/** The topic of an import: its partitions, and the checks by which a dry run predicts the broker's rejections. */
+import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
+import { Metadata } from "../../../protocol/messages/03_metadata.ts";
+import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
+import { NO_TIMESTAMP } from "../../../protocol/records/batch.ts";
+import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
+import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
+import { type ClusterClient, requireNoError } from "../../cluster.ts";
+import { sizeOf } from "../../producer/producer.ts";
+import { RejectedRecordError, type SchemaValidation } from "./types.ts";
+
+const TOPIC_RESOURCE = 2;
+const WRITE_OPERATION_BIT = 1 << 4;
+const OPERATIONS_UNKNOWN = -0x80000000;
+
+/** Upper bounds for the bytes that `sizeOf` omits. */
+const BATCH_OVERHEAD_BYTES_MAX = 128;
+const HEADER_OVERHEAD_BYTES_MAX = 10;
+
+export interface ImportTarget {
+  readonly topicId: string;
+  readonly partitionCount: number;
+}
+
+/** Throws `KafkaError`. */
+export async function findTarget(cluster: ClusterClient, topic: string): Promise<ImportTarget> {
+  const { topicId, partitions } = await cluster.topic(topic);
+  return { topicId: String(topicId), partitionCount: partitions.length };
+}
+
+/** Throws TOPIC_AUTHORIZATION_FAILED if the principal may not write to the topic. */
+export async function requireWriteAccess(cluster: ClusterClient, topic: string): Promise<void> {
+  const { topics: [{ topicAuthorizedOperations: allowed }] } = await cluster.ask(Metadata, {
+    topics: [{ name: topic }],
+    allowAutoTopicCreation: false,
+    includeTopicAuthorizedOperations: true,
+  });
+  if (allowed !== OPERATIONS_UNKNOWN && (allowed & WRITE_OPERATION_BIT) === 0) {
+    throw new KafkaError("TOPIC_AUTHORIZATION_FAILED", `Not authorized to write to topic ${topic}`);
+  }
+}
+
+export class TopicRules {
+  readonly validation: SchemaValidation;
+  private readonly isCompacted: boolean;
+  readonly bytesMax: number;
+  /** The age of a record's own timestamp at which retention may delete it; Infinity if it never does. */
+  readonly retentionMs: number;
+  /** Null if the broker sets the timestamps. */
+  private readonly timestampLimits: readonly [beforeMs: number, afterMs: number] | null;
+
+  constructor(configs: ReadonlyMap<string, string | null>) {
+    const limit = (name: string) => Number(configs.get(name) ?? Infinity);
+    const strategy = (part: string) =>
+      configs.get(`confluent.${part}.schema.validation`) === "true"
+        ? configs.get(`confluent.${part}.subject.name.strategy`)?.split(".").at(-1) ?? null
+        : null;
+    this.validation = { key: strategy("key"), value: strategy("value") };
+    this.isCompacted = configs.get("cleanup.policy")?.includes("compact") ?? false;
+    this.bytesMax = limit("max.message.bytes");
+    this.timestampLimits = configs.get("message.timestamp.type") === "LogAppendTime"
+      ? null
+      : [limit("message.timestamp.before.max.ms"), limit("message.timestamp.after.max.ms")];
+    const expires = this.timestampLimits !== null && limit("retention.ms") >= 0 &&
+      configs.get("cleanup.policy")?.includes("delete");
+    this.retentionMs = expires ? limit("retention.ms") : Infinity;
+  }
+
+  /** Returns null if the principal may not describe the topic's configs. */
+  static async load(cluster: ClusterClient, topic: string): Promise<TopicRules | null> {
+    const { results: [{ errorCode, errorMessage, configs }] } = await cluster.ask(DescribeConfigs, {
+      resources: [{ resourceType: TOPIC_RESOURCE, resourceName: topic, configurationKeys: null }],
+    });
+    if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return null;
+    requireNoError(errorCode, errorMessage);
+    return new TopicRules(new Map(configs.map(({ name, value }) => [name, value])));
+  }
+
+  /** Throws `RejectedRecordError` if the broker would reject the record. */
+  check(record: RecordInput, nowMs: number, compression?: CompressionId): void {
+    const { key, timestamp } = record;
+    if (this.isCompacted && key == null) {
+      throw new RejectedRecordError("A compacted topic does not accept a record without a key");
+    }
+    if (this.timestampLimits !== null && timestamp !== NO_TIMESTAMP) {
+      const [beforeMs, afterMs] = this.timestampLimits;
+      const side = nowMs - timestamp > beforeMs ? "before" : timestamp - nowMs > afterMs && "after";
+      if (side) {
+        throw new RejectedRecordError(
+          `Timestamp ${timestamp} is outside message.timestamp.${side}.max.ms of the topic`,
+          ["discardTimestamps"],
+        );
+      }
+    }
+    this.checkSize(record, compression);
+  }
+
+  /** Throws `RejectedRecordError` if the record exceeds `max.message.bytes`. */
+  checkSize(record: RecordInput, compression?: CompressionId): void {
+    const { headers = [] } = record;
+    const overhead = BATCH_OVERHEAD_BYTES_MAX + headers.length * HEADER_OVERHEAD_BYTES_MAX;
+    if (sizeOf(record) + overhead <= this.bytesMax) return;
+    const { length } = buildBatch([record], { compression });
+    if (length <= this.bytesMax) return;
+    throw new RejectedRecordError(
+      `The record takes ${length} bytes, but max.message.bytes of the topic is ${this.bytesMax}`,
+    );
+  }
+}
