@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "../lib/testing/assert.ts";
 import project from "../deno.json" with { type: "json" };
-import { batchOf, produceBatch, readValues } from "../broker/testing/records.ts";
-import { createTopic, TestBroker } from "../broker/testing/test_broker.ts";
+import { batchOf, produceBatch, readValues } from "../tests/support/wire_records.ts";
+import { createTopic, TestBroker } from "../tests/support/test_broker.ts";
 
 const ROOT = new URL("../", import.meta.url);
 

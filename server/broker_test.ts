@@ -8,9 +8,9 @@ import { Metadata } from "../protocol/messages/03_metadata.ts";
 import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import { startBroker } from "./start_broker.ts";
 import { ListenError } from "../broker/network/server.ts";
-import { batchOf, produceBatch, readValues } from "../broker/testing/records.ts";
-import { createTopic, describeTopics, TestBroker } from "../broker/testing/test_broker.ts";
-import { WireClient } from "../broker/testing/wire_client.ts";
+import { batchOf, produceBatch, readValues } from "../tests/support/wire_records.ts";
+import { createTopic, describeTopics, TestBroker } from "../tests/support/test_broker.ts";
+import { WireClient } from "../tests/support/wire_client.ts";
 
 const ANY_PORT = "PLAINTEXT://127.0.0.1:0";
 

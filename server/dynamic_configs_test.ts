@@ -1,7 +1,7 @@
 import { BrokerConfig } from "../config/broker_config.ts";
 import { assertEquals } from "../lib/testing/assert.ts";
 import { warnIfMinIsrOverridden } from "./dynamic_configs.ts";
-import { LogRecorder } from "../broker/testing/log_recorder.ts";
+import { LogRecorder } from "../lib/testing/log_recorder.ts";
 
 Deno.test("warnIfMinIsrOverridden() warns only if the file has a different value", () => {
   const warnings = (inFile: string | null, stored: string) => {

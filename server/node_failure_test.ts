@@ -3,8 +3,8 @@ import { FileSystemError, MemoryFiles } from "../lib/testing/memory_files.ts";
 import { patchMethod } from "../lib/testing/patches.ts";
 import { MetadataLoader } from "../cluster/metadata/metadata_loader.ts";
 import { ConfigError } from "../config/parse.ts";
-import { LogRecorder } from "../broker/testing/log_recorder.ts";
-import { TestCluster } from "../broker/testing/test_cluster.ts";
+import { LogRecorder } from "../lib/testing/log_recorder.ts";
+import { TestCluster } from "../tests/support/test_cluster.ts";
 
 Deno.test("a node exits if it cannot write quorum-state", async () => {
   await using cluster = await TestCluster.start();

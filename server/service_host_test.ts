@@ -12,13 +12,13 @@ import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
 import { AlterClientQuotas } from "../protocol/messages/49_alter_client_quotas.ts";
 import { ANONYMOUS, userNamed } from "../security/principal.ts";
 import type { Asker } from "./service_host.ts";
-import { batchOfSize } from "../broker/testing/records.ts";
-import { SecuredBroker } from "../broker/testing/secured_broker.ts";
-import { TestBroker } from "../broker/testing/test_broker.ts";
+import { batchOfSize } from "../tests/support/wire_records.ts";
+import { SecuredBroker } from "../tests/support/secured_broker.ts";
+import { TestBroker } from "../tests/support/test_broker.ts";
 import { CreateAcls } from "../protocol/messages/30_create_acls.ts";
 import type { OperationName } from "../security/acl.ts";
 import { makeAcl } from "../security/testing/acls.ts";
-import { TestCluster } from "../broker/testing/test_cluster.ts";
+import { TestCluster } from "../tests/support/test_cluster.ts";
 
 const ASKER: Asker = {
   principal: ANONYMOUS,

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { startBroker } from "./start_broker.ts";
 import { withTemporaryData } from "./temporary_data.ts";
-import { WireClient } from "../broker/testing/wire_client.ts";
+import { WireClient } from "../tests/support/wire_client.ts";
 
 const isThere = (path: string) => Deno.stat(path).then(() => true, () => false);
 

@@ -1,10 +1,10 @@
 /**
  * `deno task simulate`: many histories of whole clusters, on all processors. What goes wrong is told with its
- * seed, by which `broker/cluster_simulation_test.ts` does it again.
+ * seed, by which `tests/sim/cluster_simulation_test.ts` does it again.
  */
 import { ArgumentError, readArguments } from "../lib/text/args.ts";
-import { SCENARIO_NAMES } from "../broker/testing/cluster_simulation/simulation.ts";
-import type { HistoryDone, HistoryWanted } from "../broker/testing/cluster_simulation/worker.ts";
+import { SCENARIO_NAMES } from "../tests/sim/cluster_simulation/simulation.ts";
+import type { HistoryDone, HistoryWanted } from "../tests/sim/cluster_simulation/worker.ts";
 
 const SCENARIOS = [...SCENARIO_NAMES, "operator"] as const;
 
@@ -30,7 +30,7 @@ const FAILURES_MAX = 50;
 
 const PROGRESS_MS = 30_000;
 
-const WORKER = new URL("../broker/testing/cluster_simulation/worker.ts", import.meta.url);
+const WORKER = new URL("../tests/sim/cluster_simulation/worker.ts", import.meta.url);
 
 class Simulations {
   private done = 0;

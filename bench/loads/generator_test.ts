@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { withBareServer } from "../brokers/bare.ts";
 import { endToEnd, flood, produceClosedLoop, withIdleConnections } from "./generator.ts";
 

@@ -1,7 +1,7 @@
 /** How long legitimate clients of a secured node wait while other clients overload it. */
-import { batchOfSize, produceBatch } from "../../broker/testing/records.ts";
-import { createTopic } from "../../broker/testing/test_broker.ts";
-import { WireClient } from "../../broker/testing/wire_client.ts";
+import { batchOfSize, produceBatch } from "../../tests/support/wire_records.ts";
+import { createTopic } from "../../tests/support/test_broker.ts";
+import { WireClient } from "../../tests/support/wire_client.ts";
 import { requireNoError } from "../../client/cluster.ts";
 import { atMost, systemClock } from "../../lib/async/clock.ts";
 import { joinPath } from "../../lib/fs/files.ts";

@@ -1,5 +1,5 @@
 /** The node under load: its configuration, and connections to it. All of its ports are on the loopback address. */
-import { WireClient } from "../../broker/testing/wire_client.ts";
+import { WireClient } from "../../tests/support/wire_client.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { readTestText, testdataPath } from "../../lib/testing/testdata.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";

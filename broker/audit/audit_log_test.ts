@@ -6,7 +6,7 @@ import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts"
 import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
-import { LogRecorder } from "../testing/log_recorder.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { openAuditLog } from "./audit_log.ts";
 import { fetchRecords } from "../../client/consumer/reader.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
@@ -14,8 +14,8 @@ import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
 import { saltPassword, SCRAM_SHA_256 } from "../../security/sasl/scram_keys.ts";
-import { SecuredBroker } from "../testing/secured_broker.ts";
-import { createTopic } from "../testing/test_broker.ts";
+import { SecuredBroker } from "../../tests/support/secured_broker.ts";
+import { createTopic } from "../../tests/support/test_broker.ts";
 
 /** Does what is told, and something that is not. */
 async function changeThings(secured: SecuredBroker): Promise<void> {

@@ -8,8 +8,8 @@ import { nodeClientId } from "../lifecycle/node_client_id.ts";
 import { atOnce } from "../../lib/async/pacer.ts";
 import { FIELDS_BYTES_MAX, loggedBytes } from "../../lib/logging/log_limits.ts";
 import { API_TABLE } from "../dispatch/api_table.ts";
-import { SECURED, SecuredBroker } from "../testing/secured_broker.ts";
-import { createTopic, TestBroker } from "../testing/test_broker.ts";
+import { SECURED, SecuredBroker } from "../../tests/support/secured_broker.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { CHANGE_APIS, UNAUDITED_APIS } from "./change_apis.ts";
 import { describeChange } from "./change_event.ts";
 

@@ -1,6 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { Client } from "../network/client.ts";
-import { LogRecorder } from "../testing/log_recorder.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { LoginLog } from "./authentication_log.ts";
 
 Deno.test("login log: an API key or a token that was sent as the user name is redacted", () => {

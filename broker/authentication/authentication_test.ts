@@ -18,9 +18,9 @@ import { type ClientLogin, logInAt } from "../../security/sasl/client_login.ts";
 import { LoginRefusedError } from "../../security/sasl/exchange.ts";
 import { plainMessage } from "../../security/sasl/plain.ts";
 import { saltPassword, SCRAM_SHA_256 } from "../../security/sasl/scram_keys.ts";
-import { type Configs, TestBroker } from "../testing/test_broker.ts";
-import { until } from "../testing/machine.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
+import { until } from "../../tests/support/multi_disk_node.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule";
 const CONFIGS = {

@@ -6,9 +6,9 @@ import { logInAt } from "../../security/sasl/client_login.ts";
 import { LoginRefusedError } from "../../security/sasl/exchange.ts";
 import { unsecuredToken } from "../../security/sasl/token_source.ts";
 import { IdentityProvider, jwksOf, SigningKey } from "../../security/testing/identity_provider.ts";
-import { type Configs, TestBroker } from "../testing/test_broker.ts";
-import { TestCluster } from "../testing/test_cluster.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
+import { TestCluster } from "../../tests/support/test_cluster.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const PREFIX = "listener.name.sasl_plaintext.oauthbearer";
 const MODULE = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";

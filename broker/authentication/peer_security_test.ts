@@ -11,8 +11,8 @@ import {
 } from "../../lib/testing/certificates.ts";
 import { ClientConnection } from "../../peers/connection.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
-import { LogRecorder } from "../testing/log_recorder.ts";
-import { type Configs, TestBroker } from "../testing/test_broker.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
+import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
 import type { World } from "../../server/environment.ts";
 import { PeerSecurity } from "./peer_security.ts";
 

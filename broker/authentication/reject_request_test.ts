@@ -2,7 +2,7 @@ import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
-import { SecuredBroker } from "../testing/secured_broker.ts";
+import { SecuredBroker } from "../../tests/support/secured_broker.ts";
 
 Deno.test("before authentication: a request with thousands of elements is not echoed, and causes no error", async () => {
   await using secured = await SecuredBroker.start();

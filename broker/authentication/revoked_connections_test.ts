@@ -17,10 +17,15 @@ import { logInAt } from "../../security/sasl/client_login.ts";
 import { LoginRefusedError } from "../../security/sasl/exchange.ts";
 import { Client } from "../network/client.ts";
 import { nodeClientId } from "../lifecycle/node_client_id.ts";
-import { Credentials, eventually, plainJaas, scramUpsertion } from "../testing/credentials.ts";
-import { type Configs, createTopic, TestBroker } from "../testing/test_broker.ts";
-import { TestCluster, type TestNode } from "../testing/test_cluster.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import {
+  Credentials,
+  eventually,
+  plainJaas,
+  scramUpsertion,
+} from "../../tests/support/credentials.ts";
+import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import { TestCluster, type TestNode } from "../../tests/support/test_cluster.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 import { NodeUsers } from "./node_users.ts";
 import { RevokedConnections } from "./revoked_connections.ts";
 

@@ -6,9 +6,9 @@ import { readTestText } from "../../lib/testing/testdata.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";
-import { batchOf, produceBatch } from "../testing/records.ts";
-import { TestBroker } from "../testing/test_broker.ts";
-import { TestCluster } from "../testing/test_cluster.ts";
+import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
+import { TestCluster } from "../../tests/support/test_cluster.ts";
 
 const MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule";
 const LOGIN = `${MODULE} required username="node" password="n" user_node="n" user_alice="a";`;

@@ -7,10 +7,10 @@ import { readTestText, testdataPath } from "../../lib/testing/testdata.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";
-import { batchOfSize, fetchPartitions, produceBatch } from "../testing/records.ts";
-import { Scraped } from "../testing/scraped.ts";
-import { type Configs, createTopic, TestBroker } from "../testing/test_broker.ts";
-import { NoAnswerError, WireClient } from "../testing/wire_client.ts";
+import { batchOfSize, fetchPartitions, produceBatch } from "../../tests/support/wire_records.ts";
+import { Scraped } from "../../tests/support/scraped_metrics.ts";
+import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import { NoAnswerError, WireClient } from "../../tests/support/wire_client.ts";
 
 const file = (name: string) => testdataPath(`tls/${name}`);
 const authority = await readTestText("tls/ca.crt");

@@ -8,8 +8,8 @@ import { ExpireDelegationToken } from "../../protocol/messages/40_expire_delegat
 import { DescribeDelegationToken } from "../../protocol/messages/41_describe_delegation_token.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";
 import { LoginRefusedError } from "../../security/sasl/exchange.ts";
-import { SecuredBroker } from "../testing/secured_broker.ts";
-import { TestBroker } from "../testing/test_broker.ts";
+import { SecuredBroker } from "../../tests/support/secured_broker.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
 
 const CONFIGS = {
   "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256",

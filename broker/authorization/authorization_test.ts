@@ -15,10 +15,15 @@ import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts"
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
 import { makeApiKey } from "../../security/api_keys.ts";
-import { until } from "../testing/machine.ts";
-import { batchOf, fetchPartitions, produceBatch, readValues } from "../testing/records.ts";
-import { SecuredBroker } from "../testing/secured_broker.ts";
-import { createTopic } from "../testing/test_broker.ts";
+import { until } from "../../tests/support/multi_disk_node.ts";
+import {
+  batchOf,
+  fetchPartitions,
+  produceBatch,
+  readValues,
+} from "../../tests/support/wire_records.ts";
+import { SecuredBroker } from "../../tests/support/secured_broker.ts";
+import { createTopic } from "../../tests/support/test_broker.ts";
 
 const {
   NONE,

@@ -5,9 +5,9 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import type { Api, Draft, Message } from "../../protocol/schema/schema.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";
 import { API_TABLE } from "../dispatch/api_table.ts";
-import { SECURED, SecuredBroker } from "../testing/secured_broker.ts";
-import { createTopic } from "../testing/test_broker.ts";
-import { WireClient } from "../testing/wire_client.ts";
+import { SECURED, SecuredBroker } from "../../tests/support/secured_broker.ts";
+import { createTopic } from "../../tests/support/test_broker.ts";
+import { WireClient } from "../../tests/support/wire_client.ts";
 
 const REFUSALS: readonly number[] = [
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,

@@ -4,9 +4,9 @@ import { pause, systemClock } from "../../lib/async/clock.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
-import { SecuredBroker } from "../testing/secured_broker.ts";
-import { createTopic } from "../testing/test_broker.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { SecuredBroker } from "../../tests/support/secured_broker.ts";
+import { createTopic } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 /** More than the minimum interval between two resolutions of a group's patterns. */
 const REFRESH_MS = 11_000;

@@ -6,9 +6,9 @@ import { patchMethod } from "../../lib/testing/patches.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
-import { SecuredBroker } from "../testing/secured_broker.ts";
-import { createTopic, describeTopics } from "../testing/test_broker.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { SecuredBroker } from "../../tests/support/secured_broker.ts";
+import { createTopic, describeTopics } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const { NONE, TOPIC_AUTHORIZATION_FAILED, FETCH_SESSION_ID_NOT_FOUND } = ErrorCode;
 

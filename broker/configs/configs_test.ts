@@ -6,9 +6,9 @@ import { AlterConfigs } from "../../protocol/messages/33_alter_configs.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
-import { batchOfSize, produceBatch } from "../testing/records.ts";
-import { type Configs, createTopic, TestBroker } from "../testing/test_broker.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { batchOfSize, produceBatch } from "../../tests/support/wire_records.ts";
+import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const { TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP } = ConfigResourceType;
 const [SET, DELETE, APPEND, SUBTRACT] = [0, 1, 2, 3];

@@ -12,8 +12,8 @@ import { ANONYMOUS } from "../../security/principal.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";
 import { unsecuredToken } from "../../security/sasl/token_source.ts";
 import { principalBytes } from "../authentication/principal_serde.ts";
-import { type Configs, TestBroker } from "../testing/test_broker.ts";
-import { WireClient } from "../testing/wire_client.ts";
+import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
+import { WireClient } from "../../tests/support/wire_client.ts";
 
 const BROKER = 4;
 const JAAS = "listener.name.sasl.plain.sasl.jaas.config";

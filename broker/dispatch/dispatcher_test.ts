@@ -29,9 +29,9 @@ import { NodeCounts } from "../metrics/node_counters.ts";
 import { Client } from "../network/client.ts";
 import { CloseConnectionError, type Outcome } from "../network/connection.ts";
 import type { Services } from "./services.ts";
-import { LogRecorder } from "../testing/log_recorder.ts";
-import { TestBroker } from "../testing/test_broker.ts";
-import { WireClient } from "../testing/wire_client.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
+import { WireClient } from "../../tests/support/wire_client.ts";
 
 /** A request header of version 0: key, version, correlation id, and what follows. */
 function rawRequest(key: number, version: number, correlationId: number, rest = 0): Uint8Array {

@@ -22,8 +22,8 @@ import { Envelope } from "../../protocol/messages/58_envelope.ts";
 import { UnregisterBroker } from "../../protocol/messages/64_unregister_broker.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
 import { principalBytes } from "../authentication/principal_serde.ts";
-import { TestCluster } from "../testing/test_cluster.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { TestCluster } from "../../tests/support/test_cluster.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const timeoutMs = 10_000;
 const TOPIC = 2;

@@ -17,8 +17,8 @@ import { DescribeProducers } from "../../protocol/messages/61_describe_producers
 import { DescribeTransactions } from "../../protocol/messages/65_describe_transactions.ts";
 import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
-import { createTopic, TestBroker } from "../testing/test_broker.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const NAMES = Array.from({ length: 40 }, (_, i) => `name${i}`);
 const INDEXES = NAMES.map((_, i) => i);

@@ -15,12 +15,12 @@ import { NAMED_MAX } from "./api_handler.ts";
 import { API_TABLE } from "./api_table.ts";
 import { Client } from "../network/client.ts";
 import { CloseConnectionError } from "../network/connection.ts";
-import { LargeRequestNode } from "../testing/large_request_node.ts";
-import { largeRequests } from "../testing/large_requests.ts";
-import { batchOf, NAMED_VERSION, readValues } from "../testing/records.ts";
-import { SecuredBroker } from "../testing/secured_broker.ts";
-import { createTopic, TestBroker } from "../testing/test_broker.ts";
-import { NoAnswerError } from "../testing/wire_client.ts";
+import { LargeRequestNode } from "../../tests/support/large_request_node.ts";
+import { largeRequests } from "../../tests/support/large_requests.ts";
+import { batchOf, NAMED_VERSION, readValues } from "../../tests/support/wire_records.ts";
+import { SecuredBroker } from "../../tests/support/secured_broker.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import { NoAnswerError } from "../../tests/support/wire_client.ts";
 
 Deno.test("request decoding: incremental decoding gives the same result for every API", () => {
   for (const entry of API_TABLE) {

@@ -6,15 +6,15 @@ import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
-import { LogRecorder } from "../testing/log_recorder.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import {
   batchOf,
   batchOfSize,
   fetchPartitions,
   produceBatch,
   valuesIn,
-} from "../testing/records.ts";
-import { createTopic, describeTopics, TestBroker } from "../testing/test_broker.ts";
+} from "../../tests/support/wire_records.ts";
+import { createTopic, describeTopics, TestBroker } from "../../tests/support/test_broker.ts";
 import { FetchPartition } from "./fetch_partition.ts";
 import { readPartitions } from "./read_partitions.ts";
 

@@ -3,8 +3,8 @@
  * must be seen.
  */
 import { assert } from "../../lib/testing/assert.ts";
-import { REPLICATION_FAULTS } from "../testing/replication/replication_faults.ts";
-import { ReplicaHistory } from "../testing/replication/replica_history.ts";
+import { REPLICATION_FAULTS } from "../../tests/sim/replication/replication_faults.ts";
+import { ReplicaHistory } from "../../tests/sim/replication/replica_history.ts";
 
 /** How many histories run, and from which seed on: `REPLICAS_RUNS=500 REPLICAS_SEED=7`. */
 const RUNS = Number(Deno.env.get("REPLICAS_RUNS") ?? 20);

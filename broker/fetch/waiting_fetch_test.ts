@@ -11,9 +11,9 @@ import {
   produceBatch,
   valuesIn,
   type Wanted,
-} from "../testing/records.ts";
-import { createTopic, TestBroker } from "../testing/test_broker.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+} from "../../tests/support/wire_records.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 import type { FetchParams } from "./read_partitions.ts";
 
 /** A node whose clock stands still, so that only what the test does ends a wait. */

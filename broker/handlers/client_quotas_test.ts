@@ -3,7 +3,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { DescribeClientQuotas } from "../../protocol/messages/48_describe_client_quotas.ts";
 import { AlterClientQuotas } from "../../protocol/messages/49_alter_client_quotas.ts";
-import { TestBroker } from "../testing/test_broker.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
 
 const USER = [{ entityType: "user", entityName: "ANONYMOUS" }];
 

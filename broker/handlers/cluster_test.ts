@@ -9,7 +9,7 @@ import { ElectLeaders } from "../../protocol/messages/43_elect_leaders.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
 import { UnregisterBroker } from "../../protocol/messages/64_unregister_broker.ts";
-import { createTopic, TestBroker } from "../testing/test_broker.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 
 /** Stands for all types, patterns, operations and permissions of ACLs. */
 const ANY = 1;

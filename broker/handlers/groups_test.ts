@@ -20,8 +20,8 @@ import { OffsetDelete } from "../../protocol/messages/47_offset_delete.ts";
 import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
 import { PARTITIONS_PER_CHANGE_MAX } from "./shared/atomic_change_limits.ts";
-import { createTopic, describeTopics, TestBroker } from "../testing/test_broker.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { createTopic, describeTopics, TestBroker } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const GROUP = "readers";
 

@@ -7,9 +7,9 @@ import { AlterReplicaLogDirs } from "../../protocol/messages/34_alter_replica_lo
 import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
-import { batchOf, produceBatch } from "../testing/records.ts";
-import { createTopic, TestBroker } from "../testing/test_broker.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 Deno.test("log dirs: each folder with its room, and the size of each replica", async () => {
   await using node = await TestBroker.start();

@@ -12,9 +12,9 @@ import {
   produceBatch,
   readValues,
   RECORD_TIME_MS,
-} from "../testing/records.ts";
-import { type Configs, createTopic, TestBroker } from "../testing/test_broker.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+} from "../../tests/support/wire_records.ts";
+import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const [LATEST, EARLIEST, MAX_TIMESTAMP] = [-1, -2, -3];
 

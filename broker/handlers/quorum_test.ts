@@ -6,8 +6,8 @@ import { BeginQuorumEpoch } from "../../protocol/messages/53_begin_quorum_epoch.
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 import { METADATA_TOPIC_ID } from "../../raft/log/raft_log.ts";
-import { TestBroker } from "../testing/test_broker.ts";
-import { WireClient } from "../testing/wire_client.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
+import { WireClient } from "../../tests/support/wire_client.ts";
 
 const topicName = "__cluster_metadata";
 

@@ -4,9 +4,9 @@ import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { CreatePartitions } from "../../protocol/messages/37_create_partitions.ts";
-import { batchOf, produceBatch, readValues } from "../testing/records.ts";
-import { createTopic, describeTopics, TestBroker } from "../testing/test_broker.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { batchOf, produceBatch, readValues } from "../../tests/support/wire_records.ts";
+import { createTopic, describeTopics, TestBroker } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const TIMEOUT_MS = 10_000;
 

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts
 import { inLaterTurn } from "../../lib/async/clock.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import type { Connect, LimitedSocket } from "../../lib/net/sockets.ts";
-import { LogRecorder } from "../testing/log_recorder.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { listenWhenFree } from "./bind_retry.ts";
 import { ListenError, listenError } from "./server.ts";
 

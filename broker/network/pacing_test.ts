@@ -1,6 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/async/clock.ts";
-import { LogRecorder } from "../testing/log_recorder.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { AuthenticationPacer } from "./authentication_pacer.ts";
 import { BurstLimiter } from "./burst_limiter.ts";
 import { Client } from "./client.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/async/clock.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
-import { LogRecorder } from "../testing/log_recorder.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { listenerSpecs } from "./listeners.ts";
 import { ListenError, Server } from "./server.ts";
 import {

@@ -15,9 +15,14 @@ import {
   produceBatch,
   readValues,
   RECORD_TIME_MS,
-} from "../testing/records.ts";
-import { type Configs, createTopic, describeTopics, TestBroker } from "../testing/test_broker.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+} from "../../tests/support/wire_records.ts";
+import {
+  type Configs,
+  createTopic,
+  describeTopics,
+  TestBroker,
+} from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 /** A node with a topic `t` of one partition. */
 async function nodeWithTopic(configs: Configs = {}) {

@@ -5,9 +5,14 @@ import { systemClock } from "../../lib/async/clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { patchMethod } from "../../lib/testing/patches.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
-import { batchOf, fetchPartitions, NAMED_VERSION, valuesIn } from "../testing/records.ts";
+import {
+  batchOf,
+  fetchPartitions,
+  NAMED_VERSION,
+  valuesIn,
+} from "../../tests/support/wire_records.ts";
 import { LogSlice } from "../../storage/log/log_slice.ts";
-import { createTopic, TestBroker } from "../testing/test_broker.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 
 const INDEXES = Array.from({ length: 100 }, (_, index) => index);
 const ALL = INDEXES.map((partition) => ({ topic: "t", partition }));

@@ -10,8 +10,8 @@ import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
-import { batchOf, NAMED_VERSION } from "../testing/records.ts";
-import { createTopic, TestBroker } from "../testing/test_broker.ts";
+import { batchOf, NAMED_VERSION } from "../../tests/support/wire_records.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { PartitionRecords } from "./append_request.ts";
 import { ValidatedTopics } from "./validated_topics.ts";
 

@@ -5,7 +5,7 @@ import { EMPTY_IMAGE, type MetadataImage } from "../../cluster/image/metadata_im
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { listenerSpecs } from "../network/listeners.ts";
-import { LogRecorder } from "../testing/log_recorder.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { NodeQuotas } from "./node_quotas.ts";
 
 const TWO_LISTENERS = {

@@ -11,9 +11,9 @@ import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { CreatePartitions } from "../../protocol/messages/37_create_partitions.ts";
 import { AlterClientQuotas } from "../../protocol/messages/49_alter_client_quotas.ts";
 import { recordBytes } from "../fetch/fetch_partition.ts";
-import { batchOfSize, NAMED_VERSION } from "../testing/records.ts";
-import { createTopic, TestBroker } from "../testing/test_broker.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { batchOfSize, NAMED_VERSION } from "../../tests/support/wire_records.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const TOPIC = "t";
 /** The windows but the current one, in milliseconds: over so much time what was just done counts. */

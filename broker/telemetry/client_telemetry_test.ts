@@ -8,9 +8,9 @@ import {
 } from "../../protocol/messages/71_get_telemetry_subscriptions.ts";
 import { PushTelemetry } from "../../protocol/messages/72_push_telemetry.ts";
 import { compress, Compression } from "../../protocol/records/compression/compression.ts";
-import { Scraped } from "../testing/scraped.ts";
-import { TestBroker } from "../testing/test_broker.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { Scraped } from "../../tests/support/scraped_metrics.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 import { OtlpError, readMetrics } from "./otlp_metrics.ts";
 import { otlpMetrics } from "./testing/otlp.ts";
 

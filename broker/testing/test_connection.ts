@@ -8,7 +8,7 @@ import { Connection, type Outcome } from "../network/connection.ts";
 import { RequestBuffers } from "../network/request_buffers.ts";
 import type { RequestTimes } from "../network/response.ts";
 import { FakeTransport } from "./fake_transport.ts";
-import { LogRecorder } from "./log_recorder.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 
 export const PRODUCE = 0;
 export const OTHER = 3;

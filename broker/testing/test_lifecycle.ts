@@ -14,7 +14,7 @@ import {
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import { BrokerLifecycle } from "../lifecycle/lifecycle.ts";
-import { LogRecorder } from "./log_recorder.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 
 /** A controller that notes what it is asked, and lets the broker in or out after some heartbeats. */
 export class NotingController {

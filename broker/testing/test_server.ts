@@ -3,7 +3,7 @@ import { type Clock, ManualClock, systemClock, type Timer } from "../../lib/asyn
 import { ConnectionRates } from "../../quota/connection_rates.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { HeartbeatResponse } from "../../protocol/messages/12_heartbeat.ts";
-import { LogRecorder } from "./log_recorder.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import type { Client } from "../network/client.ts";
 import type { Outcome } from "../network/connection.ts";
 import { listenerSpecs } from "../network/listeners.ts";

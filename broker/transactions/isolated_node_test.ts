@@ -10,9 +10,9 @@ import { JoinGroup } from "../../protocol/messages/11_join_group.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { EndTxn } from "../../protocol/messages/26_end_txn.ts";
 import { TxnOffsetCommit } from "../../protocol/messages/28_txn_offset_commit.ts";
-import { batchOf } from "../testing/records.ts";
-import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../testing/simulation/scripted_cluster.ts";
-import type { WireClient } from "../testing/wire_client.ts";
+import { batchOf } from "../../tests/support/wire_records.ts";
+import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../../tests/sim/simulation/scripted_cluster.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 /** The failure detector needs 1.5 s, and a connection attempt up to 2 s. In virtual milliseconds. */
 const RESPONSE_MS_MAX = 4_000;

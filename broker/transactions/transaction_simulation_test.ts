@@ -6,11 +6,11 @@
  * TRANSACTION_RUNS and TRANSACTION_SEED make it try more, and other things.
  */
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { KILL_POINTS } from "../testing/simulation/kill_points.ts";
-import { type PreparedDisk, prepareDisk } from "../testing/simulation/prepared_disk.ts";
-import { OLD_ID, simulate } from "../testing/simulation/simulation.ts";
-import { TRANSACTION_FAULTS } from "../testing/simulation/transaction_faults.ts";
-import { BrokenPromiseError, type Counts } from "../testing/simulation/world.ts";
+import { KILL_POINTS } from "../../tests/sim/simulation/kill_points.ts";
+import { type PreparedDisk, prepareDisk } from "../../tests/sim/simulation/prepared_disk.ts";
+import { OLD_ID, simulate } from "../../tests/sim/simulation/simulation.ts";
+import { TRANSACTION_FAULTS } from "../../tests/sim/simulation/transaction_faults.ts";
+import { BrokenPromiseError, type Counts } from "../../tests/sim/simulation/world.ts";
 
 const RUNS_MIN = 20;
 const RUNS = Number(Deno.env.get("TRANSACTION_RUNS") ?? RUNS_MIN);

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { SecuredBroker } from "../../broker/testing/secured_broker.ts";
+import { SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { lines, run } from "../testing/run.ts";
 
 const MODULE = "org.apache.kafka.common.security";

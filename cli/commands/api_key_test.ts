@@ -1,4 +1,4 @@
-import { TestBroker } from "../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
 import { ClusterClient } from "../../client/cluster.ts";
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { patchMethod } from "../../lib/testing/patches.ts";

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { readTestArchive } from "../../lib/testing/testdata.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
-import { TestBroker } from "../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
 import { TEST_CIPHER } from "../../storage/testing/test_cipher.ts";
 import { lines, run } from "../testing/run.ts";
 

@@ -1,5 +1,5 @@
 /** `export` and `consume` against a broker whose log changes while they read. */
-import { batchOf } from "../../broker/testing/records.ts";
+import { batchOf } from "../../tests/support/wire_records.ts";
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { FakeBroker } from "../../peers/testing/fake_broker.ts";
 import { ErrorCode } from "../../protocol/errors.ts";

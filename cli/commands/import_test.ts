@@ -1,5 +1,5 @@
-import { readValues } from "../../broker/testing/records.ts";
-import { createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
+import { readValues } from "../../tests/support/wire_records.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { fetchRecords } from "../../client/consumer/reader.ts";
 import { MISSING_RANGES_MAX } from "../../client/record_files/import/ledger.ts";
 import { formatOriginal } from "../../client/record_files/original.ts";

@@ -12,9 +12,9 @@ import {
   produceBatch,
   readValues,
   RECORD_TIME_MS,
-} from "../../broker/testing/records.ts";
-import { createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
-import type { WireClient } from "../../broker/testing/wire_client.ts";
+} from "../../tests/support/wire_records.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 import { lines, run, type RunOptions, runWith } from "../testing/run.ts";
 
 /** A node with a topic `t`, and the commands on it. */

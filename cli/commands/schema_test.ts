@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { TestBroker } from "../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
 import { assertEquals, assertMatch, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { lines, run } from "../testing/run.ts";
 

@@ -4,10 +4,10 @@ import {
   assertMatch,
   assertStringIncludes,
 } from "../../lib/testing/assert.ts";
-import { TestBroker } from "../../broker/testing/test_broker.ts";
-import { batchOf, produceBatch } from "../../broker/testing/records.ts";
-import { createTopic } from "../../broker/testing/test_broker.ts";
-import { type Configs } from "../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
+import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
+import { createTopic } from "../../tests/support/test_broker.ts";
+import { type Configs } from "../../tests/support/test_broker.ts";
 import { replace } from "../../lib/testing/patches.ts";
 import { Progress } from "../format/output.ts";
 import { lines, run, runWith } from "../testing/run.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
-import { TestBroker } from "../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
 import { lines, type Run, run } from "../testing/run.ts";
 
 /** A node, and the topic commands on it. */

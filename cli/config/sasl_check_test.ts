@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { type Configs, TestBroker } from "../../broker/testing/test_broker.ts";
+import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
 import { ConfigError } from "../../config/parse.ts";
 import {
   JWKS_VALIDATOR,

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { testdataPath } from "../../lib/testing/testdata.ts";
-import { TestBroker } from "../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
 import { run } from "../testing/run.ts";
 
 const MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule";

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { batchOf } from "../../broker/testing/records.ts";
+import { batchOf } from "../../tests/support/wire_records.ts";
 import { ClusterClient } from "../../client/cluster.ts";
 import { FakeBroker } from "../../peers/testing/fake_broker.ts";
 import { type Clock, systemClock } from "../../lib/async/clock.ts";

@@ -1,15 +1,15 @@
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { logInAt } from "../../security/sasl/client_login.ts";
-import { SECURED } from "../../broker/testing/secured_broker.ts";
-import type { WireClient } from "../../broker/testing/wire_client.ts";
+import { SECURED } from "../../tests/support/secured_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 import { fetchRecords } from "../../client/consumer/reader.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
-import type { Configs } from "../../broker/testing/test_broker.ts";
-import { TestCluster, type TestNode } from "../../broker/testing/test_cluster.ts";
+import type { Configs } from "../../tests/support/test_broker.ts";
+import { TestCluster, type TestNode } from "../../tests/support/test_cluster.ts";
 
 const PATH = "/audit/audit.log";
 const POLL_MS = 50;

@@ -4,7 +4,7 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
 import { type Asker, ReadDeniedError } from "../service_host.ts";
-import { TestCluster } from "../../broker/testing/test_cluster.ts";
+import { TestCluster } from "../../tests/support/test_cluster.ts";
 
 const CALLER: Asker = {
   principal: ANONYMOUS,

@@ -6,8 +6,8 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { AlterClientQuotas } from "../../protocol/messages/49_alter_client_quotas.ts";
 import { userNamed } from "../../security/principal.ts";
-import { batchOfSize } from "../../broker/testing/records.ts";
-import { TestCluster } from "../../broker/testing/test_cluster.ts";
+import { batchOfSize } from "../../tests/support/wire_records.ts";
+import { TestCluster } from "../../tests/support/test_cluster.ts";
 
 const TOPIC = "orders";
 /** Only the current second counts, so that nobody waits for long. */

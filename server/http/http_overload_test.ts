@@ -4,7 +4,7 @@ import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { type Clock, ManualClock } from "../../lib/async/clock.ts";
 import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { UnauthenticatedConnections } from "../../broker/network/unauthenticated.ts";
-import { LogRecorder } from "../../broker/testing/log_recorder.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { Bodies, type BodyRefusal, type BoundedRequest } from "./bodies.ts";
 import { httpRules } from "./http_policy.ts";
 import { type HttpHandler, HttpServer } from "./http_server.ts";

@@ -10,12 +10,12 @@ import {
   bearer,
   Credentials,
   plainJaas,
-} from "../../broker/testing/credentials.ts";
-import { until } from "../../broker/testing/machine.ts";
-import { batchOf, produceBatch } from "../../broker/testing/records.ts";
-import { SECURED, SecuredBroker } from "../../broker/testing/secured_broker.ts";
-import { type Configs, createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
-import { TestCluster } from "../../broker/testing/test_cluster.ts";
+} from "../../tests/support/credentials.ts";
+import { until } from "../../tests/support/multi_disk_node.ts";
+import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
+import { SECURED, SecuredBroker } from "../../tests/support/secured_broker.ts";
+import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import { TestCluster } from "../../tests/support/test_cluster.ts";
 
 const start = (configs: Configs = {}) =>
   TestBroker.start({ ...SECURED, ...configs }, { httpAddress: "127.0.0.1:0" });

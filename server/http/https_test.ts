@@ -2,7 +2,7 @@ import { assertEquals, assertMatch, assertRejects } from "../../lib/testing/asse
 import { readTestText, testdataPath } from "../../lib/testing/testdata.ts";
 import { principalText } from "../../security/principal.ts";
 import type { Mount } from "../service_host.ts";
-import { type Configs, TestBroker } from "../../broker/testing/test_broker.ts";
+import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
 
 const file = (name: string) => testdataPath(`tls/${name}`);
 

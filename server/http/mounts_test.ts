@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { inLaterTurn } from "../../lib/async/clock.ts";
 import type { Mount } from "../service_host.ts";
-import { TestBroker } from "../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
 
 Deno.test("mounts: a node that ends lets streams end and requests have their answers", async () => {
   const events: string[] = [];

@@ -4,9 +4,9 @@ import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { pause, systemClock } from "../../lib/async/clock.ts";
-import { batchOf, produceBatch } from "../../broker/testing/records.ts";
-import { Scraped } from "../../broker/testing/scraped.ts";
-import { TestCluster } from "../../broker/testing/test_cluster.ts";
+import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
+import { Scraped } from "../../tests/support/scraped_metrics.ts";
+import { TestCluster } from "../../tests/support/test_cluster.ts";
 
 const GROUP = "g";
 

@@ -4,7 +4,7 @@ import type { NodeView } from "./node_view.ts";
 import { ListenError } from "../../broker/network/server.ts";
 import type { NodeStateName } from "../../broker/lifecycle/node_state.ts";
 import { startBroker } from "../start_broker.ts";
-import { createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { type HealthFacts, unreadiness } from "./health_facts.ts";
 import { type Problem, problemsOf } from "./health_problems.ts";
 

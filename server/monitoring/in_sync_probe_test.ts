@@ -3,7 +3,7 @@ import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts"
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { atOnce, type Steps } from "../../lib/async/pacer.ts";
 import type { NodeView } from "./node_view.ts";
-import { createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { InSyncProbe } from "./in_sync_probe.ts";
 
 const NOW_MS = 100_000;

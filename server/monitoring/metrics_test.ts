@@ -9,10 +9,10 @@ import {
   fetchPartitions,
   NAMED_VERSION,
   produceBatch,
-} from "../../broker/testing/records.ts";
-import { Scraped } from "../../broker/testing/scraped.ts";
-import { type Configs, createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
-import type { WireClient } from "../../broker/testing/wire_client.ts";
+} from "../../tests/support/wire_records.ts";
+import { Scraped } from "../../tests/support/scraped_metrics.ts";
+import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const HTTP = { "takhin.http.address": "127.0.0.1:0" };
 

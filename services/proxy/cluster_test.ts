@@ -1,5 +1,5 @@
 import type { Asker } from "../../server/service_host.ts";
-import { TestCluster } from "../../broker/testing/test_cluster.ts";
+import { TestCluster } from "../../tests/support/test_cluster.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { RestProxy } from "./proxy.ts";
 

@@ -1,4 +1,4 @@
-import { TestBroker } from "../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { REGISTRY } from "./mount.ts";
 

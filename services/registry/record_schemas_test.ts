@@ -1,5 +1,5 @@
-import { produceBatch, RECORD_TIME_MS } from "../../broker/testing/records.ts";
-import { createTopic, TestBroker } from "../../broker/testing/test_broker.ts";
+import { produceBatch, RECORD_TIME_MS } from "../../tests/support/wire_records.ts";
+import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";

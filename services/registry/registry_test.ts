@@ -1,5 +1,5 @@
-import { describeTopics, TestBroker } from "../../broker/testing/test_broker.ts";
-import { TestCluster } from "../../broker/testing/test_cluster.ts";
+import { describeTopics, TestBroker } from "../../tests/support/test_broker.ts";
+import { TestCluster } from "../../tests/support/test_cluster.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";

@@ -3,10 +3,10 @@
  * fill up. `CLUSTER_ROUNDS=20` does all that there is so many times, `CLUSTER_SEED=7` other things,
  * `CLUSTER_HURTS="kill a leader"` only some. `CLUSTER_LOGS=FOLDER` keeps what the nodes log.
  */
-import { TemporaryFolder } from "../support/temporary_folder.ts";
-import { CUTS } from "./cuts.ts";
+import { TemporaryFolder } from "../support/temporary_directory.ts";
+import { CUTS } from "./network_faults.ts";
 import { type HistoryOptions, hurtCluster, type HurtName } from "./history.ts";
-import { HURTS } from "./hurts.ts";
+import { HURTS } from "./node_faults.ts";
 import { inOwnNetwork, networkRefusal } from "./network.ts";
 
 const rounds = Number(Deno.env.get("CLUSTER_ROUNDS") ?? 0);
@@ -62,7 +62,7 @@ if (refusal !== null) console.log(`cluster: links cannot be cut here: ${refusal}
 async function cutCluster(nodes: number): Promise<void> {
   await using folder = await TemporaryFolder.make();
   const options: HistoryOptions = { folder: folder.path, nodes, seed, hurts: cuts };
-  const program = new URL("cut_history.ts", import.meta.url).pathname;
+  const program = new URL("./network_fault_history.ts", import.meta.url).pathname;
   const [command, ...args] = [
     ...inOwnNetwork,
     ...[Deno.execPath(), "run", "--allow-all", "--no-check", program, JSON.stringify(options)],

@@ -75,7 +75,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: folders,
     lane: "beside",
     seconds: { small: 50, full: 165 },
-    protects: ["storage/", "cluster/image/", "protocol/metadata_records/", "tests/compat/folders/"],
+    protects: [
+      "storage/",
+      "cluster/image/",
+      "protocol/metadata_records/",
+      "tests/compat/directories/",
+    ],
   },
   groups: {
     run: groups,

@@ -15,7 +15,7 @@ import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import { type ClusterNode, startNode } from "../cluster/node.ts";
-import { TemporaryFolder } from "../support/temporary_folder.ts";
+import { TemporaryFolder } from "../support/temporary_directory.ts";
 
 const separator = Deno.args.indexOf("--");
 const [program, ...args] = Deno.args.slice(separator + 1);

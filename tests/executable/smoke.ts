@@ -8,7 +8,7 @@ import { assert, assertEquals, assertGreater, assertLess } from "../../lib/testi
 import { NodeProcess } from "../support/node_process.ts";
 import { pause } from "../support/pause.ts";
 import { runProgram } from "../support/program.ts";
-import { TemporaryFolder } from "../support/temporary_folder.ts";
+import { TemporaryFolder } from "../support/temporary_directory.ts";
 
 /** In the order of their ids in a record batch's attributes. */
 const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"];

@@ -4,7 +4,7 @@ import { systemRandom } from "../../lib/random.ts";
 import { ReservedPorts } from "../../server/local_cluster/free_ports.ts";
 import { NodeProcess } from "./node_process.ts";
 import { runProgram } from "./program.ts";
-import type { TemporaryFolder } from "./temporary_folder.ts";
+import type { TemporaryFolder } from "./temporary_directory.ts";
 
 const GUIDE = new URL("../../docs/cluster.md", import.meta.url);
 

@@ -13,7 +13,7 @@ import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
-import { type Keeping, KeptRecords } from "./kept_records.ts";
+import { type Keeping, KeptRecords } from "./acknowledged_records.ts";
 import { LoadWriter } from "./load_writer.ts";
 import { NodeProcess } from "./node_process.ts";
 import { readPartition } from "./records.ts";

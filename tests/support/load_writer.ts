@@ -7,7 +7,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
-import { idOf, type KeptRecords, type SentRecord } from "./kept_records.ts";
+import { idOf, type KeptRecords, type SentRecord } from "./acknowledged_records.ts";
 
 /** As many as an idempotent producer may have under way. */
 const IN_FLIGHT_MAX = 5;

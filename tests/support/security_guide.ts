@@ -4,7 +4,7 @@ import { systemRandom } from "../../lib/random.ts";
 import { ReservedPorts } from "../../server/local_cluster/free_ports.ts";
 import { NodeProcess } from "./node_process.ts";
 import { programCommand } from "./program.ts";
-import { TemporaryFolder } from "./temporary_folder.ts";
+import { TemporaryFolder } from "./temporary_directory.ts";
 
 const GUIDE = new URL("../../docs/security.md", import.meta.url);
 

@@ -1,4 +1,4 @@
-/** Pages during an outage. The responses are edited in the browser; tests/outage_test.ts checks the real ones. */
+/** Pages during an outage. The responses are edited in the browser; tests/system/outage/outage_test.ts checks the real ones. */
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { api, button, createTopic, type Scenarios, sees, write } from "./steps.ts";
 

@@ -1,6 +1,6 @@
 /** A node with its console, and pages of it in a browser. */
 import { NodeProcess } from "../support/node_process.ts";
-import { TemporaryFolder } from "../support/temporary_folder.ts";
+import { TemporaryFolder } from "../support/temporary_directory.ts";
 import type { Browser, Page } from "./browser.ts";
 
 /** How long anything on a page may take to be there, on a machine with something else to do, in milliseconds. */

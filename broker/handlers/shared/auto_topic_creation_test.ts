@@ -3,7 +3,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { AutoTopics } from "./auto_topic_creation.ts";
 import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
-import { LogRecorder } from "../../testing/log_recorder.ts";
+import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 
 Deno.test("topics that are asked for all the time are asked of the controller once at a time, and refused aloud once", async () => {
   const asked: PromiseWithResolvers<unknown>[] = [];

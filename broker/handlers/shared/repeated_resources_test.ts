@@ -11,7 +11,7 @@ import { ConsumerGroupDescribe } from "../../../protocol/messages/69_consumer_gr
 import { CloseConnectionError } from "../../network/connection.ts";
 import { encodedInSteps } from "../../network/response.ts";
 import { REPEATS_MAX } from "./repeated_resources.ts";
-import { createTopic, TestBroker } from "../../testing/test_broker.ts";
+import { createTopic, TestBroker } from "../../../tests/support/test_broker.ts";
 
 /** Sends a request that names a resource `length` times, and returns an error code of the response. */
 type Case = (length: number) => Promise<number>;

@@ -5,8 +5,8 @@ import { IncrementalAlterConfigs } from "../../../protocol/messages/44_increment
 import { makeApiKey } from "../../../security/api_keys.ts";
 import { parsePrincipal, principalText } from "../../../security/principal.ts";
 import { includes, type Mount, type Role, ROLES } from "../../service_host.ts";
-import { SECURED } from "../../../broker/testing/secured_broker.ts";
-import { type Configs, TestBroker } from "../../../broker/testing/test_broker.ts";
+import { SECURED } from "../../../tests/support/secured_broker.ts";
+import { type Configs, TestBroker } from "../../../tests/support/test_broker.ts";
 
 /** Tells who asks. */
 const MIRROR: Mount = {

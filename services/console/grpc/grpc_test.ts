@@ -4,7 +4,7 @@ import {
   createGrpcTransport,
   createGrpcWebTransport,
 } from "@connectrpc/connect-node";
-import { TestBroker } from "../../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { readTestText, testdataPath } from "../../../lib/testing/testdata.ts";
 import { CONSOLE } from "../mount.ts";

@@ -1,4 +1,4 @@
-import { createTopic, TestBroker } from "../../../broker/testing/test_broker.ts";
+import { createTopic, TestBroker } from "../../../tests/support/test_broker.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { type Clock, systemClock } from "../../../lib/async/clock.ts";

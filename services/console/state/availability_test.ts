@@ -1,4 +1,4 @@
-import { TestCluster } from "../../../broker/testing/test_cluster.ts";
+import { TestCluster } from "../../../tests/support/test_cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { pause } from "../../../lib/async/clock.ts";

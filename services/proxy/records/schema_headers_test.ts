@@ -1,4 +1,4 @@
-import { produceBatch, RECORD_TIME_MS } from "../../../broker/testing/records.ts";
+import { produceBatch, RECORD_TIME_MS } from "../../../tests/support/wire_records.ts";
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
 import { registryOf } from "../../registry/serdes.ts";

@@ -1,5 +1,5 @@
 /** A node with the REST proxy, asked by HTTP. */
-import { type Configs, TestBroker } from "../../../broker/testing/test_broker.ts";
+import { type Configs, TestBroker } from "../../../tests/support/test_broker.ts";
 import type { Mount, Role } from "../../../server/service_host.ts";
 import { PROXY } from "../mount.ts";
 

@@ -1,5 +1,5 @@
 import type { Asker } from "../../../server/service_host.ts";
-import { TestBroker } from "../../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/async/clock.ts";
 import { HttpError } from "../http/errors.ts";

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { TestBroker } from "../../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { REGISTRY } from "../mount.ts";
 

@@ -1,8 +1,8 @@
 import type { Broker } from "../../../server/broker.ts";
-import { inside } from "../../../broker/testing/cluster_simulation/invariants.ts";
-import { SecuredBroker } from "../../../broker/testing/secured_broker.ts";
-import { TestBroker } from "../../../broker/testing/test_broker.ts";
-import { TestCluster } from "../../../broker/testing/test_cluster.ts";
+import { inside } from "../../../tests/sim/cluster_simulation/invariants.ts";
+import { SecuredBroker } from "../../../tests/support/secured_broker.ts";
+import { TestBroker } from "../../../tests/support/test_broker.ts";
+import { TestCluster } from "../../../tests/support/test_cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { fetchRecords } from "../../../client/consumer/reader.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";

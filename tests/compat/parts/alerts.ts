@@ -2,8 +2,8 @@
  * `alerts`: the alert rules in `deploy/`, each on made-up series where it must fire and where it must not, and the
  * queries of the dashboard on what a node tells. Prometheus' own modules parse and evaluate them.
  */
-import { batchOf, fetchPartitions, produceBatch } from "../../../broker/testing/records.ts";
-import { createTopic, TestBroker } from "../../../broker/testing/test_broker.ts";
+import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_records.ts";
+import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { pause } from "../../support/pause.ts";

@@ -2,7 +2,7 @@
  * `console_api`: schemathesis makes requests of the console's OpenAPI document, right ones and wrong ones, and
  * holds the answers against it.
  */
-import { TestBroker } from "../../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../support/test_broker.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { CONSOLE } from "../../../services/console/mount.ts";

@@ -3,7 +3,7 @@
  * kcat's producer is idempotent and has one partition, so what is in the log afterwards must be its
  * input: nothing that was acknowledged is lost, nothing is there twice, and the order is the same.
  *
- * Then another one is killed again and again under the load of `tests/crash_test.ts`, so often as
+ * Then another one is killed again and again under the load of `tests/system/storage/crash_test.ts`, so often as
  * `COMPAT_CRASH_KILLS` says. All that it ever kept is read after each kill, so that fifty take four
  * minutes, and twenty one.
  */

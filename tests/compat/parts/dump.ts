@@ -7,7 +7,7 @@
  */
 import { ConfigResourceType, configsOf } from "../../../cluster/image/metadata_image.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
-import { METADATA_LOG_NAME, metadataImageIn } from "../folders/metadata_image_in.ts";
+import { METADATA_LOG_NAME, metadataImageIn } from "../directories/metadata_image_in.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../../storage/topic_partition.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { takhinCommand } from "../nodes.ts";

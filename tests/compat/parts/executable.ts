@@ -9,7 +9,7 @@ import packageJson from "../../../package.json" with { type: "json" };
 import { type Payload, readPayload } from "../../../tools/executable_payload.ts";
 import { type Target, targetOfBinary, TARGETS } from "../../../tools/targets.ts";
 import { extractPayload, permissionFlags } from "../../executable/extract.ts";
-import { TemporaryFolder } from "../../support/temporary_folder.ts";
+import { TemporaryFolder } from "../../support/temporary_directory.ts";
 import { mustDownload, mustRun, run, succeeds } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 import { SYSTEM_TESTS } from "./packages.ts";

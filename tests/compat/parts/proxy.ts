@@ -1,5 +1,5 @@
 /** `proxy`: what is written by HTTP is read by Kafka's clients, and the reverse. */
-import { TestBroker } from "../../../broker/testing/test_broker.ts";
+import { TestBroker } from "../../support/test_broker.ts";
 import { PROXY } from "../../../services/proxy/mount.ts";
 import { REGISTRY } from "../../../services/registry/mount.ts";
 import { eventually } from "../eventually.ts";

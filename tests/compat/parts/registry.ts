@@ -1,6 +1,6 @@
 /** `registry`: serializers of several clients share schemas by a node's registry, and read each other's data. */
-import { produceBatch, RECORD_TIME_MS } from "../../../broker/testing/records.ts";
-import { createTopic, TestBroker } from "../../../broker/testing/test_broker.ts";
+import { produceBatch, RECORD_TIME_MS } from "../../support/wire_records.ts";
+import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { openSchemaValidator, REGISTRY } from "../../../services/registry/mount.ts";

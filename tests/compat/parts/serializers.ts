@@ -1,5 +1,5 @@
 /** `serializers`: records round-trip between Confluent's serializers and the REST proxy, the CLI and the console. */
-import { createTopic, TestBroker } from "../../../broker/testing/test_broker.ts";
+import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { CONSOLE } from "../../../services/console/mount.ts";
 import { PROXY } from "../../../services/proxy/mount.ts";
 import { openSchemaValidator, REGISTRY } from "../../../services/registry/mount.ts";

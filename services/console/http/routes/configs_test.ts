@@ -1,4 +1,4 @@
-import { createTopic } from "../../../../broker/testing/test_broker.ts";
+import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 

@@ -1,4 +1,4 @@
-import { createTopic } from "../../../../broker/testing/test_broker.ts";
+import { createTopic } from "../../../../tests/support/test_broker.ts";
 import type { ClusterClient } from "../../../../client/cluster.ts";
 import { commitOffsets } from "../../../../client/admin/group_offsets.ts";
 import { Producer } from "../../../../client/producer/producer.ts";

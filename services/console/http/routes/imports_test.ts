@@ -1,5 +1,5 @@
-import { readValues } from "../../../../broker/testing/records.ts";
-import { createTopic } from "../../../../broker/testing/test_broker.ts";
+import { readValues } from "../../../../tests/support/wire_records.ts";
+import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { assert, assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import { ImportFailure } from "../../api/transfers.ts";
 import { RUNNING_MAX } from "../../records/imports.ts";

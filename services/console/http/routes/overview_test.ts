@@ -1,6 +1,6 @@
 import { Kafka, logLevel } from "kafkajs";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
-import { createTopic } from "../../../../broker/testing/test_broker.ts";
+import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
 Deno.test("overview: the cluster is told with its nodes, disks and amounts", async () => {

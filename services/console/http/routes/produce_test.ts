@@ -1,5 +1,5 @@
-import { SecuredBroker } from "../../../../broker/testing/secured_broker.ts";
-import { createTopic } from "../../../../broker/testing/test_broker.ts";
+import { SecuredBroker } from "../../../../tests/support/secured_broker.ts";
+import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { fetchBatches } from "../../../../client/consumer/fetch.ts";
 import { Producer } from "../../../../client/producer/producer.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";

@@ -1,5 +1,5 @@
 import { commitOffsets } from "../../../../client/admin/group_offsets.ts";
-import { createTopic } from "../../../../broker/testing/test_broker.ts";
+import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { Producer } from "../../../../client/producer/producer.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";

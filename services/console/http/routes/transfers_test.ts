@@ -1,4 +1,4 @@
-import { createTopic } from "../../../../broker/testing/test_broker.ts";
+import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { Producer } from "../../../../client/producer/producer.ts";
 import { fetchRecords } from "../../../../client/consumer/reader.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";

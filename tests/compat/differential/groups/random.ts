@@ -18,7 +18,7 @@ import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consume
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
 import type { Api } from "../../../../protocol/schema/schema.ts";
 import type { Conversation, Peer } from "../conversation.ts";
-import { Drawer, type OwnValues } from "../questions/random.ts";
+import { Drawer, type OwnValues } from "../cases/random.ts";
 import { versionsOf } from "../target.ts";
 import { settleAlone, SOME_METADATA } from "./classic_member.ts";
 import { ConsumerMember } from "./consumer_member.ts";

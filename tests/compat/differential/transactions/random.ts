@@ -11,7 +11,7 @@ import { TxnOffsetCommit } from "../../../../protocol/messages/28_txn_offset_com
 import type { Api } from "../../../../protocol/schema/schema.ts";
 import type { Conversation, Peer } from "../conversation.ts";
 import { LATEST } from "../groups/levels.ts";
-import { Drawer, type OwnValues } from "../questions/random.ts";
+import { Drawer, type OwnValues } from "../cases/random.ts";
 import { versionsOf } from "../target.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";
 import { TransactionalProducer } from "./transactional_producer.ts";

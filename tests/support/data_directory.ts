@@ -1,0 +1,76 @@
+/**
+ * Data folders that tests carry, and what Kafka's own consumer read from them: `records.jsonl.gz` has
+ * the offsets of each partition and isolation level on a line, and then its records.
+ */
+import type { ClusterClient } from "../../client/cluster.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { readTestArchive, readTestText } from "../../lib/testing/testdata.ts";
+import {
+  listOffsetAt,
+  READ_COMMITTED,
+  READ_UNCOMMITTED,
+  readCommitted,
+} from "./committed_records.ts";
+import { NodeProcess } from "./node_process.ts";
+import { assertSameRecords, readPartition, type ReadRecord } from "./records.ts";
+import type { TemporaryFolder } from "./temporary_directory.ts";
+
+export type Isolation = "read_uncommitted" | "read_committed";
+
+/** A partition as Kafka's consumer saw it. */
+export interface Expected {
+  readonly topic: string;
+  readonly partition: number;
+  readonly beginning: number;
+  readonly end: number;
+  readonly records: ReadRecord[];
+}
+
+/** Unpacks an archive of the test data. */
+export async function unpackArchive(archive: string, folder: TemporaryFolder): Promise<void> {
+  for (const [path, bytes] of await readTestArchive(archive)) {
+    const target = folder.join(path);
+    await Deno.mkdir(target.slice(0, target.lastIndexOf("/")), { recursive: true });
+    await Deno.writeFile(target, bytes);
+  }
+}
+
+/** What was read with an isolation level, by partition. */
+export async function readExpected(testdata: string, wanted: Isolation): Promise<Expected[]> {
+  const partitions = new Map<string, Expected>();
+  for (const line of (await readTestText(`${testdata}/records.jsonl.gz`)).trim().split("\n")) {
+    const { topic, partition, isolation, beginning, end, ...record } = JSON.parse(line);
+    if (isolation !== wanted) continue;
+    const key = `${topic}-${partition}`;
+    if (end !== undefined) partitions.set(key, { topic, partition, beginning, end, records: [] });
+    else partitions.get(key)!.records.push({ partition, ...record });
+  }
+  return [...partitions.values()];
+}
+
+/** Starts a node on the folder, in which nothing is cleaned behind the test's back. */
+export function startOn(dataFolder: string): Promise<NodeProcess> {
+  const settings = { "log.cleaner.enable": "false", "log.retention.ms": "-1" };
+  return NodeProcess.start({ dataFolder, settings });
+}
+
+/** Reads all partitions and compares. Returns how many records there are. */
+export async function compareAll(
+  client: ClusterClient,
+  partitions: readonly Expected[],
+  isolation: Isolation = "read_uncommitted",
+): Promise<number> {
+  const level = isolation === "read_committed" ? READ_COMMITTED : READ_UNCOMMITTED;
+  let count = 0;
+  for (const { topic, partition, beginning, end, records } of partitions) {
+    const name = `${topic}-${partition}, ${isolation}`;
+    const at = (time: number) => listOffsetAt(client, topic, partition, time, level);
+    assertEquals([await at(-2), await at(-1)], [beginning, end], `${name} begins and ends`);
+    const read = level === READ_UNCOMMITTED
+      ? await readPartition(client, topic, partition, beginning)
+      : (await readCommitted(client, topic, partition, beginning)).records;
+    assertSameRecords(read, records, name);
+    count += records.length;
+  }
+  return count;
+}

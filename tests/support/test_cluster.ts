@@ -1,0 +1,127 @@
+/** Several nodes in the test's own process, with disks and a network in memory. */
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import type { Connect } from "../../lib/net/sockets.ts";
+import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
+import type { Broker } from "../../server/broker.ts";
+import { startBroker } from "../../server/start_broker.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
+import { MemoryNetwork } from "../sim/simulation/memory_network.ts";
+import type { Configs } from "./test_broker.ts";
+import { WireClient } from "./wire_client.ts";
+
+/** The listeners for controllers have the ports after this one. */
+const CONTROLLER_PORT = 9100;
+
+const CLUSTER_ID = "SBPLDKBhRv-bnLLGkySCcg";
+
+export class NotListeningError extends Error {
+  override name = "NotListeningError";
+}
+
+export interface TestNode {
+  readonly id: number;
+  readonly logger: LogRecorder;
+  files: MemoryFiles;
+  broker: Broker | null;
+}
+
+export class TestCluster implements AsyncDisposable {
+  private readonly network = new MemoryNetwork();
+  private readonly clients: WireClient[] = [];
+  /** The timers of nodes keep no process alive, and there are no sockets that would. */
+  private readonly alive = setInterval(() => {}, 1000);
+
+  /** @param folder An existing one, for the locks: they are the system's. */
+  private constructor(private readonly folder: string, readonly nodes: readonly TestNode[]) {}
+
+  /** Starts a new cluster, all of its nodes side by side; `configsOf` has what is special of each. */
+  static async start(
+    size = 3,
+    configsOf: (id: number) => Configs = () => ({}),
+  ): Promise<TestCluster> {
+    const nodes = Array.from({ length: size }, (_, i): TestNode => ({
+      id: i + 1,
+      logger: new LogRecorder(),
+      files: new MemoryFiles(),
+      broker: null,
+    }));
+    const cluster = new TestCluster(await Deno.makeTempDir({ prefix: "takhin_" }), nodes);
+    await Promise.all(nodes.map((node) => cluster.startNode(node, configsOf(node.id))));
+    return cluster;
+  }
+
+  clientPort(id: number): number {
+    return 9000 + id;
+  }
+
+  /** Where the listener of a controller is. */
+  static controllerAddress(id: number): string {
+    return `10.0.0.1:${CONTROLLER_PORT + id}`;
+  }
+
+  async startNode(node: TestNode, configs: Configs = {}): Promise<Broker> {
+    const { id, logger, files } = node;
+    const { listen } = this.network;
+    const connect: Connect = ({ port }) => {
+      const socket = this.network.connect(port);
+      return socket === null
+        ? Promise.reject(new Deno.errors.ConnectionRefused(`nobody listens on ${port}`))
+        : Promise.resolve(socket);
+    };
+    const folder = `${this.folder}/${id}`;
+    await Deno.mkdir(folder, { recursive: true });
+    const roles = configs["process.roles"] ?? "broker,controller";
+    const listeners = [
+      `PLAINTEXT://10.0.0.1:${this.clientPort(id)}`,
+      `CONTROLLER://${TestCluster.controllerAddress(id)}`,
+    ];
+    return node.broker = await startBroker({
+      ...{ files, logger, listen, connect },
+      config: {
+        "node.id": `${id}`,
+        "cluster.id": CLUSTER_ID,
+        "log.dirs": folder,
+        "listeners": listeners.filter((_, i) => roles.includes(["broker", "controller"][i])).join(),
+        "controller.listener.names": "CONTROLLER",
+        "controller.quorum.voters": this.nodes
+          .map(({ id }) => `${id}@${TestCluster.controllerAddress(id)}`).join(","),
+        ...configs,
+      },
+    });
+  }
+
+  /** A new connection to a node; it is closed with the cluster. */
+  connect({ id }: TestNode): WireClient {
+    return this.connectTo(id, this.clientPort(id));
+  }
+
+  /** The same to its listener for controllers. */
+  connectController({ id }: TestNode): WireClient {
+    return this.connectTo(id, CONTROLLER_PORT + id);
+  }
+
+  private connectTo(id: number, port: number): WireClient {
+    const socket = this.network.connect(port);
+    if (socket === null) throw new NotListeningError(`node ${id} does not listen`);
+    const client = WireClient.over(socket);
+    this.clients.push(client);
+    return client;
+  }
+
+  /** The node that leads the metadata log, and one that does not. */
+  async controllers(): Promise<{ active: TestNode; other: TestNode }> {
+    const topics = [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }];
+    const running = this.nodes.find(({ broker }) => broker !== null)!;
+    const answer = await this.connect(running).request(DescribeQuorum, 0, { topics });
+    const { leaderId } = answer.topics[0].partitions[0];
+    const active = this.nodes.find(({ id }) => id === leaderId)!;
+    return { active, other: this.nodes.find((node) => node !== active && node.broker !== null)! };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    clearInterval(this.alive);
+    for (const client of this.clients) client[Symbol.dispose]();
+    for (const { broker } of this.nodes) broker?.abandon();
+    await Deno.remove(this.folder, { recursive: true });
+  }
+}

@@ -1,0 +1,152 @@
+import { ClusterClient } from "../../../client/cluster.ts";
+import {
+  type Assigned,
+  GroupMember,
+  SubscriptionError,
+} from "../../../client/consumer/group_member.ts";
+import { Producer } from "../../../client/producer/producer.ts";
+import { createTopic, TestBroker } from "../../support/test_broker.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
+import { compilePattern } from "../../../lib/text/re2.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+
+const encode = (text: string) => new TextEncoder().encode(text);
+
+/** How long a poll waits that is to bring something, in milliseconds. */
+const LONG_MS = 20_000;
+
+/** A node with a topic of two partitions, and members of a group that read it. */
+class Site implements AsyncDisposable {
+  private readonly members: { member: GroupMember; cluster: ClusterClient }[] = [];
+
+  private constructor(readonly node: TestBroker, private readonly cluster: ClusterClient) {}
+
+  static async start(configs: Record<string, string> = {}): Promise<Site> {
+    const node = await TestBroker.start(configs);
+    await createTopic(await node.connect(), "t", { partitions: 2 });
+    return new Site(node, Site.client(node));
+  }
+
+  private static client({ port }: TestBroker): ClusterClient {
+    return new ClusterClient({ bootstrapServers: `127.0.0.1:${port}` });
+  }
+
+  member(onRevoked?: (member: GroupMember, kept: Assigned) => Promise<void>): GroupMember {
+    const cluster = Site.client(this.node);
+    const member: GroupMember = new GroupMember({
+      cluster,
+      groupId: "g",
+      initial: () => "beginning",
+      onRevoked: (kept) => onRevoked?.(member, kept) ?? Promise.resolve(),
+    });
+    this.members.push({ member, cluster });
+    return member;
+  }
+
+  async produce(values: Record<number, string[]>, topic = "t"): Promise<void> {
+    const producer = new Producer(this.cluster, { topic });
+    await producer.start();
+    for (const [partition, texts] of Object.entries(values)) {
+      for (const text of texts) {
+        await producer.send({ value: encode(text), timestamp: 0 }, Number(partition));
+      }
+    }
+    await producer.flush();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const { member, cluster } of this.members) {
+      await member[Symbol.asyncDispose]().catch(() => {});
+      cluster.close();
+    }
+    this.cluster.close();
+    await this.node[Symbol.asyncDispose]();
+  }
+}
+
+/** Polls until so many records have come. */
+async function read(member: GroupMember, count: number): Promise<string[]> {
+  const values: string[] = [];
+  while (values.length < count) {
+    const polled = await member.poll(LONG_MS);
+    assert(polled.length > 0, `only ${values.join()} came`);
+    values.push(...polled.map(({ record }) => new TextDecoder().decode(record.value!)));
+  }
+  return values.sort();
+}
+
+/** Polls both until each has a partition. */
+async function untilShared(a: GroupMember, b: GroupMember): Promise<void> {
+  while (a.assignment.get("t")?.length !== 1 || b.assignment.get("t")?.length !== 1) {
+    await Promise.all([a.poll(50), b.poll(50)]);
+  }
+}
+
+for (const protocol of ["consumer", "classic"]) {
+  const configs = {
+    "group.coordinator.rebalance.protocols": protocol === "classic"
+      ? "classic"
+      : "classic,consumer",
+    "group.initial.rebalance.delay.ms": "0",
+    "group.consumer.heartbeat.interval.ms": "50",
+    "group.consumer.min.heartbeat.interval.ms": "50",
+  };
+
+  Deno.test(`members share partitions by the ${protocol} protocol`, async () => {
+    await using site = await Site.start(configs);
+    await site.produce({ 0: ["a", "b"], 1: ["c"] });
+    const commitAll = (member: GroupMember) =>
+      member.commit([{ topic: "t", partition: 0, offset: 2 }, {
+        topic: "t",
+        partition: 1,
+        offset: 1,
+      }]);
+    const first = site.member(commitAll);
+    first.subscribe(["t"]);
+    assertEquals(await read(first, 3), ["a", "b", "c"]);
+    const second = site.member();
+    second.subscribe(["t"]);
+    await untilShared(first, second);
+    await site.produce({ 0: ["d"], 1: ["e"] });
+    assertEquals((await Promise.all([read(first, 1), read(second, 1)])).flat().sort(), ["d", "e"]);
+    // What was committed before the partition went is not read again.
+    await second.unsubscribe();
+    while (first.assignment.get("t")?.length !== 2) await first.poll(50);
+  });
+}
+
+Deno.test("a member reads partitions of its own choice, from where it is told", async () => {
+  await using site = await Site.start();
+  await site.produce({ 0: ["a", "b"], 1: ["c"] });
+  const member = site.member();
+  member.assign(new Map([["t", [0]]]));
+  assertThrows(() => member.subscribe(["t"]), SubscriptionError);
+  await assertRejects(() => member.seek("t", 1, "end"), SubscriptionError);
+  await member.seek("t", 0, { offset: 1 });
+  assertEquals(await read(member, 1), ["b"]);
+  await member.commit([{ topic: "t", partition: 0, offset: 2, metadata: "m" }]);
+  const committed = (await member.committed()).get("t-0")!;
+  assertEquals([committed.offset, committed.metadata], [2, "m"]);
+  await member.seek("t", 0, "beginning");
+  assertEquals(await read(member, 2), ["a", "b"]);
+  assertEquals(await member.poll(1), []);
+});
+
+Deno.test("a member subscribes to all topics that a pattern fits", async () => {
+  await using site = await Site.start();
+  await createTopic(await site.node.connect(), "u");
+  await site.produce({ 0: ["a"] });
+  await site.produce({ 0: ["b"] }, "u");
+  const member = site.member();
+  member.subscribePattern(compilePattern("[tu]|x.*"));
+  assertEquals(await read(member, 2), ["a", "b"]);
+  assertEquals(member.subscription, ["t", "u"]);
+});
+
+Deno.test("a member that may not begin anywhere says so", async () => {
+  await using site = await Site.start();
+  using cluster = new ClusterClient({ bootstrapServers: `127.0.0.1:${site.node.port}` });
+  const member = new GroupMember({ cluster, groupId: "g", initial: () => null });
+  member.assign(new Map([["t", [0]]]));
+  await assertRejects(() => member.poll(LONG_MS), KafkaError, "no reset policy");
+});

@@ -1,0 +1,95 @@
+/** What dashboards and alerts ask for must be there, by these names. */
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { parseYaml } from "../../../lib/text/yaml.ts";
+import { Scraped } from "../../support/scraped_metrics.ts";
+import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_records.ts";
+import { createTopic, TestBroker } from "../../support/test_broker.ts";
+import { ErrorCode } from "../../../protocol/errors.ts";
+import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
+import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
+
+const ROOT = new URL("../../../", import.meta.url);
+
+/** The numbers of a broker that Strimzi's dashboards for Kafka, KRaft and kafka_exporter show. */
+const STRIMZI = `
+kafka_cluster_partition_atminisr kafka_cluster_partition_underminisr
+kafka_consumergroup_current_offset kafka_consumergroup_lag
+kafka_controller_controllerstats_uncleanleaderelections_total
+kafka_controller_kafkacontroller_activecontrollercount
+kafka_controller_kafkacontroller_offlinepartitionscount
+kafka_log_log_size
+kafka_network_socketserver_networkprocessoravgidle_percent
+kafka_server_brokertopicmetrics_bytesin_total kafka_server_brokertopicmetrics_bytesout_total
+kafka_server_brokertopicmetrics_failedfetchrequests_total
+kafka_server_brokertopicmetrics_failedproducerequests_total
+kafka_server_brokertopicmetrics_messagesin_total
+kafka_server_brokertopicmetrics_totalfetchrequests_total
+kafka_server_brokertopicmetrics_totalproducerequests_total
+kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent
+kafka_server_kafkaserver_linux_disk_read_bytes kafka_server_kafkaserver_linux_disk_write_bytes
+kafka_server_raftmetrics_append_records_rate kafka_server_raftmetrics_commit_latency_avg
+kafka_server_raftmetrics_current_epoch kafka_server_raftmetrics_current_leader
+kafka_server_raftmetrics_current_state kafka_server_raftmetrics_current_vote
+kafka_server_raftmetrics_fetch_records_rate kafka_server_raftmetrics_high_watermark
+kafka_server_raftmetrics_log_end_offset
+kafka_server_replicamanager_leadercount kafka_server_replicamanager_partitioncount
+kafka_server_replicamanager_underreplicatedpartitions
+kafka_server_socket_server_metrics_connection_count
+kafka_topic_partition_current_offset kafka_topic_partition_in_sync_replica
+kafka_topic_partition_leader_is_preferred kafka_topic_partition_oldest_offset
+kafka_topic_partition_replicas kafka_topic_partition_under_replicated_partition
+kafka_topic_partitions process_open_fds
+`.trim().split(/\s+/);
+
+/** The names of metrics in a text with queries. */
+function metricsIn(text: string): string[] {
+  return [...new Set(text.match(/\b(?:kafka|takhin|process)_[a-z_]+\b/g))];
+}
+
+/** A node with a topic that is written to, read and committed. */
+async function busyNode(): Promise<TestBroker> {
+  const node = await TestBroker.start({ "takhin.http.address": "127.0.0.1:0" });
+  const client = await node.connect();
+  await createTopic(client, "t");
+  await produceBatch(client, "t", batchOf(["x"]));
+  await fetchPartitions(client, [{ topic: "t" }]);
+  const partitions = [{ partitionIndex: 0, committedOffset: 0 }];
+  const isCommitted = async () => {
+    const found = await client.request(FindCoordinator, 2, { key: "g", keyType: 0 });
+    if (found.errorCode !== ErrorCode.NONE) return false;
+    const { topics } = await client.request(OffsetCommit, 7, {
+      ...{ groupId: "g", generationIdOrMemberEpoch: -1, topics: [{ name: "t", partitions }] },
+    });
+    return topics[0].partitions[0].errorCode === ErrorCode.NONE;
+  };
+  while (!await isCommitted());
+  return node;
+}
+
+Deno.test("dashboards and alerts find all the metrics that they ask for", async () => {
+  await using node = await busyNode();
+  const { values } = await Scraped.from(node.broker.httpUrl!);
+  const names = new Set([...values.keys()].map((series) => /^\w+/.exec(series)![0]));
+  // This one has series only during an outage; outage_test.ts checks its name.
+  names.add("takhin_consumergroup_lag_unknown_partitions");
+  const missing = (wanted: readonly string[]) => wanted.filter((name) => !names.has(name));
+  assertEquals(missing(STRIMZI).filter((name) => name !== "process_open_fds"), []);
+  for (const path of ["deploy/prometheus/takhin.rules.yml", "deploy/grafana/takhin.json"]) {
+    const wanted = metricsIn(await Deno.readTextFile(new URL(path, ROOT)));
+    assert(wanted.length > 10);
+    assertEquals(missing(wanted), [], path);
+  }
+});
+
+Deno.test("the scrape configuration names the rules that lie beside it", async () => {
+  const folder = new URL("deploy/prometheus/", ROOT);
+  const config = parseYaml(await Deno.readTextFile(new URL("prometheus.yml", folder))) as {
+    rule_files: string[];
+    scrape_configs: { job_name: string }[];
+  };
+  for (const file of config.rule_files) await Deno.stat(new URL(file, folder));
+  const rules = await Deno.readTextFile(new URL("takhin.rules.yml", folder));
+  assertEquals([...new Set(rules.match(/job="\w+"/g))], [
+    `job="${config.scrape_configs[0].job_name}"`,
+  ]);
+});

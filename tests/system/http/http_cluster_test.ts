@@ -1,0 +1,210 @@
+/** What three nodes tell by HTTP: each of them the same about the cluster, and all together every record. */
+import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
+import { batchOf } from "../../support/wire_records.ts";
+import { Scraped } from "../../support/scraped_metrics.ts";
+import { run } from "../../../cli/testing/run.ts";
+import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
+import { commitOffsets } from "../../../client/admin/group_offsets.ts";
+import { fetchRecords } from "../../../client/consumer/reader.ts";
+import type { Cluster as Overview } from "../../../services/console/api/cluster.ts";
+import { LiveClient } from "../../../services/console/live/testing/live_client.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { type Cluster, startCluster } from "../../../mod.ts";
+import { Produce } from "../../../protocol/messages/00_produce.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { pause } from "../../support/pause.ts";
+
+const HTTP = {
+  "takhin.http.address": "127.0.0.1:0",
+  // A busy machine is not to have nodes believe that they are cut off from each other.
+  "broker.session.timeout.ms": "60000",
+};
+
+/** Where a node serves HTTP since it was started last. */
+async function httpUrl(logger: LogRecorder, node: number): Promise<string> {
+  for (;; await pause(20)) {
+    const line = logger.of("HTTP is served").findLast(({ fields }) => fields.node === node);
+    if (line !== undefined) return String(line.fields.address);
+  }
+}
+
+class Site implements AsyncDisposable {
+  readonly client: ClusterClient;
+
+  private constructor(readonly cluster: Cluster, readonly urls: readonly string[]) {
+    this.client = new ClusterClient({ bootstrapServers: cluster.bootstrapServers });
+  }
+
+  static async start(): Promise<Site> {
+    const logger = new LogRecorder();
+    const cluster = await startCluster({ config: HTTP, logger });
+    return new Site(cluster, await Promise.all(cluster.nodeIds.map((id) => httpUrl(logger, id))));
+  }
+
+  /** Makes a topic whose partitions are led by the nodes that come first in each list. */
+  async createTopic(name: string, replicas: readonly (readonly number[])[]): Promise<void> {
+    const assignments = replicas.map((brokerIds, partitionIndex) => ({
+      partitionIndex,
+      brokerIds,
+    }));
+    const topic = { name, numPartitions: -1, replicationFactor: -1, assignments };
+    const { topics } = await this.client.ask(CreateTopics, { topics: [topic], timeoutMs: 30_000 });
+    requireNoError(topics[0].errorCode, topics[0].errorMessage);
+  }
+
+  /** Writes a batch in one request. */
+  async produce(topic: string, index: number, records: Uint8Array): Promise<void> {
+    await this.client.retrying(async () => {
+      const partitionData = [{ index, records }];
+      const { responses } = await this.client.askLeader(topic, index, Produce, {
+        ...{
+          acks: -1,
+          timeoutMs: 10_000,
+          topicData: [{ name: topic, topicId: await this.idOf(topic), partitionData }],
+        },
+      });
+      requireNoError(responses[0].partitionResponses[0].errorCode);
+    });
+  }
+
+  private async idOf(topic: string): Promise<string> {
+    return (await this.client.topic(topic)).topicId;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.client.close();
+    await this.cluster.close();
+  }
+}
+
+async function json(url: string, path: string, body?: unknown) {
+  const headers = { "content-type": "application/json" };
+  const init = body === undefined ? {} : { method: "POST", headers, body: JSON.stringify(body) };
+  const response = await fetch(`${url}/api/v1${path}`, init);
+  const answer = await response.json();
+  if (!response.ok) throw new Error(`${path}: ${JSON.stringify(answer)}`);
+  return answer;
+}
+
+Deno.test("three nodes: their metrics add up to what clients wrote and read, to the last byte", async () => {
+  await using site = await Site.start();
+  await site.createTopic("t", [[1, 2, 3], [2, 3, 1], [3, 1, 2]]);
+  const sent = { records: 0, bytes: 0, requests: 0 };
+  for (let i = 1; i <= 12; i++) {
+    const batch = batchOf(Array.from({ length: i }, (_, n) => "x".repeat(n)));
+    await site.produce("t", i % 3, batch);
+    sent.records += i;
+    sent.bytes += batch.length;
+    sent.requests++;
+  }
+  let read = 0;
+  for (const partition of [0, 1, 2]) {
+    read += (await fetchRecords(site.client, "t", partition, 0)).records.length;
+  }
+  assertEquals(read, sent.records);
+  const scraped = await Promise.all(site.urls.map((url) => Scraped.from(url)));
+  const sum = (series: string) =>
+    scraped.reduce((total, { values }) => total + (values.get(series) ?? 0), 0);
+  const traffic = (name: string) => sum(`kafka_server_brokertopicmetrics_${name}_total{topic="t"}`);
+  assertEquals(traffic("messagesin"), sent.records, "followers do not count");
+  assertEquals(traffic("bytesin"), sent.bytes);
+  assertEquals(traffic("bytesout"), sent.bytes, "what goes to followers does not count");
+  assertEquals(traffic("totalproducerequests"), sent.requests);
+  assertEquals(
+    sum('kafka_network_requestmetrics_errors_total{request="Produce",error="NONE"}'),
+    sent.requests,
+  );
+  const ends = [0, 1, 2].map((partition) =>
+    sum(`kafka_topic_partition_current_offset{topic="t",partition="${partition}"}`)
+  );
+  assertEquals(ends.reduce((total, end) => total + end, 0), sent.records, "leaders alone tell it");
+});
+
+Deno.test("three nodes: one that leads nothing tells as much as the others", async () => {
+  await using site = await Site.start();
+  await site.createTopic("t", [[1, 2], [2, 1]]);
+  await site.createTopic("live", [[1, 2]]);
+  for (const partition of [0, 1]) await site.produce("t", partition, batchOf(["a", "b", "c"]));
+  await site.client.retrying(async () => {
+    const committed = [{ topic: "t", partition: 0, offset: 1 }];
+    const [failed] = await commitOffsets(site.client, "g", committed);
+    if (failed !== undefined) requireNoError(failed.errorCode);
+  });
+  for (const [i, url] of site.urls.entries()) {
+    const [topic] = (await json(url, "/topics?q=t")).items;
+    assertEquals([topic.name, topic.records, topic.groups], ["t", 6, 1]);
+    const [group] = (await json(url, "/groups")).items;
+    assertEquals([group.groupId, group.lag], ["g", 2]);
+    assertEquals((await json(url, "/groups/g")).partitions[0].end, "3");
+    assertEquals((await json(url, "/topics/t/records")).items.length, 6);
+    const { id } = await json(url, "/topics/t/searches", { text: "b" });
+    let search = await json(url, `/searches/${id}`);
+    for (; search.state !== "done"; await pause(20)) search = await json(url, `/searches/${id}`);
+    assertEquals(search.items.length, 2);
+    const { nodes } = await json(url, "/cluster");
+    assertEquals(nodes.map(({ state }: { state: string }) => state), Array(3).fill("serving"));
+
+    await using live = await LiveClient.connect(url);
+    live.send({ subscribe: "records:live" });
+    await live.next("records");
+    await site.produce("live", 0, batchOf([`live ${i}`]));
+    const [{ items: [record] }] = await live.records(1);
+    assertEquals(record.value?.data, `live ${i}`);
+  }
+});
+
+Deno.test("three nodes: each tells who is connected to any, and what is wrong with the others", async () => {
+  await using site = await Site.start();
+  await site.createTopic("t", [[1, 2, 3], [2, 3, 1]]);
+  const batch = batchOf(["a"]);
+  for (const partition of [0, 1]) await site.produce("t", partition, batch);
+  const [url] = site.urls.slice(-1);
+  const { items: [writer], missingNodes } = await json(url, "/clients?sort=produced");
+  assertEquals([writer.produced, missingNodes], [{ bytes: 2 * batch.length, topics: ["t"] }, []]);
+  assertEquals(writer.nodeIds.slice(0, 2), [1, 2]);
+  const nodesIn = async (query: string) => (await json(url, `/clients?q=node-1${query}`)).total;
+  assertEquals([await nodesIn(""), await nodesIn("&internal=true") > 0], [0, true]);
+  assertEquals((await json(url, "/history")).missingNodes, []);
+  await site.cluster.kill(2);
+  const wanted = ["nodeAway 2", "underReplicated 1"];
+  for (;; await pause(20)) {
+    const { problems }: Pick<Overview, "problems"> = await json(url, "/cluster");
+    const told = problems.map(({ code, nodeId }) => `${code} ${nodeId}`);
+    if (wanted.every((each) => told.includes(each))) break;
+  }
+});
+
+Deno.test("three nodes: one that does not find the others knows API keys, and tells how it is", async () => {
+  const logger = new LogRecorder();
+  const config = {
+    ...HTTP,
+    "takhin.http.auth": "required",
+    "connection.failed.authentication.delay.ms": "0",
+  };
+  await using cluster = await startCluster({ config, logger });
+  const takhin = async (...command: string[]) => {
+    const { code, out, err } = await run(...command, "-b", cluster.bootstrapServers);
+    assertEquals(code, 0, err);
+    return out.trim();
+  };
+  const revoked = await takhin("api-key", "create", "old", "--role", "view");
+  const key = await takhin("api-key", "create", "monitor", "--role", "view");
+  await takhin("api-key", "revoke", "old");
+  // Node 1 can only remember what it has replicated.
+  await takhin("cluster", "wait", "1");
+  await Promise.all([2, 3].map((id) => cluster.kill(id)));
+  await cluster.kill(1);
+  logger.lines.length = 0;
+  const started = cluster.start(1);
+  const url = await httpUrl(logger, 1);
+  const ask = async (shown: string, path: string) => {
+    const response = await fetch(url + path, { headers: { authorization: `Bearer ${shown}` } });
+    return [response.status, await response.text()] as const;
+  };
+  const [status, text] = await ask(key, "/health");
+  assertEquals([status, JSON.parse(text).state], [200, "starting"]);
+  assertEquals((await ask(key, "/metrics"))[0], 200);
+  assertEquals((await ask(revoked, "/health"))[0], 401);
+  await cluster.start(2);
+  await started;
+});

@@ -1,0 +1,155 @@
+/** Three node processes with unreplicated data, so that the loss of a node makes partitions unavailable. */
+import { batchOf } from "../../support/wire_records.ts";
+import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
+import { commitOffsets } from "../../../client/admin/group_offsets.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../../config/internal_topics.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { systemFiles } from "../../../lib/fs/files.ts";
+import { systemRandom } from "../../../lib/random.ts";
+import { planCluster } from "../../../server/local_cluster/cluster_plan.ts";
+import { Produce } from "../../../protocol/messages/00_produce.ts";
+import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { NodeProcess } from "../../support/node_process.ts";
+import { pause } from "../../support/pause.ts";
+
+export const RECORDS_PER_PARTITION = 10;
+export const COMMITTED = 4;
+
+/** The leader of each partition. */
+const TOPICS = { orders: [1, 2, 3], lost: [3], healthy: [1] };
+
+const SETTINGS = {
+  "listeners": "PLAINTEXT://127.0.0.1:0",
+  "takhin.http.address": "127.0.0.1:0",
+  "offsets.topic.num.partitions": "3",
+  "offsets.topic.replication.factor": "1",
+  "transaction.state.log.num.partitions": "3",
+  "transaction.state.log.replication.factor": "1",
+  "transaction.state.log.min.isr": "1",
+  // The test records have old timestamps.
+  "log.retention.ms": "-1",
+  // Only a graceful stop fences a broker, so the test decides which state it sees.
+  "broker.session.timeout.ms": "600000",
+};
+
+const TRANSACTION_KEY = 1;
+
+export class OutageCluster implements AsyncDisposable {
+  readonly nodes = new Map<number, NodeProcess>();
+  /** The HTTP address of node 1, which stays up. */
+  url = "";
+  clusterId = "";
+  /** `billing` reads `orders`, and `stranded` reads `lost`. Both are coordinated by node 1, `remote` by node 3. */
+  readonly groups = { billing: "", stranded: "", remote: "" };
+  /** A transactional id that is coordinated by node 3. */
+  transactionalId = "";
+
+  static async start(directory: string, settings = {}): Promise<OutageCluster> {
+    const cluster = new OutageCluster();
+    try {
+      await cluster.launch({ ...SETTINGS, ...settings, "log.dirs": directory });
+      await cluster.fill();
+      return cluster;
+    } catch (error) {
+      await cluster[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  get address(): string {
+    return this.nodes.get(1)!.address;
+  }
+
+  private async launch(common: Record<string, string>): Promise<void> {
+    const plan = planCluster(common, 3, { files: systemFiles, random: systemRandom });
+    using _ports = plan.reserved;
+    for (const { id, configs: settings } of plan.nodes) {
+      this.nodes.set(id, await NodeProcess.launch({ dataFolder: settings["log.dirs"], settings }));
+    }
+    await Promise.all(this.nodes.values().map((node) => node.logged("takhin is ready")));
+    this.url = String((await this.nodes.get(1)!.logged("HTTP is served")).address);
+  }
+
+  private async fill(): Promise<void> {
+    using client = this.nodes.get(1)!.client();
+    await until(async () => (await client.nodes()).length === 3);
+    this.clusterId = (await client.metadata([])).clusterId!;
+    const topics = Object.entries(TOPICS).map(([name, leaders]) => ({
+      name,
+      numPartitions: -1,
+      replicationFactor: -1,
+      assignments: leaders.map((id, partitionIndex) => ({ partitionIndex, brokerIds: [id] })),
+    }));
+    const created = await client.ask(CreateTopics, { topics, timeoutMs: 30_000 });
+    for (const { errorCode } of created.topics) requireNoError(errorCode);
+    for (const [name, leaders] of Object.entries(TOPICS)) {
+      for (const index of leaders.keys()) await produce(client, name, index, RECORDS_PER_PARTITION);
+    }
+    const readers = [["billing", 1, "orders"], ["stranded", 1, "lost"], [
+      "remote",
+      3,
+      "healthy",
+    ]] as const;
+    for (const [name, nodeId, topic] of readers) {
+      const groupId = this.groups[name] = await keyCoordinatedBy(client, name, 0, nodeId);
+      const offsets = TOPICS[topic].map((_, partition) => ({
+        topic,
+        partition,
+        offset: COMMITTED,
+      }));
+      assertEquals(await commitOffsets(client, groupId, offsets), []);
+    }
+    this.transactionalId = await keyCoordinatedBy(client, "payments", TRANSACTION_KEY, 3);
+    await client.retrying(() => client.topic(TRANSACTION_STATE_TOPIC));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.nodes.values().map((node) => node.kill()));
+  }
+}
+
+/** How often and how long `until` polls. */
+const POLL_MS = 50;
+const POLLS_MAX = 1_200;
+
+export async function until(condition: () => Promise<boolean>): Promise<void> {
+  for (let poll = 0; poll < POLLS_MAX; poll++) {
+    if (await condition()) return;
+    await pause(POLL_MS);
+  }
+  throw new Error(`timed out waiting for ${condition}`);
+}
+
+export function produce(
+  client: ClusterClient,
+  name: string,
+  index: number,
+  count: number,
+): Promise<void> {
+  const records = batchOf(Array.from({ length: count }, (_, i) => `record ${i}`));
+  return client.retrying(async () => {
+    const { topicId } = await client.topic(name);
+    const { responses } = await client.askLeader(name, index, Produce, {
+      acks: -1,
+      timeoutMs: 10_000,
+      topicData: [{ name, topicId, partitionData: [{ index, records }] }],
+    });
+    requireNoError(responses[0].partitionResponses[0].errorCode);
+  });
+}
+
+/** Consecutive suffixes hash to consecutive partitions, so one of three is on the wanted node. */
+function keyCoordinatedBy(
+  client: ClusterClient,
+  prefix: string,
+  keyType: number,
+  nodeId: number,
+): Promise<string> {
+  const coordinatorKeys = [0, 1, 2].map((suffix) => `${prefix}-${suffix}`);
+  return client.retrying(async () => {
+    const { coordinators } = await client.ask(FindCoordinator, { keyType, coordinatorKeys });
+    for (const { errorCode } of coordinators) requireNoError(errorCode);
+    return coordinators.find((each) => each.nodeId === nodeId)!.key;
+  });
+}

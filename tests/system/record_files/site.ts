@@ -1,0 +1,120 @@
+/** A node with the API and the command line, for tests of exports and imports. */
+import { produceBatch } from "../../support/wire_records.ts";
+import { type Configs, createTopic } from "../../support/test_broker.ts";
+import type { WireClient } from "../../support/wire_client.ts";
+import { type Run, run } from "../../../cli/testing/run.ts";
+import { requireNoError } from "../../../client/cluster.ts";
+import { fetchRecords, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
+import { ConsoleNode } from "../../../services/console/http/testing/console_node.ts";
+import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
+import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
+import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
+import { Produce } from "../../../protocol/messages/00_produce.ts";
+import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
+import type { Record } from "../../../protocol/records/read.ts";
+import { type RegisteredSchema, registryOf } from "../../../services/registry/serdes.ts";
+import { pause, systemClock } from "../../../lib/async/clock.ts";
+import type { SampleSchema } from "./samples.ts";
+
+const POLL_MS = 10;
+const POLLS_MAX = 3_000;
+
+export async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
+  for (let polls = 0; !await holds(); polls++) {
+    if (polls === POLLS_MAX) throw new Error(`timed out waiting until ${what}`);
+    await pause(systemClock, POLL_MS);
+  }
+}
+
+export class Site implements AsyncDisposable {
+  private count = 0;
+
+  private constructor(
+    readonly api: ConsoleNode,
+    readonly wire: WireClient,
+    readonly directory: string,
+  ) {}
+
+  static async start(configs: Configs = {}): Promise<Site> {
+    const api = await ConsoleNode.start({
+      "transaction.state.log.num.partitions": "1",
+      ...configs,
+    });
+    return new Site(api, await api.node.connect(), await Deno.makeTempDir({ prefix: "takhin_" }));
+  }
+
+  async createTopic(name: string, partitions = 1, configs: Configs = {}): Promise<void> {
+    await createTopic(this.wire, name, { partitions, configs });
+  }
+
+  register({ type, text }: SampleSchema): Promise<RegisteredSchema> {
+    const subject = `subject-${this.count++}`;
+    return registryOf(this.api.node.broker.surface).resolve({ subject, type, text });
+  }
+
+  async produce(topic: string, records: readonly RecordInput[], partition = 0): Promise<void> {
+    const response = await produceBatch(this.wire, topic, buildBatch(records), { partition });
+    requireNoError(response.errorCode, response.errorMessage);
+  }
+
+  /** Writes a transaction to partition 0, and waits for its marker. */
+  async transact(
+    topic: string,
+    records: readonly RecordInput[],
+    outcome: "commit" | "abort" | "open",
+  ): Promise<void> {
+    using client = this.api.client();
+    const transactionalId = `tx-${this.count++}`;
+    const { producerId, producerEpoch } = await client.retrying(async () => {
+      await client.ask(FindCoordinator, { keyType: 1, coordinatorKeys: [transactionalId] });
+      const init = { transactionalId, transactionTimeoutMs: 600_000 };
+      const response = await this.wire.request(InitProducerId, 5, init);
+      requireNoError(response.errorCode);
+      return response;
+    });
+    const producer = { producerId, producerEpoch };
+    const batch = buildBatch(records, { ...producer, transactional: true, baseSequence: 0 });
+    const { responses } = await this.wire.request(Produce, 12, {
+      transactionalId,
+      acks: -1,
+      timeoutMs: 10_000,
+      topicData: [{ name: topic, partitionData: [{ index: 0, records: batch }] }],
+    });
+    const [{ errorCode, baseOffset }] = responses[0].partitionResponses;
+    requireNoError(errorCode);
+    if (outcome === "open") return;
+    const end = { ...producer, transactionalId, committed: outcome === "commit" };
+    requireNoError((await this.wire.request(EndTxn, 5, end)).errorCode);
+    await until(
+      "the transaction has ended",
+      async () => (await listOffsets(client, topic, [0], LATEST, "committed")).get(0)! > baseOffset,
+    );
+  }
+
+  /** All data records of a partition, including aborted ones. */
+  async read(topic: string, partition = 0): Promise<Record[]> {
+    using client = this.api.client();
+    const end = (await listOffsets(client, topic, [partition], LATEST)).get(partition)!;
+    const records: Record[] = [];
+    for (let offset = 0; offset < end;) {
+      const fetched = await fetchRecords(client, topic, partition, offset);
+      records.push(...fetched.records);
+      offset = fetched.nextOffset;
+    }
+    return records;
+  }
+
+  post(path: string, body: BodyInit = "{}", type = "application/json"): Promise<Response> {
+    const url = `${this.api.node.broker.httpUrl}/api/v1${path}`;
+    return fetch(url, { method: "POST", body, headers: { "content-type": type } });
+  }
+
+  cli(...args: string[]): Promise<Run> {
+    return run(...args, "-b", `127.0.0.1:${this.api.node.port}`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.api[Symbol.asyncDispose]();
+    await Deno.remove(this.directory, { recursive: true });
+  }
+}

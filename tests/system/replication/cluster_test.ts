@@ -1,0 +1,98 @@
+import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { inLaterTurn, pause, systemClock } from "../../../lib/async/clock.ts";
+import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
+import { ErrorCode } from "../../../protocol/errors.ts";
+import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
+import { DirectoryUnusableError } from "../../../storage/manager/log_directory.ts";
+import { startBroker } from "../../../server/start_broker.ts";
+import { TestCluster, type TestNode } from "../../support/test_cluster.ts";
+
+/** The quorum as a node tells it; asked again, as clients do, while another one takes the lead. */
+async function quorumAt(cluster: TestCluster, node: TestNode, version = 2) {
+  for (;;) {
+    const { topics: [{ partitions: [quorum] }] } = await cluster.connect(node).request(
+      DescribeQuorum,
+      version,
+      { topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }] },
+    );
+    if (quorum.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) return quorum;
+    await pause(systemClock, 1);
+  }
+}
+
+Deno.test("three nodes keep one metadata log, and each tells how far all are", async () => {
+  await using cluster = await TestCluster.start();
+  const known = await Promise.all(cluster.nodes.map((node) => quorumAt(cluster, node)));
+  const [{ leaderId, leaderEpoch }] = known;
+  for (const { errorCode, currentVoters, observers, ...quorum } of known) {
+    assertEquals([errorCode, quorum.leaderId, quorum.leaderEpoch], [0, leaderId, leaderEpoch]);
+    assertEquals(currentVoters.map(({ replicaId }) => replicaId), [1, 2, 3]);
+    assertEquals(observers, []);
+    for (const { logEndOffset, lastFetchTimestamp } of currentVoters) {
+      assertEquals(logEndOffset > 0 && lastFetchTimestamp > 0, true);
+    }
+  }
+  assertEquals((await quorumAt(cluster, cluster.nodes[0], 0)).leaderId, leaderId);
+  const first = cluster.nodes[leaderId - 1];
+  await first.broker!.close();
+  const rest = cluster.nodes.filter((node) => node !== first);
+  const next = await quorumAt(cluster, rest[0]);
+  assertEquals(rest.some(({ id }) => id === next.leaderId) && next.leaderEpoch > leaderEpoch, true);
+});
+
+Deno.test("brokers that are no controllers follow one that serves no clients", async () => {
+  const [voters, servers] = ["controller.quorum.voters", "controller.quorum.bootstrap.servers"];
+  const controller = TestCluster.controllerAddress(1);
+  await using cluster = await TestCluster.start(3, (id) => ({
+    "process.roles": id === 1 ? "controller" : "broker",
+    // One is told who the voters are, the other only where a controller is.
+    [voters]: id === 3 ? "" : `1@${controller}`,
+    [servers]: id === 3 ? controller : "",
+  }));
+  const { currentVoters, observers, leaderId } = await quorumAt(cluster, cluster.nodes[2]);
+  assertEquals([leaderId, currentVoters.map(({ replicaId }) => replicaId)], [1, [1]]);
+  assertEquals(observers.map(({ replicaId }) => replicaId).toSorted(), [2, 3]);
+  assertEquals(cluster.nodes[0].broker!.listeners, []);
+  for (const { broker } of cluster.nodes.toReversed()) await broker!.close();
+});
+
+/** Asks a node until so many vote, as it tells. */
+async function untilVote(cluster: TestCluster, node: TestNode, count: number) {
+  for (;;) {
+    const quorum = await quorumAt(cluster, node);
+    if (quorum.currentVoters.length === count) return quorum;
+    await new Promise<void>((resolve) => inLaterTurn(resolve));
+  }
+}
+
+Deno.test("a node that was alone becomes one of three voters, and may go then", async () => {
+  const [voters, servers] = ["controller.quorum.voters", "controller.quorum.bootstrap.servers"];
+  await using cluster = await TestCluster.start(3, () => ({
+    [voters]: "",
+    [servers]: TestCluster.controllerAddress(1),
+    "controller.quorum.auto.join.enable": "true",
+  }));
+  const [first, second] = cluster.nodes;
+  const { leaderId, currentVoters } = await untilVote(cluster, second, 3);
+  assertEquals(leaderId, first.id);
+  const directories = new Set(currentVoters.map(({ replicaDirectoryId }) => replicaDirectoryId));
+  assertEquals([directories.size, directories.has(ZERO_UUID)], [3, false]);
+  await first.broker!.close();
+  assertEquals([2, 3].includes((await quorumAt(cluster, second)).leaderId), true);
+});
+
+Deno.test("nodes of a new cluster do not make up an id each", async () => {
+  const config = {
+    "node.id": "1",
+    "log.dirs": await Deno.makeTempDir({ prefix: "takhin_" }),
+    "listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:19093",
+    "controller.listener.names": "CONTROLLER",
+    "controller.quorum.voters": "1@127.0.0.1:19093,2@127.0.0.1:19094",
+  };
+  await assertRejects(
+    () => startBroker({ config }),
+    DirectoryUnusableError,
+    "to the configuration of each of them",
+  );
+  await Deno.remove(config["log.dirs"], { recursive: true });
+});

@@ -1,0 +1,69 @@
+/** `start --nodes 3`: a cluster of ordinary processes from one command. */
+import { ClusterClient } from "../../../client/cluster.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { systemRandom } from "../../../lib/random.ts";
+import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
+import { type LogLine, type NodeOptions, NodeProcess } from "../../support/node_process.ts";
+import { pause } from "../../support/pause.ts";
+import { TemporaryFolder } from "../../support/temporary_directory.ts";
+
+/** Starts a cluster and fulfils with its process, and where clients connect. */
+async function startNodes(dataFolder: string, settings: NodeOptions["settings"] = {}) {
+  const options = { dataFolder, settings, arguments: ["--nodes", "3"] };
+  const cluster = await NodeProcess.launch(options);
+  const { bootstrapServers } = await cluster.logged("the cluster is ready");
+  return { cluster, bootstrapServers: bootstrapServers as string };
+}
+
+/** The processes of the nodes, by id, as they said last. */
+function pidsOf(log: readonly LogLine[]): Map<number, number> {
+  const ready = log.filter(({ message }) => message === "takhin is ready");
+  return new Map(ready.map(({ node, pid }) => [node as number, pid as number]));
+}
+
+/** Fulfils once a process that is nobody's child any more has gone. */
+async function ended(pid: number): Promise<void> {
+  for (;;) {
+    try {
+      Deno.kill(pid, "SIGCONT"); // It runs: this does nothing.
+    } catch (error) {
+      if (error instanceof Deno.errors.NotFound) return;
+      throw error;
+    }
+    await pause(20);
+  }
+}
+
+Deno.test("a node that is killed comes back, and the next start finds the cluster where it was", async () => {
+  await using folder = await TemporaryFolder.make();
+  using ports = ReservedPorts.find([0, 1, 2, 100, 101, 102], systemRandom);
+  const listeners = `PLAINTEXT://127.0.0.1:${ports.first}`;
+  const first = await startNodes(folder.path, { listeners });
+  {
+    await using cluster = first.cluster;
+    const killed = pidsOf(cluster.log).get(2)!;
+    Deno.kill(killed, "SIGKILL");
+    const { cause } = await cluster.logged("a node has ended and is started again", { node: 2 });
+    assertEquals(cause, "killed by SIGKILL");
+    await cluster.loggedWhere(({ message, node, pid }) =>
+      message === "takhin is ready" && node === 2 && pid !== killed
+    );
+    assertEquals(await cluster.stop(), 0, await cluster.stderr);
+    const stopped = cluster.log.filter(({ message }) => message === "stopped");
+    assertEquals(stopped.map(({ node }) => node), [3, 2, 1]);
+  }
+  const again = await startNodes(folder.path, { "listeners": null });
+  await using cluster = again.cluster;
+  assertEquals(again.bootstrapServers, first.bootstrapServers);
+  using client = new ClusterClient({ bootstrapServers: again.bootstrapServers });
+  assertEquals((await client.nodes()).length, 3);
+  assertEquals(await cluster.stop("SIGINT"), 0);
+});
+
+Deno.test("nodes end by themselves once nobody supervises them", async () => {
+  await using folder = await TemporaryFolder.make();
+  const { cluster } = await startNodes(folder.path);
+  const pids = [...pidsOf(cluster.log).values()];
+  cluster.killStarter();
+  for (const pid of pids) await ended(pid);
+});

@@ -1,0 +1,88 @@
+/** The metadata log of three real nodes, whose leaders are killed while decisions are taken. */
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { systemFiles } from "../../../lib/fs/files.ts";
+import { ErrorCode } from "../../../protocol/errors.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
+import { decodeMetadataRecord } from "../../../protocol/metadata_records/mod.ts";
+import { readRecords } from "../../../protocol/records/read.ts";
+import { batchesInFile } from "../../../storage/segment/batches_in_file.ts";
+import { ClusterProcesses } from "../../cluster/processes.ts";
+import { TemporaryFolder } from "../../support/temporary_directory.ts";
+
+const KILLS = 2;
+const TOPICS_EACH_TIME = 5;
+
+async function quorum(client: ClusterClient) {
+  const topics = [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }];
+  const answer = await client.retrying(() => client.ask(DescribeQuorum, { topics }));
+  return answer.topics[0].partitions[0];
+}
+
+/** Makes a topic, however often that has to be tried. */
+async function create(client: ClusterClient, name: string): Promise<void> {
+  for (;;) {
+    const { topics } = await client.retrying(() =>
+      client.ask(CreateTopics, {
+        topics: [{ name, numPartitions: 1, replicationFactor: 1 }],
+        timeoutMs: 5000,
+      })
+    );
+    const [{ errorCode }] = topics;
+    if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return;
+  }
+}
+
+/** Fulfils once all voters have all that the leader has. */
+async function settled(client: ClusterClient): Promise<void> {
+  for (;;) {
+    const { currentVoters, highWatermark } = await quorum(client);
+    const ends = new Set(currentVoters.map(({ logEndOffset }) => logEndOffset));
+    if (currentVoters.length === 3 && ends.size === 1 && ends.has(highWatermark)) return;
+  }
+}
+
+const logOf = (cluster: ClusterProcesses, id: number) =>
+  `${cluster.folderOf(id)}/__cluster_metadata-0/00000000000000000000.log`;
+
+/** The names of all topics that a metadata log has made, in order. */
+function topicsIn(path: string): string[] {
+  const names: string[] = [];
+  for (const { batch } of batchesInFile(systemFiles, path)) {
+    if (batch.isControl) continue;
+    for (const { value } of readRecords(batch)) {
+      const record = decodeMetadataRecord(value!);
+      if (record.type === "TopicRecord") names.push(record.data.name);
+    }
+  }
+  return names;
+}
+
+Deno.test("three nodes keep one metadata log, whichever leads and is killed", async () => {
+  await using folder = await TemporaryFolder.make();
+  await using cluster = await ClusterProcesses.start({ folder: folder.path, count: 3 });
+  const client = cluster.client();
+  const acknowledged: string[] = [];
+  const decide = async () => {
+    for (let i = 0; i < TOPICS_EACH_TIME; i++) {
+      const name = `topic-${acknowledged.length}`;
+      await create(client, name);
+      acknowledged.push(name);
+    }
+  };
+  for (let i = 0; i < KILLS; i++) {
+    await decide();
+    const { leaderId } = await quorum(client);
+    await cluster.kill(leaderId);
+    await decide();
+    assert((await quorum(client)).leaderId !== leaderId, `${leaderId} was killed`);
+    await cluster.start(leaderId);
+  }
+  await settled(client);
+  client.close();
+  await cluster.kill(...cluster.ids);
+  const [first, ...others] = cluster.ids.map((id) => Deno.readFileSync(logOf(cluster, id)).toHex());
+  for (const other of others) assertEquals(other === first, true, "the logs are not the same");
+  assertEquals(topicsIn(logOf(cluster, 1)), acknowledged);
+});

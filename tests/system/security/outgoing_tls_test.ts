@@ -1,0 +1,29 @@
+import { assertEquals } from "../../../lib/testing/assert.ts";
+
+const ROOT = new URL("../../../", import.meta.url);
+
+/** Tests, tools and the page that runs in the browser. */
+const SKIPPED = /^\.|^(?:tests|testing|testdata|bench|tools|web|node_modules|dist)$|_test\.ts$/;
+
+/** The runtime's TLS clients, which accept some invalid certificates (ADR 15). */
+const RUNTIME_CLIENTS = [
+  /(?:await|return|void|=>?) fetch\(|globalThis\.fetch|createRemoteJWKSet/,
+  /Deno\.(?:connectTls|startTls|createHttpClient)|new WebSocket\(|"node:https"/,
+  /\bconnect\b[^;]*from "node:(?:tls|http2)"/,
+];
+
+function* sources(directory = ""): Generator<string> {
+  for (const { name, isDirectory } of Deno.readDirSync(new URL(directory, ROOT))) {
+    if (SKIPPED.test(name)) continue;
+    if (isDirectory) yield* sources(`${directory}${name}/`);
+    else if (name.endsWith(".ts")) yield directory + name;
+  }
+}
+
+Deno.test("only the wrappers that verify certificates use the runtime's TLS clients", () => {
+  const users = [...sources()].filter((path) => {
+    const text = Deno.readTextFileSync(new URL(path, ROOT));
+    return RUNTIME_CLIENTS.some((pattern) => pattern.test(text));
+  });
+  assertEquals(users.sort(), ["lib/net/http_client.ts", "lib/tls/runtime_tls_client.ts"]);
+});

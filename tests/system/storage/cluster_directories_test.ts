@@ -1,0 +1,56 @@
+/** Nodes of a cluster with two disks each, of which one is full (KIP-858). */
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { pause, systemClock } from "../../../lib/async/clock.ts";
+import { FileSystemError } from "../../../lib/testing/memory_files.ts";
+import { ErrorCode, errorName } from "../../../protocol/errors.ts";
+import { Metadata } from "../../../protocol/messages/03_metadata.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { batchOf, produceBatch } from "../../support/wire_records.ts";
+import { TestCluster } from "../../support/test_cluster.ts";
+
+const PARTITIONS = 6;
+
+Deno.test("a node with a full disk leads what is on its other one, and others write on without it", async () => {
+  const folder = await Deno.makeTempDir({ prefix: "takhin_" });
+  const disksOf = (id: number) => ["a", "b"].map((disk) => `${folder}/${id}/${disk}`);
+  for (const disk of [1, 2, 3].flatMap(disksOf)) await Deno.mkdir(disk, { recursive: true });
+  {
+    await using cluster = await TestCluster.start(3, (id) => ({
+      "log.dirs": disksOf(id).join(),
+      "min.insync.replicas": "2",
+      // So long nobody may wait for the replicas on the full disk.
+      "replica.lag.time.max.ms": "3600000",
+    }));
+    const clients = cluster.nodes.map((node) => cluster.connect(node));
+    const { topics } = await clients[0].request(CreateTopics, 7, {
+      topics: [{ name: "t", numPartitions: PARTITIONS, replicationFactor: 3 }],
+      timeoutMs: 10_000,
+    });
+    assertEquals(errorName(topics[0].errorCode), "NONE");
+    /** Writes to a partition as a client does, until it is taken. Returns who took it. */
+    const write = async (partition: number): Promise<number> => {
+      for (;; await pause(systemClock, 1)) {
+        const answer = await clients[0].request(Metadata, 12, { topics: [{ name: "t" }] });
+        const known = answer.topics[0].partitions.find((each) => each.partitionIndex === partition);
+        const leader = known?.leaderId ?? -1;
+        if (leader < 0) continue;
+        const written = await produceBatch(clients[leader - 1], "t", batchOf(["x"]), { partition });
+        if (written.errorCode === ErrorCode.NONE) return leader;
+      }
+    };
+    const writeAll = async () => {
+      const leaders: number[] = [];
+      for (let i = 0; i < PARTITIONS; i++) leaders.push(await write(i));
+      return leaders;
+    };
+    const before = await writeAll();
+    const { active: full } = await cluster.controllers();
+    const [, disk] = disksOf(full.id);
+    full.files.failure = (operation, path) =>
+      operation === "write" && path.startsWith(disk) ? new FileSystemError("ENOSPC", path) : null;
+    const after = await writeAll();
+    const moved = before.filter((leader, i) => leader !== after[i]);
+    assertEquals(moved, [full.id], `${before}, then ${after}`);
+  }
+  await Deno.remove(folder, { recursive: true });
+});

@@ -1,0 +1,71 @@
+/** Topics that are encrypted at rest, on several nodes. */
+import { type Admin, Kafka, logLevel } from "kafkajs";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { startCluster } from "../../../mod.ts";
+import { pause } from "../../support/pause.ts";
+import { TemporaryFolder } from "../../support/temporary_directory.ts";
+
+const SECRET = "a text that nobody may find";
+
+/** The log files of a topic's first partition, by node. */
+async function logsOf(folder: string, topic: string): Promise<string[]> {
+  const logs: string[] = [];
+  for await (const { name } of Deno.readDir(folder)) {
+    const partition = `${folder}/${name}/${topic}-0`;
+    const log = await Deno.readFile(`${partition}/${"0".repeat(20)}.log`);
+    logs.push(new TextDecoder("latin1").decode(log));
+  }
+  return logs;
+}
+
+/** How many replicas have all that is committed. */
+async function replicasInSync(admin: Admin): Promise<number> {
+  const { topics } = await admin.fetchTopicMetadata({ topics: ["t"] });
+  return topics[0].partitions[0].isr.length;
+}
+
+Deno.test("all replicas of an encrypted topic have the same bytes, and any may lead", async () => {
+  await using folder = await TemporaryFolder.make();
+  const key = new Uint8Array(32).fill(1).toBase64();
+  const data = folder.join("data");
+  {
+    await using cluster = await startCluster({
+      config: { "log.dirs": data, "takhin.encryption.keys": `a=${key}` },
+    });
+    const kafka = new Kafka({
+      brokers: cluster.bootstrapServers.split(","),
+      logLevel: logLevel.NOTHING,
+    });
+    const admin = kafka.admin();
+    await admin.connect();
+    const configEntries = [{ name: "takhin.encryption", value: "true" }];
+    await admin.createTopics({ topics: [{ topic: "t", replicationFactor: 3, configEntries }] });
+    const producer = kafka.producer();
+    await producer.connect();
+    for (const nodeId of cluster.nodeIds) {
+      await cluster.kill(nodeId);
+      await producer.send({ topic: "t", messages: [{ value: SECRET }] });
+      await cluster.start(nodeId);
+      while (await replicasInSync(admin) < 3) await pause(100);
+    }
+    await producer.disconnect();
+    await admin.disconnect();
+    const consumer = kafka.consumer({ groupId: "g" });
+    await consumer.connect();
+    await consumer.subscribe({ topic: "t", fromBeginning: true });
+    const read: string[] = [];
+    await new Promise<void>((resolve) => {
+      consumer.run({
+        eachMessage({ message }) {
+          if (read.push(message.value!.toString()) === 3) resolve();
+          return Promise.resolve();
+        },
+      });
+    });
+    await consumer.disconnect();
+    assertEquals(read, [SECRET, SECRET, SECRET]);
+  }
+  const [first, ...others] = await logsOf(data, "t");
+  assert(first.length > 0 && !first.includes(SECRET));
+  assertEquals(others.map((log) => log === first), [true, true]);
+});

@@ -1,0 +1,237 @@
+/**
+ * Damage on the disk, with the real program: one partition's log has a byte flipped after a crash. That
+ * partition is offline and says so, all others serve, and `log repair` brings it back. What a power loss
+ * leaves unwritten is no damage. And a node that is told to stop while it recovers does so, without having
+ * cut anything.
+ */
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { listOffset } from "../../../client/consumer/reader.ts";
+import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
+import { ErrorCode } from "../../../protocol/errors.ts";
+import { Produce } from "../../../protocol/messages/00_produce.ts";
+import { Fetch } from "../../../protocol/messages/01_fetch.ts";
+import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
+import { buildBatch } from "../../../protocol/records/builder.ts";
+import { ClientConnection } from "../../../peers/connection.ts";
+import { NodeProcess } from "../../support/node_process.ts";
+import { runProgram } from "../../support/program.ts";
+import { readPartition } from "../../support/records.ts";
+import { TemporaryFolder } from "../../support/temporary_directory.ts";
+
+const TOPIC = "damaged";
+const BATCHES = 5;
+const LOG = "00000000000000000000.log";
+
+const PRODUCE_VERSION = 12;
+const FETCH_VERSION = 12;
+const LIST_OFFSETS_VERSION = 10;
+const DELETE_RECORDS_VERSION = 2;
+
+const valueOf = (partition: number, i: number) => `record ${i} of partition ${partition}`;
+
+const batchOf = (value: string) =>
+  buildBatch([{ value: new TextEncoder().encode(value), timestamp: 1_700_000_000_000 }]);
+
+function createTopic(client: ClusterClient, partitions: number) {
+  return client.ask(CreateTopics, {
+    topics: [{ name: TOPIC, numPartitions: partitions, replicationFactor: 1 }],
+    timeoutMs: 30_000,
+  });
+}
+
+/** Appends a record to a partition. Returns the error code. */
+async function produce(
+  connection: ClientConnection,
+  index: number,
+  value: string,
+): Promise<number> {
+  const { responses } = await connection.request(Produce, PRODUCE_VERSION, {
+    acks: -1,
+    timeoutMs: 30_000,
+    topicData: [{ name: TOPIC, partitionData: [{ index, records: batchOf(value) }] }],
+  });
+  return responses[0].partitionResponses[0].errorCode;
+}
+
+/** What a partition's clients are answered: Produce, Fetch, ListOffsets, DeleteRecords. */
+async function errorsOf(connection: ClientConnection, partition: number): Promise<number[]> {
+  const fetched = await connection.request(Fetch, FETCH_VERSION, {
+    maxWaitMs: 0,
+    topics: [{
+      topic: TOPIC,
+      partitions: [{ partition, fetchOffset: 0, partitionMaxBytes: 1024 }],
+    }],
+  });
+  const listed = await connection.request(ListOffsets, LIST_OFFSETS_VERSION, {
+    replicaId: -1,
+    topics: [{ name: TOPIC, partitions: [{ partitionIndex: partition, timestamp: -1 }] }],
+  });
+  const deleted = await connection.request(DeleteRecords, DELETE_RECORDS_VERSION, {
+    topics: [{ name: TOPIC, partitions: [{ partitionIndex: partition, offset: 0 }] }],
+    timeoutMs: 30_000,
+  });
+  return [
+    await produce(connection, partition, "refused"),
+    fetched.responses[0].partitions[0].errorCode,
+    listed.topics[0].partitions[0].errorCode,
+    deleted.topics[0].partitions[0].errorCode,
+  ];
+}
+
+async function withConnection<T>(
+  node: NodeProcess,
+  use: (connection: ClientConnection) => Promise<T>,
+): Promise<T> {
+  const connection = await ClientConnection.connect({ host: node.host, port: node.port });
+  try {
+    return await use(connection);
+  } finally {
+    connection.close();
+  }
+}
+
+const valuesIn = (node: NodeProcess, partition: number) =>
+  node.withClient(async (client) =>
+    (await readPartition(client, TOPIC, partition, 0)).map(({ offset, value }) => [
+      offset,
+      new TextDecoder().decode(Uint8Array.fromBase64(value!)),
+    ])
+  );
+
+Deno.test("a damaged log takes its partition offline and nothing else, until it is repaired", async () => {
+  await using folder = await TemporaryFolder.make();
+  const dataFolder = folder.path;
+  const directory = folder.join(`${TOPIC}-1`);
+  {
+    await using node = await NodeProcess.start({ dataFolder });
+    await node.withClient((client) => createTopic(client, 3));
+    await withConnection(node, async (connection) => {
+      for (let partition = 0; partition < 3; partition++) {
+        for (let i = 0; i < BATCHES; i++) {
+          assertEquals(await produce(connection, partition, valueOf(partition, i)), 0);
+        }
+      }
+    });
+    await node.kill();
+  }
+  const bytes = await Deno.readFile(`${directory}/${LOG}`);
+  const size = bytes.length / BATCHES;
+  bytes[2 * size + size - 5] ^= 1;
+  await Deno.writeFile(`${directory}/${LOG}`, bytes);
+
+  // The second time, after an orderly stop, the damage is found as it was the first time.
+  for (let start = 0; start < 2; start++) {
+    await using node = await NodeProcess.start({ dataFolder });
+    const { error } = await node.logged("log cannot be opened; the partition is offline", {
+      log: `${TOPIC}-1`,
+    });
+    assertMatch(String(error), new RegExp(`^the batch at position ${2 * size} of .*${LOG} has a `));
+    assertMatch(String(error), /offset 2 damaged; restore .* log repair .*damaged-1. .* --apply/);
+    const { topics } = await node.withClient((client) => client.metadata([TOPIC]));
+    const [, { errorCode, leaderId }] = topics[0].partitions;
+    assertEquals([errorCode, leaderId], [ErrorCode.NONE, 1], "it has a leader, which cannot serve");
+    assertEquals(
+      await withConnection(node, (connection) => errorsOf(connection, 1)),
+      Array(4).fill(ErrorCode.KAFKA_STORAGE_ERROR),
+    );
+    for (const partition of [0, 2]) {
+      const values = await valuesIn(node, partition);
+      assertEquals(values.length, BATCHES + start);
+      await withConnection(node, (connection) => produce(connection, partition, "more"));
+    }
+    assertEquals(await Deno.readFile(`${directory}/${LOG}`), bytes, "nothing is touched");
+    const refused = await runProgram(["log", "repair", directory, "--apply"]);
+    assertEquals([refused.code, refused.stdout], [1, ""]);
+    assertMatch(refused.stderr, /in use by a running node/);
+    assertEquals(await node.stop(), 0);
+  }
+
+  const shown = await runProgram(["log", "repair", directory]);
+  assertEquals([shown.code, shown.stderr], [1, ""]);
+  assertMatch(shown.stdout, /bytes \d+ to \d+ are damaged: .* wrong checksum; offset 2\n/);
+  assertMatch(shown.stdout, /Nothing was changed/);
+  assertEquals(await Deno.readFile(`${directory}/${LOG}`), bytes);
+  const repaired = await runProgram(["log", "repair", directory, "--apply"]);
+  assertEquals([repaired.code, repaired.stderr], [0, ""]);
+  assertMatch(repaired.stdout, /kept in .*\/damaged-0{20}-\d+\n/);
+  assertEquals((await runProgram(["log", "repair", directory])).code, 0);
+
+  await using node = await NodeProcess.start({ dataFolder });
+  const whole = [0, 1, 3, 4].map((i) => [i, valueOf(1, i)]);
+  assertEquals(await valuesIn(node, 1), whole);
+  assertEquals(await withConnection(node, (connection) => produce(connection, 1, "next")), 0);
+  assertEquals(await valuesIn(node, 1), [...whole, [5, "next"]]);
+  assertEquals(await node.stop(), 0);
+});
+
+Deno.test("a page that a power loss left unwritten costs the records that lay there, and nothing else", async () => {
+  await using folder = await TemporaryFolder.make();
+  const dataFolder = folder.path;
+  const log = folder.join(`${TOPIC}-0`, LOG);
+  const values = Array.from({ length: 12 }, (_, i) => `${i}`.padEnd(1500, "x"));
+  {
+    await using node = await NodeProcess.start({ dataFolder });
+    await node.withClient((client) => createTopic(client, 1));
+    await withConnection(node, async (connection) => {
+      for (const value of values) assertEquals(await produce(connection, 0, value), 0);
+    });
+    await node.kill();
+  }
+  const bytes = await Deno.readFile(log);
+  const size = bytes.length / values.length;
+  await Deno.writeFile(log, bytes.fill(0, 4096, 8192));
+  const isLeft = (i: number) => (i + 1) * size <= 4096 || i * size >= 8192;
+  const left = values.map((value, i) => [i, value]).filter((_, i) => isLeft(i));
+
+  await using node = await NodeProcess.start({ dataFolder });
+  await node.logged(
+    `recovery: dropped ${
+      (values.length - left.length) * size
+    } bytes that are no whole batches from ` +
+      "segment 0; missing offsets: 4 (offsets 2 to 5)",
+    { log: `${TOPIC}-0` },
+  );
+  assertEquals(await valuesIn(node, 0), left);
+  assertEquals(await withConnection(node, (connection) => produce(connection, 0, "next")), 0);
+  assertEquals(await valuesIn(node, 0), [...left, [values.length, "next"]]);
+  assertEquals(await node.stop(), 0);
+});
+
+/** So long that recovery cannot come to its end before it is stopped; the disk holds none of it. */
+const SPARSE_BYTES = 100 * 1024 ** 3;
+
+Deno.test("SIGTERM while logs are recovered ends that soon, and leaves them as they were", async () => {
+  await using folder = await TemporaryFolder.make();
+  const dataFolder = folder.path;
+  const log = folder.join(`${TOPIC}-0`, LOG);
+  {
+    await using node = await NodeProcess.start({ dataFolder });
+    await node.withClient((client) => createTopic(client, 1));
+    await withConnection(node, (connection) => produce(connection, 0, "kept"));
+    await node.kill();
+  }
+  const { size } = await Deno.stat(log);
+  await Deno.truncate(log, SPARSE_BYTES);
+  const { code, lines } = await stopWhileRecovering(dataFolder);
+  assertEquals([code, lines.at(-1)], [0, "stopped"]);
+  assert(!lines.includes("takhin is ready"));
+  assertEquals((await Deno.stat(log)).size, SPARSE_BYTES);
+  const names = Array.from(Deno.readDirSync(dataFolder), ({ name }) => name);
+  assert(!names.includes(".kafka_cleanshutdown"), "it is not clean");
+
+  await Deno.truncate(log, size + 1000);
+  await using node = await NodeProcess.start({ dataFolder });
+  assertEquals(await node.withClient((client) => listOffset(client, TOPIC, 0, -1)), 1);
+  assertEquals((await Deno.stat(log)).size, size);
+  assertEquals(await node.stop(), 0);
+});
+
+/** Starts a node and asks it to stop as soon as it says that it recovers. */
+async function stopWhileRecovering(dataFolder: string): Promise<{ code: number; lines: string[] }> {
+  await using node = await NodeProcess.launch({ dataFolder });
+  await node.logged("recovering logs after an unclean stop");
+  const code = await node.stop();
+  return { code, lines: node.log.map(({ message }) => message) };
+}

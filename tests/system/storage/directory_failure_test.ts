@@ -1,0 +1,287 @@
+/** A node one of whose log directories fails (KIP-112, KIP-858), as its clients see it. */
+import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { FileSystemError } from "../../../lib/testing/memory_files.ts";
+import { ErrorCode, errorName } from "../../../protocol/errors.ts";
+import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
+import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
+import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
+import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
+import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
+import { OffsetForLeaderEpoch } from "../../../protocol/messages/23_offset_for_leader_epoch.ts";
+import { DescribeTopicPartitions } from "../../../protocol/messages/75_describe_topic_partitions.ts";
+import { DirectoryUnusableError } from "../../../storage/manager/log_directory.ts";
+import { fetchPartitions, readValues } from "../../support/wire_records.ts";
+import { Machine, until } from "../../support/multi_disk_node.ts";
+import { createTopic, describeTopics } from "../../support/test_broker.ts";
+
+const OFFLINE =
+  "log directory is offline, the others go on; mend the disk or make room, and restart";
+
+/** A topic `t` with a partition in each of three directories, and the number of that in the last. */
+async function spread(machine: Machine): Promise<number> {
+  await createTopic(machine.client, "t", { partitions: 3 });
+  for (let i = 0; i < 3; i++) assertEquals(await machine.produce("t", i, `first ${i}`), "NONE");
+  const places = await machine.placesOf("t", 3);
+  assertEquals(places.toSorted(), [0, 1, 2]);
+  return places.indexOf(2);
+}
+
+Deno.test("directory failure: its partitions are offline in every API, the others go on", async () => {
+  await using machine = await Machine.start();
+  const { client } = machine;
+  const lost = await spread(machine);
+  machine.break(2);
+  for (let round = 0; round < 2; round++) {
+    const codes: string[] = [];
+    for (let i = 0; i < 3; i++) codes.push(await machine.produce("t", i));
+    assertEquals(codes, [0, 1, 2].map((i) => i === lost ? "KAFKA_STORAGE_ERROR" : "NONE"));
+    const [{ errorCode }] = await fetchPartitions(client, [{ topic: "t", partition: lost }]);
+    const offsets = await client.request(ListOffsets, 6, {
+      replicaId: -1,
+      topics: [{ name: "t", partitions: [{ partitionIndex: lost, timestamp: -1 }] }],
+    });
+    const epochs = await client.request(OffsetForLeaderEpoch, 4, {
+      topics: [{ topic: "t", partitions: [{ partition: lost, leaderEpoch: 0 }] }],
+    });
+    const deleted = await client.request(DeleteRecords, 2, {
+      topics: [{ name: "t", partitions: [{ partitionIndex: lost, offset: 0 }] }],
+      timeoutMs: 1000,
+    });
+    const all = [
+      errorCode,
+      offsets.topics[0].partitions[0].errorCode,
+      epochs.topics[0].partitions[0].errorCode,
+      deleted.topics[0].partitions[0].errorCode,
+    ];
+    assertEquals(all.map(errorName), Array(4).fill("KAFKA_STORAGE_ERROR"));
+    await machine.noLeader("t", lost); // Which changes nothing of these answers.
+  }
+  const [line, ...more] = machine.node.logger.lines.filter(({ level }) => level === "error");
+  assertEquals([line.message, line.fields.directory, more], [OFFLINE, machine.paths[2], []]);
+});
+
+Deno.test("directory failure: who waits for another partition of the directory is answered at once", async () => {
+  await using machine = await Machine.start({ disks: 2 });
+  await createTopic(machine.client, "t", { partitions: 4 });
+  const places = await machine.placesOf("t", 4);
+  const [first, second] = [places.indexOf(1), places.lastIndexOf(1)];
+  const waiting = await machine.node.connect();
+  const answer = fetchPartitions(waiting, [{ topic: "t", partition: second }], {
+    maxWaitMs: 1_000_000,
+  });
+  machine.break(1);
+  assertEquals(await machine.produce("t", first), "KAFKA_STORAGE_ERROR");
+  const [{ errorCode }] = await answer;
+  assertEquals(errorName(errorCode), "KAFKA_STORAGE_ERROR");
+});
+
+Deno.test("directory failure: a write that has to be on the device first is answered", async () => {
+  await using machine = await Machine.start({ disks: 2 });
+  await createTopic(machine.client, "t", { partitions: 2, configs: { "flush.messages": "1" } });
+  const lost = (await machine.placesOf("t", 2)).indexOf(1);
+  assertEquals(await machine.produce("t", lost), "NONE");
+  machine.files.failure = (operation, path) =>
+    operation === "sync" && path.startsWith(machine.paths[1])
+      ? new FileSystemError("EIO", path)
+      : null;
+  assertEquals(await machine.produce("t", lost), "KAFKA_STORAGE_ERROR");
+  assertEquals(await machine.produce("t", 1 - lost), "NONE");
+  machine.files.failure = () => null;
+});
+
+Deno.test("directory failure: clients are told of it, and new partitions go elsewhere", async () => {
+  await using machine = await Machine.start();
+  const { client } = machine;
+  const lost = await spread(machine);
+  machine.break(2);
+  await machine.produce("t", lost);
+  await machine.noLeader("t", lost);
+  const [{ partitions }] = await describeTopics(client, "t");
+  const { errorCode, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = partitions[lost];
+  assertEquals(
+    [errorName(errorCode), leaderEpoch, replicaNodes, isrNodes, offlineReplicas],
+    ["LEADER_NOT_AVAILABLE", 1, [1], [], [1]],
+  );
+  const { topics } = await client.request(DescribeTopicPartitions, 0, {
+    topics: [{ name: "t" }],
+    responsePartitionLimit: 100,
+    cursor: null,
+  });
+  const described = topics[0].partitions[lost];
+  assertEquals(
+    [described.errorCode, described.leaderId, described.eligibleLeaderReplicas],
+    [ErrorCode.NONE, -1, [1]],
+  );
+  assertEquals([described.lastKnownElr, described.offlineReplicas], [[1], [1]]);
+  assertEquals(await machine.directoryErrors(), ["NONE", "NONE", "KAFKA_STORAGE_ERROR"]);
+  await createTopic(client, "u", { partitions: 4 });
+  assertEquals((await machine.placesOf("u", 4)).toSorted(), [0, 0, 1, 1]);
+  assertEquals(await machine.produce("u", 3), "NONE");
+});
+
+Deno.test("directory failure: a topic that is made anew lies elsewhere; its old folder is put aside later", async () => {
+  await using machine = await Machine.start({ disks: 2 });
+  await createTopic(machine.client, "t", { partitions: 2 });
+  const lost = (await machine.placesOf("t", 2)).indexOf(1);
+  machine.break(1);
+  await machine.produce("t", lost);
+  await machine.noLeader("t", lost);
+  await machine.client.request(DeleteTopics, 5, { topicNames: ["t"], timeoutMs: 10_000 });
+  await createTopic(machine.client, "t", { partitions: 2 });
+  assertEquals(await machine.placesOf("t", 2), [0, 0]);
+  assertEquals(await machine.produce("t", lost, "anew"), "NONE");
+  machine.mend(1);
+  await machine.restart();
+  assertEquals(await readValues(machine.client, "t", lost), ["anew"]);
+  const kept = machine.files.list(machine.paths[1]).map(({ name }) => name);
+  assert(kept.some((name) => name.startsWith(`t-${lost}.`) && name.endsWith("-stray")), `${kept}`);
+});
+
+Deno.test("directory failure: groups of an offline partition have no coordinator, the others have", async () => {
+  await using machine = await Machine.start();
+  await createTopic(machine.client, "t");
+  const commit = async (groupId: string) => {
+    const { topics } = await machine.client.request(OffsetCommit, 8, {
+      groupId,
+      memberId: "",
+      topics: [{ name: "t", partitions: [{ partitionIndex: 0, committedOffset: 0 }] }],
+    });
+    return errorName(topics[0].partitions[0].errorCode);
+  };
+  const coordinator = async (group: string) => {
+    const { coordinators } = await machine.client.request(FindCoordinator, 4, {
+      coordinatorKeys: [group],
+    });
+    return errorName(coordinators[0].errorCode);
+  };
+  // Their hashes are 97, 98 and 99.
+  const groups = ["a", "b", "c"];
+  const partitionOf = (group: string) => group.charCodeAt(0) % 3;
+  for (const group of groups) {
+    await until(async () => await coordinator(group) === "NONE" && await commit(group) === "NONE");
+  }
+  const places = await machine.placesOf("__consumer_offsets", 3);
+  assertEquals(places.toSorted(), [0, 1, 2]);
+  const isLost = (group: string) => places[partitionOf(group)] === 2;
+  machine.break(2);
+  const expected = (lost: string) => groups.map((group) => isLost(group) ? lost : "NONE");
+  const each = async (ask: (group: string) => Promise<string>) => {
+    const answers: string[] = [];
+    for (const group of groups) answers.push(await ask(group));
+    return answers;
+  };
+  assertEquals(await each(commit), expected("NOT_COORDINATOR"));
+  await machine.noLeader("__consumer_offsets", places.indexOf(2));
+  assertEquals(await each(commit), expected("NOT_COORDINATOR"));
+  assertEquals(await each(coordinator), expected("COORDINATOR_NOT_AVAILABLE"));
+  machine.mend(2);
+  await machine.restart();
+  await until(async () => (await each(commit)).every((error) => error === "NONE"));
+});
+
+Deno.test("directory failure: after a restart with a mended disk, all that was acknowledged is there", async () => {
+  await using machine = await Machine.start();
+  const lost = await spread(machine);
+  machine.break(2);
+  assertEquals(await machine.produce("t", lost, "not acknowledged"), "KAFKA_STORAGE_ERROR");
+  await machine.noLeader("t", lost);
+  machine.mend(2);
+  machine.node.logger.lines.length = 0;
+  await machine.restart();
+  assertEquals(await machine.leaders("t"), [1, 1, 1]);
+  for (let i = 0; i < 3; i++) {
+    assertEquals(await readValues(machine.client, "t", i), [`first ${i}`]);
+    assertEquals(await machine.produce("t", i), "NONE");
+  }
+  const recovered = machine.node.logger.of("recovering logs after an unclean stop");
+  assertEquals(recovered.map(({ fields }) => fields.directory), [machine.paths[2]]);
+});
+
+Deno.test("directory failure: at a start without it, its partitions are offline and not made anew", async () => {
+  await using machine = await Machine.start();
+  const lost = await spread(machine);
+  machine.break(2);
+  await machine.produce("t", lost);
+  await machine.noLeader("t", lost);
+  machine.node.logger.lines.length = 0;
+  await machine.restart();
+  const places = [0, 1, 2].map((i) => i === lost ? -1 : 0);
+  assertEquals((await machine.placesOf("t", 3)).map((at) => Math.min(at, 0)), places);
+  assertEquals(await machine.directoryErrors(), ["NONE", "NONE", "KAFKA_STORAGE_ERROR"]);
+  assertEquals(await machine.leaders("t"), [0, 1, 2].map((i) => i === lost ? -1 : 1));
+  assertEquals(await machine.produce("t", lost), "KAFKA_STORAGE_ERROR");
+  const [{ partitions }] = await describeTopics(machine.client, "t");
+  assertEquals(partitions[lost].offlineReplicas, [1]);
+  assertEquals(machine.node.logger.of(OFFLINE).map(({ fields }) => fields.directory), [
+    machine.paths[2],
+  ]);
+  assertEquals(
+    machine.node.logger.of("partitions are offline with their log directory")
+      .map(({ fields }) => fields.partitions),
+    [1],
+  );
+  await createTopic(machine.client, "u", { partitions: 2 });
+  assertEquals((await machine.placesOf("u", 2)).toSorted(), [0, 1]);
+  machine.mend(2);
+  await machine.restart();
+  assertEquals(await machine.leaders("t"), [1, 1, 1]);
+  assertEquals(await readValues(machine.client, "t", lost), [`first ${lost}`]);
+});
+
+Deno.test("directory failure: what fails only as its logs are opened is not led either", async () => {
+  await using machine = await Machine.start();
+  const lost = await spread(machine);
+  const folder = `${machine.paths[2]}/t-${lost}/`;
+  machine.files.failure = (operation, path) =>
+    operation === "write" && path.startsWith(folder) ? new FileSystemError("ENOSPC", path) : null;
+  await machine.restart();
+  const [{ partitions }] = await describeTopics(machine.client, "t");
+  const { leaderId, isrNodes, offlineReplicas } = partitions[lost];
+  assertEquals([leaderId, isrNodes, offlineReplicas], [-1, [], [1]]);
+  assertEquals(await machine.directoryErrors(), ["NONE", "NONE", "KAFKA_STORAGE_ERROR"]);
+  machine.files.failure = () => null;
+  await machine.restart();
+  assertEquals(await readValues(machine.client, "t", lost), [`first ${lost}`]);
+});
+
+Deno.test("directory failure: without the metadata log's directory the node ends, saying why", async () => {
+  await using machine = await Machine.start();
+  const lost = (await spread(machine), (await machine.placesOf("t", 3)).indexOf(0));
+  machine.break(0);
+  machine.produce("t", lost).catch(() => {}); // The connection may be gone before the answer.
+  const cause = await machine.node.broker.ended;
+  assert(cause instanceof DirectoryUnusableError, String(cause));
+  assert(cause.message.startsWith(`metadata.log.dir: ${machine.paths[0]}`), cause.message);
+  assert(cause.message.includes("EIO"), cause.message);
+  assertEquals(machine.node.logger.of("the node stops").length, 1);
+  const again = await assertRejects(() => machine.restart(), DirectoryUnusableError);
+  assert(again.message.startsWith(`metadata.log.dir: ${machine.paths[0]}`), again.message);
+  machine.mend(0);
+  await machine.restart();
+});
+
+Deno.test("directory failure: a metadata log that cannot be written ends the node, be its folder apart", async () => {
+  await using machine = await Machine.start({ logDirs: [0, 1], metadata: 2 });
+  machine.break(2);
+  createTopic(machine.client, "t").catch(() => {}); // The connection may be gone before the answer.
+  const cause = await machine.node.broker.ended;
+  assert(cause.message.startsWith(`metadata.log.dir: ${machine.paths[2]}`), cause.message);
+  machine.mend(2);
+  await machine.restart();
+});
+
+Deno.test("directory failure: with the last directory the node ends", async () => {
+  await using machine = await Machine.start({ logDirs: [0, 1], metadata: 2 });
+  await createTopic(machine.client, "t", { partitions: 2 });
+  const places = await machine.placesOf("t", 2);
+  machine.break(0);
+  assertEquals(await machine.produce("t", places.indexOf(0)), "KAFKA_STORAGE_ERROR");
+  machine.break(1);
+  machine.produce("t", places.indexOf(1)).catch(() => {}); // As above.
+  const cause = await machine.node.broker.ended;
+  assert(cause.message.startsWith("log.dirs: all folders have failed"), cause.message);
+  machine.mend(0);
+  machine.mend(1);
+  await machine.restart();
+  assertEquals(await machine.leaders("t"), [1, 1]);
+});

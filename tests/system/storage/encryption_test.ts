@@ -1,0 +1,156 @@
+/** Topics that are encrypted at rest, on a whole node. */
+import { assert, assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";
+import { ConfigError } from "../../../config/parse.ts";
+import { ErrorCode } from "../../../protocol/errors.ts";
+import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
+import { batchesOf } from "../../../protocol/records/read.ts";
+import { keyIdOf } from "../../../storage/encryption/sealed_batch.ts";
+import {
+  batchOf,
+  fetchPartitions,
+  produceBatch,
+  readValues,
+  valuesIn,
+} from "../../support/wire_records.ts";
+import { type Configs, createTopic, TestBroker } from "../../support/test_broker.ts";
+
+const SECRET = "a text that nobody may find";
+const [FIRST, SECOND] = [1, 2].map((byte) => new Uint8Array(32).fill(byte).toBase64());
+const ENCRYPTED = { configs: { "takhin.encryption": "true" } };
+
+const withKeys = (keys: string): Configs => ({ "takhin.encryption.keys": keys });
+
+/** The names of files below a folder in which the text stands. */
+async function filesWith(folder: string, text: string): Promise<string[]> {
+  const found: string[] = [];
+  for await (const { name, isDirectory } of Deno.readDir(folder)) {
+    const path = `${folder}/${name}`;
+    if (isDirectory) found.push(...await filesWith(path, text));
+    else if (new TextDecoder("latin1").decode(await Deno.readFile(path)).includes(text)) {
+      found.push(path);
+    }
+  }
+  return found;
+}
+
+Deno.test("encryption: clients read what nobody finds on disk, also after a restart and a kill", async () => {
+  await using node = await TestBroker.start(withKeys(`a=${FIRST}`));
+  const client = await node.connect();
+  await createTopic(client, "secret", ENCRYPTED);
+  await createTopic(client, "open");
+  for (const topic of ["secret", "open"]) {
+    assertEquals((await produceBatch(client, topic, batchOf([SECRET]))).errorCode, ErrorCode.NONE);
+  }
+  assertEquals(await readValues(client, "secret"), [SECRET]);
+  assertEquals(await readValues(client, "open"), [SECRET]);
+  await node.restart();
+  assertEquals(await readValues(await node.connect(), "secret"), [SECRET]);
+  await node.restart({ crash: true });
+  assertEquals(await readValues(await node.connect(), "secret"), [SECRET]);
+  const found = await filesWith(node.folder, SECRET);
+  assert(found.length > 0 && found.every((path) => path.includes("/open-0/")), found.join());
+});
+
+Deno.test("encryption: without the key, writers and readers are told, and so is whoever looks after it", async () => {
+  const http = { "takhin.http.address": "127.0.0.1:0" };
+  await using node = await TestBroker.start({ ...http, ...withKeys(`a=${FIRST}`) });
+  await createTopic(await node.connect(), "secret", ENCRYPTED);
+  await produceBatch(await node.connect(), "secret", batchOf(["1"]));
+  await node.restart({ configs: withKeys(`b=${SECOND}`) });
+  const client = await node.connect();
+  const [{ errorCode }] = await fetchPartitions(client, [{ topic: "secret" }]);
+  assertEquals(errorCode, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  const [{ fields }] = node.logger.of("records are encrypted, and the key is not there");
+  assertEquals(fields?.key, "a");
+  const { problems } = await (await fetch(`${node.broker.httpUrl}/health`)).json();
+  const codes = problems.map(({ code }: { code: string }) => code);
+  assert(codes.includes("keyMissing"), codes.join());
+  await produceBatch(client, "secret", batchOf(["2"]));
+  await node.restart({ configs: withKeys("") });
+  const refused = await produceBatch(await node.connect(), "secret", batchOf(["3"]));
+  assertEquals(refused.errorCode, ErrorCode.UNKNOWN_SERVER_ERROR);
+  assertMatch(refused.errorMessage!, /takhin\.encryption\.keys\.file/);
+  await node.restart({ configs: withKeys(`a=${FIRST},b=${SECOND}`) });
+  assertEquals(await readValues(await node.connect(), "secret"), ["1", "2"]);
+});
+
+Deno.test("encryption: one answer has a bounded part of what there is, and the rest follows", async () => {
+  await using node = await TestBroker.start(withKeys(`a=${FIRST}`));
+  const client = await node.connect();
+  await createTopic(client, "secret", ENCRYPTED);
+  const value = "x".repeat(900_000);
+  for (let i = 0; i < 12; i++) await produceBatch(client, "secret", batchOf([value]));
+  let offset = 0;
+  const counts: number[] = [];
+  while (offset < 12) {
+    const [{ records }] = await fetchPartitions(client, [{ topic: "secret", offset }]);
+    counts.push(valuesIn(records).length);
+    offset += counts.at(-1)!;
+  }
+  assertEquals(counts, [9, 3]);
+});
+
+Deno.test("encryption: it is refused for internal topics, and on a node without keys", async () => {
+  await using node = await TestBroker.start();
+  const client = await node.connect();
+  await assertRejects(() => createTopic(client, "secret", ENCRYPTED), Error, "needs a key");
+  await node.restart({ configs: withKeys(`a=${FIRST}`) });
+  const other = await node.connect();
+  const internal = createTopic(other, "__transaction_state", ENCRYPTED);
+  await assertRejects(() => internal, Error, "internal topics cannot be encrypted");
+});
+
+Deno.test("encryption: topics without it are described as in Kafka", async () => {
+  await using node = await TestBroker.start(withKeys(`a=${FIRST}`));
+  const client = await node.connect();
+  await createTopic(client, "secret", ENCRYPTED);
+  await createTopic(client, "open");
+  const { results } = await client.request(DescribeConfigs, 4, {
+    resources: ["secret", "open"].map((resourceName) => ({ resourceType: 2, resourceName })),
+  });
+  const shown = results.map(({ configs }) =>
+    configs.find(({ name }) => name === "takhin.encryption")?.value
+  );
+  assertEquals(shown, ["true", undefined]);
+});
+
+Deno.test("encryption: a file with keys that everybody may read, or with a mistake, is refused", async () => {
+  const path = await Deno.makeTempFile({ prefix: "takhin_" });
+  try {
+    const start = () => TestBroker.start({ "takhin.encryption.keys.file": path });
+    await Deno.writeTextFile(path, `a=${FIRST}\nb=short\n`);
+    await assertRejects(start, ConfigError, "entry 2 (b)");
+    if (Deno.build.os === "windows") return;
+    await Deno.chmod(path, 0o644);
+    await assertRejects(start, ConfigError, "chmod 600");
+  } finally {
+    await Deno.remove(path);
+  }
+});
+
+Deno.test("encryption: a key that is added to the file counts from then on, without a restart", async () => {
+  const path = await Deno.makeTempFile({ prefix: "takhin_" });
+  try {
+    await Deno.writeTextFile(path, `a=${FIRST}\n`);
+    await using node = await TestBroker.start({ "takhin.encryption.keys.file": path });
+    const client = await node.connect();
+    await createTopic(client, "secret", ENCRYPTED);
+    await produceBatch(client, "secret", batchOf(["1"]));
+    await Deno.writeTextFile(path, `a=${FIRST}\nb=${SECOND}\n`);
+    node.broker.renewKeys();
+    await produceBatch(client, "secret", batchOf(["2"]));
+    await Deno.writeTextFile(path, "b=mistake\n");
+    node.broker.renewKeys();
+    await produceBatch(client, "secret", batchOf(["3"]));
+    assertEquals(await readValues(client, "secret"), ["1", "2", "3"]);
+    const [{ fields }] = node.logger.of("new keys for encrypted topics are in use");
+    assertEquals(fields, { current: "b", keys: ["a", "b"] });
+    const refused = "new keys for encrypted topics cannot be used; the old ones stay";
+    assertEquals(node.logger.of(refused).length, 1);
+    const log = await Deno.readFile(`${node.folder}/secret-0/${"0".repeat(20)}.log`);
+    const keys = [...batchesOf(log)].map((batch) => keyIdOf(batch));
+    assertEquals(keys, ["a", "b", "b"]);
+  } finally {
+    await Deno.remove(path);
+  }
+});

@@ -1,0 +1,170 @@
+/** A node on several disks of which one fills up, as its users see it. */
+import { requireNoError } from "../../../client/cluster.ts";
+import { assert, assertEquals, assertGreater, assertMatch } from "../../../lib/testing/assert.ts";
+import { ErrorCode, errorName } from "../../../protocol/errors.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
+import { until } from "../../support/multi_disk_node.ts";
+import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_records.ts";
+import { describeTopics } from "../../support/test_broker.ts";
+import { WireClient } from "../../support/wire_client.ts";
+import { NodeProcess } from "../../support/node_process.ts";
+import { readPartition } from "../../support/records.ts";
+import {
+  LIMITED_FILES,
+  mountRefusal,
+  mountSmallDisk,
+  type SmallDisk,
+} from "../../support/small_disk.ts";
+import { TemporaryFolder } from "../../support/temporary_directory.ts";
+
+const TOPIC = "t";
+const PARTITIONS = 6;
+const RECORD_BYTES = 60_000;
+/** No disk here takes so many records. */
+const RECORDS_MAX = 1000;
+
+const OFFLINE =
+  "log directory is offline, the others go on; mend the disk or make room, and restart";
+
+/** The number of a record, and what makes it large. */
+const valueOf = (number: number) => `${number}:`.padEnd(RECORD_BYTES, "x");
+
+async function createTopic(client: WireClient): Promise<void> {
+  const { topics } = await client.request(CreateTopics, 7, {
+    topics: [{ name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 1 }],
+    timeoutMs: 10_000,
+  });
+  requireNoError(topics[0].errorCode);
+}
+
+async function produce(client: WireClient, partition: number, number: number): Promise<string> {
+  const answer = await produceBatch(client, TOPIC, batchOf([valueOf(number)]), { partition });
+  return errorName(answer.errorCode);
+}
+
+/** Writes records until the disk takes no more. Returns how many were acknowledged. */
+async function fill(client: WireClient, partition: number, from: number): Promise<number> {
+  for (let number = from; number < RECORDS_MAX; number++) {
+    const error = await produce(client, partition, number);
+    if (error === "NONE") continue;
+    assertEquals(error, "KAFKA_STORAGE_ERROR");
+    return number;
+  }
+  throw new Error("the disk does not fill up");
+}
+
+/** The folders that the node names, with their errors and the partitions in them. */
+async function directories(client: WireClient) {
+  const { results } = await client.request(DescribeLogDirs, 4, { topics: null });
+  return results.map(({ logDir, errorCode, topics, totalBytes }) => ({
+    logDir,
+    error: errorName(errorCode),
+    totalBytes,
+    partitions: topics.flatMap(({ partitions }) => partitions).map((each) => each.partitionIndex),
+  }));
+}
+
+/** Three directories, named as seen from where the node runs; the disk of the third is small. */
+async function fillsUp(folder: TemporaryFolder, disk: SmallDisk): Promise<void> {
+  const names = ["first", "./second", "third"];
+  const options = { dataFolder: names.join(","), folder: folder.path };
+  let acknowledged = 0;
+  let lost: number[] = [];
+  {
+    await using node = await NodeProcess.start({ ...options, through: disk.through });
+    using client = await WireClient.connect(node.port);
+    await createTopic(client);
+    for (let i = 0; i < PARTITIONS; i++) assertEquals(await produce(client, i, 0), "NONE");
+    lost = (await directories(client))[2].partitions;
+    assertEquals(lost.length, 2);
+    acknowledged = await fill(client, lost[0], 1);
+    assertGreater(acknowledged, 10);
+    for (let i = 0; i < PARTITIONS; i++) {
+      const [{ errorCode }] = await fetchPartitions(client, [{ topic: TOPIC, partition: i }]);
+      const expected = lost.includes(i) ? "KAFKA_STORAGE_ERROR" : "NONE";
+      assertEquals([await produce(client, i, 1), errorName(errorCode)], [expected, expected]);
+    }
+    const [first, second, third] = await directories(client);
+    assertEquals([first.error, second.error], ["NONE", "NONE"]);
+    assertEquals(second.logDir, folder.join("second"));
+    assertEquals([third.logDir, third.error], [folder.join("third"), "KAFKA_STORAGE_ERROR"]);
+    assertEquals([third.partitions, third.totalBytes], [[], -1]);
+    const errors = node.log.filter(({ level }) => level === "error");
+    assertEquals(errors.map(({ message, directory }) => [message, directory]), [
+      [OFFLINE, "third"],
+    ]);
+    // The controller hears of it a little later.
+    await until(async () => {
+      const [{ partitions }] = await describeTopics(client, TOPIC);
+      return lost.every((index) => partitions[index].leaderId === -1);
+    });
+    const [{ partitions }] = await describeTopics(client, TOPIC);
+    assertEquals(partitions.filter(({ leaderId }) => leaderId === -1).length, lost.length);
+    for (const index of lost) {
+      const { errorCode, offlineReplicas } = partitions[index];
+      assertEquals([errorCode, offlineReplicas], [ErrorCode.LEADER_NOT_AVAILABLE, [1]]);
+    }
+    assertEquals(await node.stop(), 0);
+  }
+  await disk.mend();
+  await using node = await NodeProcess.start(options);
+  using client = await WireClient.connect(node.port);
+  const recovered = node.log.filter(({ message }) => message.startsWith("recovering logs"));
+  assertEquals(recovered.map(({ directory }) => directory), ["third"]);
+  await node.withClient(async (reader) => {
+    for (let i = 0; i < PARTITIONS; i++) {
+      const records = await readPartition(reader, TOPIC, i, 0);
+      const numbers = records.map(({ value }) => parseInt(atob(value!)));
+      const count = i === lost[0] ? acknowledged : lost.includes(i) ? 1 : 2;
+      assertEquals(numbers, Array.from({ length: count }, (_, number) => number), `partition ${i}`);
+    }
+  });
+  for (let i = 0; i < PARTITIONS; i++) assertEquals(await produce(client, i, 9), "NONE");
+  assertEquals(await node.stop(), 0);
+}
+
+const refusal = await mountRefusal();
+if (refusal !== null) console.log(`full disk: no file system can be mounted here: ${refusal}`);
+
+Deno.test({
+  name:
+    "full disk: one of three directories fills up, the others go on, nothing acknowledged is lost",
+  ignore: refusal !== null,
+  async fn() {
+    await using folder = await TemporaryFolder.make();
+    await Deno.mkdir(folder.join("third"));
+    await using disk = await mountSmallDisk(folder.join("third"));
+    await fillsUp(folder, disk);
+  },
+});
+
+Deno.test({
+  name: "file size limit: one of three directories fails by it, the others go on, nothing is lost",
+  ignore: Deno.build.os === "windows",
+  async fn() {
+    await using folder = await TemporaryFolder.make();
+    await fillsUp(folder, LIMITED_FILES);
+  },
+});
+
+Deno.test({
+  name:
+    "file size limit: where the metadata log's directory fails, the node says so and exits with 1",
+  ignore: Deno.build.os === "windows",
+  async fn() {
+    await using folder = await TemporaryFolder.make();
+    const { through } = LIMITED_FILES;
+    await using node = await NodeProcess.start({ dataFolder: folder.path, through });
+    using client = await WireClient.connect(node.port);
+    await createTopic(client);
+    // The node may be gone before it has answered.
+    await fill(client, 0, 0).catch((error) => assertMatch(error.message, /closed the connection/));
+    assertEquals(await node.exitCode, 1);
+    assertMatch(
+      await node.stderr,
+      /^takhin: metadata\.log\.dir: .*, the folder of the metadata log, has failed: .*mend the disk/,
+    );
+    assert(node.log.some(({ message }) => message === "the node stops"));
+  },
+});

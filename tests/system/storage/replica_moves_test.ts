@@ -1,0 +1,317 @@
+/**
+ * Moves between log directories in the program as users start it: all partitions go back and forth
+ * while they are written, read and compacted, throttled and not, and once the node is killed meanwhile.
+ * Whatever was acknowledged is there once and in order.
+ */
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { requireNoError } from "../../../client/cluster.ts";
+import { ClientConnection, ConnectionError } from "../../../peers/connection.ts";
+import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { SeededRandom } from "../../../lib/random.ts";
+import { Fetch } from "../../../protocol/messages/01_fetch.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
+import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica_log_dirs.ts";
+import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
+import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
+import { batchesOf } from "../../../protocol/records/read.ts";
+import { KeptRecords } from "../../support/acknowledged_records.ts";
+import { LoadWriter } from "../../support/load_writer.ts";
+import { NodeProcess } from "../../support/node_process.ts";
+import { readPartition } from "../../support/records.ts";
+import { TemporaryFolder } from "../../support/temporary_directory.ts";
+
+/** How each round begins: throttled to so many bytes per second or not; in one the node is killed. */
+const ROUNDS = [
+  { rate: null, dies: false },
+  { rate: 100_000, dies: false },
+  { rate: 100_000, dies: true },
+  { rate: null, dies: false },
+  { rate: 1_000_000, dies: false },
+] as const;
+/** How long moves stay throttled: what is written is more, so that they would never end. */
+const THROTTLED_LOOKS = 15;
+const DIRECTORIES = 3;
+const WRITERS_PER_PARTITION = 1;
+
+/** So that segments are rolled several times in a move: by their time, and by full indexes. */
+const ROLLING = {
+  "segment.ms": "500",
+  "segment.index.bytes": "8000",
+  "index.interval.bytes": "400",
+  "file.delete.delay.ms": "50",
+};
+const TOPICS = [
+  { name: "kept", partitions: 3, keeping: "everything", configs: ROLLING },
+  {
+    name: "compacted",
+    partitions: 1,
+    keeping: "the last of each key",
+    configs: { ...ROLLING, "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01" },
+  },
+] as const;
+const SETTINGS = { "log.cleaner.backoff.ms": "50" };
+
+/** How often is looked whether moves have ended, and for how long, in milliseconds. */
+const LOOK_MS = 20;
+const MOVE_MS_MAX = 120_000;
+
+const FETCH_VERSION = 12;
+const FETCH_BYTES_MAX = 1024 * 1024;
+
+const BROKER_RESOURCE = 4;
+const RATE = "replica.alter.log.dirs.io.max.bytes.per.second";
+
+interface Written {
+  readonly topic: string;
+  readonly partition: number;
+  readonly records: KeptRecords;
+}
+
+const pause = () => new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+
+class Moves {
+  readonly written: Written[] = [];
+  private readonly writers: LoadWriter[] = [];
+  readonly directories: readonly string[];
+  /** How many records the readers have seen. */
+  read = 0;
+
+  constructor(private readonly folder: TemporaryFolder) {
+    this.directories = Array.from({ length: DIRECTORIES }, (_, i) => folder.join(`disk-${i}`));
+  }
+
+  start(): Promise<NodeProcess> {
+    return NodeProcess.start({
+      dataFolder: this.folder.path,
+      settings: { ...SETTINGS, "log.dirs": this.directories.join(",") },
+    });
+  }
+
+  async setUp(client: ClusterClient): Promise<void> {
+    for (const { name, partitions, keeping, configs } of TOPICS) {
+      const { topics } = await client.ask(CreateTopics, {
+        topics: [{
+          name,
+          numPartitions: partitions,
+          replicationFactor: 1,
+          configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
+        }],
+        timeoutMs: 30_000,
+      });
+      requireNoError(topics[0].errorCode, topics[0].errorMessage);
+      for (let partition = 0; partition < partitions; partition++) {
+        const records = new KeptRecords(`${name}-${partition}`, keeping);
+        this.written.push({ topic: name, partition, records });
+        for (let id = 0; id < WRITERS_PER_PARTITION; id++) {
+          await this.addWriter(client, id, name, partition, records);
+        }
+      }
+    }
+  }
+
+  private async addWriter(
+    client: ClusterClient,
+    id: number,
+    topic: string,
+    partition: number,
+    kept: KeptRecords,
+  ): Promise<void> {
+    const producer = await client.ask(InitProducerId, {
+      transactionalId: null,
+      transactionTimeoutMs: 60_000,
+    });
+    const random = new SeededRandom(this.writers.length + 1);
+    this.writers.push(
+      new LoadWriter({ id, topic, partition, producer, random, kept, onAcknowledged() {} }),
+    );
+  }
+
+  /** All writers and readers at work, until they are to end or the node is gone. */
+  async load(node: NodeProcess, goesOn: () => boolean, mayDie: () => boolean): Promise<void> {
+    const work = [
+      ...this.writers.map((writer) => (connection: ClientConnection) =>
+        writer.write(connection, goesOn)
+      ),
+      ...this.written.filter(({ topic }) => topic === "kept").map(
+        ({ partition }) => (connection: ClientConnection) =>
+          this.follow(connection, partition, goesOn),
+      ),
+    ];
+    await Promise.all(work.map(async (run) => {
+      const connection = await ClientConnection.connect({ host: node.host, port: node.port });
+      try {
+        await run(connection);
+      } catch (error) {
+        if (!(error instanceof ConnectionError && mayDie())) throw error;
+      } finally {
+        connection.close();
+      }
+    }));
+  }
+
+  /** Reads a partition that keeps everything as it grows: every offset comes once. */
+  private async follow(
+    connection: ClientConnection,
+    partition: number,
+    goesOn: () => boolean,
+  ): Promise<void> {
+    for (let next = 0; goesOn();) {
+      const { responses } = await connection.request(Fetch, FETCH_VERSION, {
+        replicaId: -1,
+        maxWaitMs: 100,
+        minBytes: 1,
+        maxBytes: FETCH_BYTES_MAX,
+        topics: [{
+          topic: "kept",
+          partitions: [{ partition, fetchOffset: next, partitionMaxBytes: FETCH_BYTES_MAX }],
+        }],
+      });
+      const [{ errorCode, records }] = responses[0].partitions;
+      assertEquals(errorCode, 0);
+      for (const batch of batchesOf(records ?? new Uint8Array(0))) {
+        assert(batch.isValid && batch.baseOffset <= next && batch.lastOffset >= next);
+        this.read += batch.nextOffset - next;
+        next = batch.nextOffset;
+      }
+    }
+  }
+
+  async throttle(client: ClusterClient, rate: number | null): Promise<void> {
+    const { responses } = await client.ask(IncrementalAlterConfigs, {
+      resources: [{
+        resourceType: BROKER_RESOURCE,
+        resourceName: "1",
+        configs: [{
+          name: RATE,
+          configOperation: rate === null ? 1 : 0,
+          value: rate === null ? null : String(rate),
+        }],
+      }],
+      validateOnly: false,
+    });
+    requireNoError(responses[0].errorCode, responses[0].errorMessage);
+  }
+
+  private placeIn(round: number, index: number): string {
+    return this.directories[(round + index) % DIRECTORIES];
+  }
+
+  /** Every partition is to go to another directory than in the round before. */
+  async begin(client: ClusterClient, round: number): Promise<void> {
+    const { results } = await client.ask(AlterReplicaLogDirs, {
+      dirs: this.written.map(({ topic, partition }, index) => ({
+        path: this.placeIn(round, index),
+        topics: [{ name: topic, partitions: [partition] }],
+      })),
+    });
+    const codes = results.flatMap(({ partitions }) => partitions.map((each) => each.errorCode));
+    assertEquals(codes, this.written.map(() => 0));
+  }
+
+  /** Where each partition lies, and where else copies of it are. */
+  private async look(client: ClusterClient) {
+    const { results } = await client.ask(DescribeLogDirs, { topics: null });
+    const current = new Map<string, string>();
+    let futures = 0;
+    for (const { logDir, topics } of results) {
+      for (const { name, partitions } of topics) {
+        for (const { partitionIndex, isFutureKey } of partitions) {
+          if (isFutureKey) futures++;
+          else current.set(`${name}-${partitionIndex}`, logDir);
+        }
+      }
+    }
+    return { current, futures };
+  }
+
+  async isUnderWay(client: ClusterClient): Promise<boolean> {
+    return (await this.look(client)).futures > 0;
+  }
+
+  /** Waits until every partition lies where it was to go. */
+  async settled(client: ClusterClient, round: number): Promise<void> {
+    for (let waitedMs = 0;; waitedMs += LOOK_MS) {
+      assert(waitedMs < MOVE_MS_MAX, "the moves do not come to an end");
+      const { current, futures } = await this.look(client);
+      const isThere = this.written.every(({ records }, index) =>
+        current.get(records.name) === this.placeIn(round, index)
+      );
+      if (futures === 0 && isThere) return;
+      await pause();
+    }
+  }
+
+  async check(client: ClusterClient): Promise<void> {
+    for (const { topic, partition, records } of this.written) {
+      const start = await listOffset(client, topic, partition, EARLIEST);
+      const end = await listOffset(client, topic, partition, LATEST);
+      const read = await readPartition(client, topic, partition, start);
+      records.check(read, start, end);
+    }
+  }
+
+  /** One life of the node under load; the rounds that it lives through. */
+  async live(from: number, first: boolean): Promise<number> {
+    await using node = await this.start();
+    let [ends, dies] = [false, false];
+    if (first) await node.withClient((client) => this.setUp(client));
+    const load = this.load(node, () => !ends, () => dies);
+    load.catch(() => {}); // It is waited for below.
+    const control = node.client();
+    let round = from;
+    // What the last life had begun goes on by itself.
+    if (!first) {
+      await this.throttle(control, null);
+      await this.settled(control, from - 1);
+    }
+    for (; round < ROUNDS.length && !dies; round++) {
+      const { rate } = ROUNDS[round];
+      await this.throttle(control, rate);
+      await this.begin(control, round);
+      if (rate !== null) {
+        for (let i = 0; i < THROTTLED_LOOKS; i++) await pause();
+        assert(await this.isUnderWay(control));
+      }
+      if (ROUNDS[round].dies) {
+        dies = true;
+        await node.kill();
+      } else {
+        await this.throttle(control, null);
+        await this.settled(control, round);
+      }
+    }
+    ends = true;
+    control.close();
+    await load;
+    assertEquals(node.log.filter(({ level }) => level === "error"), []);
+    if (!dies) {
+      await node.withClient((client) => this.check(client));
+      assertEquals(await node.stop(), 0);
+    }
+    return round;
+  }
+
+  /** The folders of partitions, by directory. */
+  folders(): string[] {
+    return this.directories.flatMap((path) =>
+      [...Deno.readDirSync(path)].filter(({ name }) => /^(kept|compacted)-/.test(name))
+        .map(({ name }) => `${path}/${name}`)
+    );
+  }
+}
+
+Deno.test("partitions move between log directories under load, and nothing is lost or doubled", async () => {
+  await using folder = await TemporaryFolder.make();
+  const moves = new Moves(folder);
+  for (let round = 0; round < ROUNDS.length;) round = await moves.live(round, round === 0);
+  const count = moves.written.reduce((sum, { records }) => sum + records.count, 0);
+  assert(moves.read > 0);
+  console.log(`${count} records, ${moves.read} read while they were moved`);
+  await using node = await moves.start();
+  await node.withClient((client) => moves.check(client));
+  assertEquals(await node.stop(), 0);
+  const whole = moves.folders().filter((path) => !path.endsWith("-delete"));
+  assertEquals(whole.length, moves.written.length, whole.join("\n"));
+});
