@@ -85,7 +85,7 @@ Deno.test("relocateReferences() points workers and assets to their locations in 
   const source = `a(new URL(\n  "./worker.ts",\n  import.meta.url,\n));
     b(new URL("../assets/icon.svg", import.meta.url));`;
   assertEquals(
-    relocateReferences("console/search/new.ts", source),
+    relocateReferences("services/console/search/new.ts", source),
     `a(new URL("./search.js", import.meta.url));
     b(new URL("./assets/icon.svg", import.meta.url));`,
   );
@@ -96,7 +96,7 @@ Deno.test("relocateReferences() rejects a worker or an asset that is not listed"
     assertThrows(
       () => relocateReferences("proxy/new.ts", `new URL("./${file}", import.meta.url)`),
       Error,
-      `proxy/new.ts refers to services/proxy/${file}, which is not in the distributions`,
+      `proxy/new.ts refers to proxy/${file}, which is not in the distributions`,
     );
   }
 });

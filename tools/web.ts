@@ -1,5 +1,5 @@
 /**
- * `deno task web`: builds the console's page from `console/web/` into `services/console/assets/`, which is committed,
+ * `deno task web`: builds the console's page from `services/console/web/` into `services/console/assets/`, which is committed,
  * so that nobody needs these packages who only runs Takhin. `web_test.ts` fails where that is stale.
  */
 import { build, type Metafile } from "esbuild";
