@@ -6,8 +6,8 @@ import type { RootLog } from "../lib/logging/log_output.ts";
 import type { Random } from "../lib/random.ts";
 import type { Connect, Listen } from "../lib/net/sockets.ts";
 import type { LogArea } from "../broker/configs/loggers.ts";
-import type { Mount } from "./host/http_service.ts";
-import type { OpenSchemaValidator } from "./host/schema_validator.ts";
+import type { Mount } from "../services/host.ts";
+import type { OpenSchemaValidator } from "../protocol/records/schema_validator.ts";
 
 export interface World {
   readonly files: FileSystem;

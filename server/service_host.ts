@@ -23,7 +23,7 @@ import { Client } from "../broker/network/client.ts";
 import type { RequestProcessor } from "../broker/network/connection.ts";
 import { SurfaceAudit } from "./audit/http_audit.ts";
 import type { Services } from "../broker/dispatch/services.ts";
-import { type Asker, revocationError } from "./host/caller.ts";
+import { type Asker, revocationError } from "../services/host/caller.ts";
 import { FetchGuard } from "./host/fetch_guard.ts";
 import type { NodeReports } from "./host/node_reports.ts";
 import { OwnConnection } from "./host/local_connection.ts";
@@ -36,15 +36,15 @@ export type { Problem } from "./monitoring/health_problems.ts";
 export type { TrafficSample } from "./monitoring/traffic_history.ts";
 export type { PartitionImage, TopicImage } from "../cluster/image/metadata_image.ts";
 export { isInternalTopic, topicNameProblem } from "../storage/topic_partition.ts";
-export { type Asker, includes, type Role, ROLES } from "./host/caller.ts";
-export { type Mount, type Mounted, pathOf, type Place, type Visit } from "./host/http_service.ts";
-export { ReadDeniedError } from "./host/read_denied.ts";
+export { type Asker, includes, type Role, ROLES } from "../services/host/caller.ts";
+export { type Mount, type Mounted, pathOf, type Place, type Visit } from "../services/host.ts";
+export { ReadDeniedError } from "../services/host/read_denied.ts";
 export type {
   RefusedRecord,
   SchemaRules,
   SchemaValidator,
   SubjectNameStrategy,
-} from "./host/schema_validator.ts";
+} from "../protocol/records/schema_validator.ts";
 
 interface Address {
   readonly host: string;

@@ -19,8 +19,8 @@ import { metadataLost } from "./node_failure.ts";
 import { NodeSecurity } from "./node_security.ts";
 import { openDirectories } from "./open_directories.ts";
 import { withTemporaryData } from "./temporary_data.ts";
-import type { Mount } from "./host/http_service.ts";
-import type { OpenSchemaValidator } from "./host/schema_validator.ts";
+import type { Mount } from "../services/host.ts";
+import type { OpenSchemaValidator } from "../protocol/records/schema_validator.ts";
 import type { World } from "./environment.ts";
 
 export interface StartOptions {

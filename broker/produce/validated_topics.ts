@@ -18,7 +18,7 @@ import type {
   SchemaRules,
   SchemaValidator,
   SubjectNameStrategy,
-} from "../../server/host/schema_validator.ts";
+} from "../../protocol/records/schema_validator.ts";
 import type { PartitionRecords } from "./append_request.ts";
 import type { Verification } from "./verify_transactions.ts";
 

@@ -11,8 +11,8 @@ import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import { AclOperation, ResourceType } from "../../security/acl.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
-import type { Asker } from "./caller.ts";
-import { ReadDeniedError } from "./read_denied.ts";
+import type { Asker } from "../../services/host/caller.ts";
+import { ReadDeniedError } from "../../services/host/read_denied.ts";
 
 function isAuthorized(
   { authorizer }: Services,

@@ -14,9 +14,9 @@ import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { SurfaceAudit } from "../audit/http_audit.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
-import type { Asker } from "./caller.ts";
+import type { Asker } from "../../services/host/caller.ts";
 import { explainDecryptionFailures } from "./decryption_failures.ts";
-import { ReadDeniedError } from "./read_denied.ts";
+import { ReadDeniedError } from "../../services/host/read_denied.ts";
 
 export interface FetchGuardOptions {
   readonly services: Services;

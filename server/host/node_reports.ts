@@ -20,7 +20,7 @@ import {
   type TrafficSample,
 } from "../monitoring/traffic_history.ts";
 import { nodeClientId } from "../../broker/lifecycle/node_client_id.ts";
-import type { Asker } from "./caller.ts";
+import type { Asker } from "../../services/host/caller.ts";
 import { askForReport, type ReportKind, type Reports } from "./report_exchange.ts";
 import { type TopicHistory, topicHistory } from "./topic_history.ts";
 

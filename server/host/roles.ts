@@ -35,7 +35,7 @@ import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group
 import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
 import type { Api } from "../../protocol/schema/schema.ts";
-import { includes, type Role } from "./caller.ts";
+import { includes, type Role } from "../../services/host/caller.ts";
 
 const MAY: Readonly<Record<Exclude<Role, "admin">, readonly { readonly key: number }[]>> = {
   view: [

@@ -13,7 +13,7 @@ import { hostPort } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { listenError } from "../../broker/network/server.ts";
 import type { Surface } from "../service_host.ts";
-import type { Http2Mount, Http2Mounted } from "../host/http_service.ts";
+import type { Http2Mount, Http2Mounted } from "../../services/host.ts";
 import type { Admission } from "./authentication/authenticator.ts";
 import { type Encrypt, HttpConnections } from "./http_connections.ts";
 import type { HttpAddress } from "./http_server.ts";

@@ -2,7 +2,7 @@
 import { atMost, type Clock } from "../../lib/async/clock.ts";
 import type { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { Surface } from "../service_host.ts";
-import type { Mount, Mounted } from "../host/http_service.ts";
+import type { Mount, Mounted } from "../../services/host.ts";
 import type { Admission } from "./authentication/authenticator.ts";
 import type { HttpHandler, HttpRoutes } from "./http_server.ts";
 import { OpenedOnce } from "./lazy_resource.ts";

@@ -10,7 +10,7 @@ import { TrafficHistory } from "../monitoring/traffic_history.ts";
 import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { ListenError } from "../../broker/network/server.ts";
 import type { Surface } from "../service_host.ts";
-import type { Mount, MountAddressKey } from "../host/http_service.ts";
+import type { Mount, MountAddressKey } from "../../services/host.ts";
 import { NodeReports } from "../host/node_reports.ts";
 import { Admission } from "./authentication/authenticator.ts";
 import { Http2Server } from "./http2_server.ts";

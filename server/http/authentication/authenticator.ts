@@ -18,7 +18,7 @@ import {
 import { TooManyLoginsError } from "../../../security/sasl/hash_queue.ts";
 import type { LoginLog } from "../../../broker/authentication/authentication_log.ts";
 import { Client } from "../../../broker/network/client.ts";
-import type { Asker, Role } from "../../host/caller.ts";
+import type { Asker, Role } from "../../../services/host/caller.ts";
 import { cookiesOf, type Credentials, CredentialsError, credentialsOf } from "./credentials.ts";
 import { HTTP_LISTENER } from "../https_listeners.ts";
 import { LoginThrottle } from "./login_throttle.ts";

@@ -4,7 +4,7 @@
  * `DELETE` ends that.
  */
 import { principalText } from "../../../security/principal.ts";
-import type { Asker } from "../../host/caller.ts";
+import type { Asker } from "../../../services/host/caller.ts";
 import type { Admission, Identity } from "./authenticator.ts";
 import { type Credentials, credentialsOf, KEY_COOKIE, sessionCookie } from "./credentials.ts";
 import type { HttpHandler, HttpRoutes } from "../http_server.ts";

@@ -3,7 +3,7 @@
  * broker knows nothing of schemas: it is given this where nodes are put together.
  */
 import type { BatchView } from "../../protocol/records/batch.ts";
-import type { Surface } from "../service_host.ts";
+import type { Surface } from "../../server/service_host.ts";
 
 /** How the subject is named that a schema has to belong to. */
 export type SubjectNameStrategy =

@@ -1,7 +1,7 @@
 /** How something that is served by HTTP comes to a node. */
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
-import type { Surface } from "../service_host.ts";
-import type { Asker } from "./caller.ts";
+import type { Surface } from "../server/service_host.ts";
+import type { Asker } from "./host/caller.ts";
 
 /** Where something is asked for. */
 export interface Place {
