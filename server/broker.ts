@@ -35,9 +35,9 @@ import { makeLogManager } from "./node_storage.ts";
 import { Observation, type Observed } from "./monitoring/monitoring.ts";
 import { NodeQuotas } from "../broker/quotas/node_quotas.ts";
 import { nodeServices } from "./node_services.ts";
-import { Surface } from "./service_host.ts";
+import { NodeServiceHost } from "./service_host.ts";
 import { applyStoredConfigs, concernNode, warnIfMinIsrOverridden } from "./dynamic_configs.ts";
-import type { World } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
 export type { BrokerListener };
 
@@ -57,7 +57,7 @@ export class Broker {
   private readonly observed: Observed;
   private readonly server: Server;
   /** For what is served by HTTP. */
-  readonly surface: Surface;
+  readonly surface: NodeServiceHost;
   private bound: readonly BoundListener[] = [];
   private closing: Promise<void> | null = null;
   private readonly failed = Promise.withResolvers<Error>();
@@ -69,7 +69,7 @@ export class Broker {
     private readonly config: BrokerConfig,
     private readonly specs: readonly ListenerSpec[],
     private readonly directories: OpenDirectories,
-    private readonly world: World,
+    private readonly world: Environment,
     private readonly security: NodeSecurity,
   ) {
     const { clock, areas } = world;
@@ -141,7 +141,7 @@ export class Broker {
     });
     security.refuse = makeRefuser(services);
     const process = makeProcessor(services);
-    this.surface = new Surface({
+    this.surface = new NodeServiceHost({
       ...{ services, process, peers: this.peers },
       listener: interBrokerListener(config),
     });

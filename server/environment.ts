@@ -6,10 +6,9 @@ import type { RootLog } from "../lib/logging/log_output.ts";
 import type { Random } from "../lib/random.ts";
 import type { Connect, Listen } from "../lib/net/sockets.ts";
 import type { LogArea } from "../broker/configs/loggers.ts";
-import type { Mount } from "../services/host.ts";
-import type { OpenSchemaValidator } from "../protocol/records/schema_validator.ts";
+import type { HttpService, OpenSchemaValidator } from "../services/host.ts";
 
-export interface World {
+export interface Environment {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
@@ -22,7 +21,7 @@ export interface World {
   /** Where HTTP is served unless the config says; if that cannot be had, it is not. */
   readonly httpAddress?: string;
   /** What is served there beside metrics and health. */
-  readonly mounts?: readonly Mount[];
+  readonly mounts?: readonly HttpService[];
   /** What knows of schemas, for topics that ask for them. */
   readonly openSchemaValidator?: OpenSchemaValidator;
   /** Called when the node's folders are not used any more. */

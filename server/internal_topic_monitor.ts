@@ -25,7 +25,7 @@ import { RareWarning } from "../lib/logging/rate_limited_warning.ts";
 import { IncrementalAlterConfigs } from "../protocol/messages/44_incremental_alter_configs.ts";
 import { OperationType } from "../broker/configs/operations.ts";
 import type { ControllerChannel } from "../broker/dispatch/controller_channel.ts";
-import type { Problem } from "./monitoring/health_problems.ts";
+import type { Problem } from "../services/host.ts";
 
 /** The minimum time between two attempts to repair a topic. */
 const RETRY_MS = 5_000;

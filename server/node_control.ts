@@ -12,12 +12,12 @@ import type { NodeMetadata } from "./node_metadata.ts";
 import type { NodePeers } from "./node_peers.ts";
 import type { OpenDirectories } from "./open_directories.ts";
 import { ProducerIds } from "../broker/handlers/shared/producer_ids.ts";
-import type { World } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
 export interface NodeControlOptions {
   readonly config: BrokerConfig;
   readonly directories: OpenDirectories;
-  readonly world: World;
+  readonly world: Environment;
   readonly metadata: NodeMetadata;
   readonly peers: NodePeers;
   readonly answerHere: AnswerHere;

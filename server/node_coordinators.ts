@@ -14,12 +14,12 @@ import type { ProducerIds } from "../broker/handlers/shared/producer_ids.ts";
 import { AddPartitionsToTxnManager } from "../broker/transactions/add_partitions_to_txn_manager.ts";
 import { MarkerChannel } from "../broker/transactions/marker_channel.ts";
 import { markerWriter } from "../broker/transactions/write_markers.ts";
-import type { World } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
 export interface NodeCoordinatorsOptions {
   readonly nodeId: number;
   readonly config: BrokerConfig;
-  readonly world: World;
+  readonly world: Environment;
   readonly pacer: Pacer;
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;

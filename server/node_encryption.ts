@@ -9,7 +9,7 @@ import { RareWarning } from "../lib/logging/rate_limited_warning.ts";
 import { BatchCipher } from "../storage/encryption/batch_cipher.ts";
 import { type EncryptionKeys, parseEncryptionKeys } from "../storage/encryption/encryption_keys.ts";
 import type { MissingKeyError } from "../storage/encryption/missing_key.ts";
-import type { World } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
 const KEYS = "takhin.encryption.keys";
 const KEYS_FILE = "takhin.encryption.keys.file";
@@ -23,7 +23,7 @@ export class NodeEncryption {
   private timer: Timer | null = null;
 
   /** Throws `ConfigError` for keys that cannot be used. */
-  constructor(private readonly config: BrokerConfig, private readonly world: World) {
+  constructor(private readonly config: BrokerConfig, private readonly world: Environment) {
     const { random, logger, clock } = world;
     const message = "records are encrypted, and the key is not there";
     const warning = new RareWarning(message, logger, clock);

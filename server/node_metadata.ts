@@ -13,12 +13,12 @@ import { RaftNode } from "../raft/raft_node.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import { metadataFailure, restartAfterRecovery } from "./node_failure.ts";
 import type { OpenDirectories } from "./open_directories.ts";
-import type { World } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
 export interface NodeMetadataOptions {
   readonly config: BrokerConfig;
   readonly directories: OpenDirectories;
-  readonly world: World;
+  readonly world: Environment;
   readonly pacer: Pacer;
   readonly logs: LogManager;
   /** To the listeners for controllers of the other voters. */

@@ -10,7 +10,7 @@ import { nodeClientId } from "../broker/lifecycle/node_client_id.ts";
 import type { NodeSecurity } from "./node_security.ts";
 import { BrokerConnections } from "./host/broker_connections.ts";
 import { IdleConnections } from "./host/idle_connections.ts";
-import type { World } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
 /** How long a node that does not answer may keep a connection from coming about, in milliseconds. */
 const CONNECT_MS_MAX = 2_000;
@@ -23,7 +23,7 @@ interface Address {
 export interface NodePeersOptions {
   readonly nodeId: number;
   readonly config: BrokerConfig;
-  readonly world: World;
+  readonly world: Environment;
   readonly image: () => MetadataImage;
   readonly security: NodeSecurity;
   /** Where a controller is reached, as far as the metadata quorum knows. */

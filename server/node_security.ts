@@ -32,7 +32,7 @@ import { hasTls, type ListenerSpec } from "../broker/network/listeners.ts";
 import { openAuditLog } from "../broker/audit/audit_log.ts";
 import { AccessLog } from "../broker/authorization/denial_log.ts";
 import type { Services } from "../broker/dispatch/services.ts";
-import type { World } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
 /** How often files with keys and certificates are looked at, in milliseconds. */
 const RENEWAL_MS = 60_000;
@@ -78,7 +78,7 @@ export class NodeSecurity {
   private constructor(
     private readonly config: BrokerConfig,
     specs: readonly ListenerSpec[],
-    private readonly world: World,
+    private readonly world: Environment,
   ) {
     const { clock, random, files } = world;
     const image = () => this.image!();
@@ -110,7 +110,7 @@ export class NodeSecurity {
   static async open(
     config: BrokerConfig,
     specs: readonly ListenerSpec[],
-    world: World,
+    world: Environment,
   ): Promise<NodeSecurity> {
     const security = new NodeSecurity(config, specs, world);
     for (const spec of specs) {

@@ -15,15 +15,15 @@ import type { NodeMetadata } from "./node_metadata.ts";
 import type { NodeSecurity } from "./node_security.ts";
 import { ValidatedTopics } from "../broker/produce/validated_topics.ts";
 import type { Services } from "../broker/dispatch/services.ts";
-import type { Surface } from "./service_host.ts";
+import type { NodeServiceHost } from "./service_host.ts";
 import { ClientTelemetry } from "../broker/telemetry/client_telemetry.ts";
-import type { World } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
 export interface NodeParts {
   readonly nodeId: number;
   readonly clusterId: string;
   readonly config: BrokerConfig;
-  readonly world: World;
+  readonly world: Environment;
   readonly pacer: Pacer;
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
@@ -35,7 +35,7 @@ export interface NodeParts {
   readonly counts: NodeCounts;
   readonly rights: NodeSecurity["rights"];
   /** There once the node serves clients. */
-  readonly surface: () => Surface;
+  readonly surface: () => NodeServiceHost;
 }
 
 export function nodeServices(parts: NodeParts): Services {

@@ -13,7 +13,7 @@ import { LogManager, TAIL_BYTES_MAX } from "../storage/manager/log_manager.ts";
 import { RecoveryInProcess } from "../storage/recovery/recovery_in_process.ts";
 import { RecoveryInWorker } from "../storage/recovery/recovery_in_worker.ts";
 import type { NodeState } from "../broker/lifecycle/node_state.ts";
-import type { World } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 
 /**
  * The longest time between two looks for logs that have waited for `flush.ms`, in milliseconds: Kafka's
@@ -26,7 +26,7 @@ export interface NodeStorageOptions {
   readonly nodeId: number;
   readonly config: BrokerConfig;
   readonly directories: readonly LogDirectory[];
-  readonly world: World;
+  readonly world: Environment;
   /** How many segment files may be open at one time. */
   readonly openFilesMax: number;
   /** Hears of recovery. */
@@ -74,7 +74,7 @@ export function makeLogManager(
 }
 
 /** A worker sees the machine's files only: those of tests are compacted in this thread. */
-function cleaningRunner({ files, clock, random }: World): CleaningRunner {
+function cleaningRunner({ files, clock, random }: Environment): CleaningRunner {
   if (files === systemFiles) return new CleaningInWorker();
   return new CleaningInProcess({ files, clock, random, pause() {} });
 }

@@ -1,9 +1,4 @@
-/**
- * What is served by HTTP beside metrics and health (the console, the schema registry, the REST proxy) sees
- * of a node, and all it may import of it: a client of the cluster that speaks Kafka's protocol within the
- * process. So nothing up there assumes that a log or a group is on this node, and whoever asks has the
- * checks, quotas and rights that he has elsewhere.
- */
+/** The node's implementation of `ServiceHost`. */
 import { ClusterClient } from "../client/cluster.ts";
 import {
   configResourceOf,
@@ -21,37 +16,23 @@ import { ANONYMOUS } from "../security/principal.ts";
 import { Revocations } from "../security/revocations.ts";
 import { Client } from "../broker/network/client.ts";
 import type { RequestProcessor } from "../broker/network/connection.ts";
-import { SurfaceAudit } from "./audit/http_audit.ts";
+import { HttpAudit } from "./audit/http_audit.ts";
 import type { Services } from "../broker/dispatch/services.ts";
-import { type Asker, revocationError } from "../services/host/caller.ts";
+import { type Caller, revocationError } from "../services/host/caller.ts";
 import { FetchGuard } from "./host/fetch_guard.ts";
 import type { NodeReports } from "./host/node_reports.ts";
 import { OwnConnection } from "./host/local_connection.ts";
 import { RemoteConnection } from "./host/remote_connection.ts";
 import { RoleConnection } from "./host/role_connection.ts";
 import type { NodePeers } from "./node_peers.ts";
-
-export type { ClientReport } from "./monitoring/client_report.ts";
-export type { Problem } from "./monitoring/health_problems.ts";
-export type { TrafficSample } from "./monitoring/traffic_history.ts";
-export type { PartitionImage, TopicImage } from "../cluster/image/metadata_image.ts";
-export { isInternalTopic, topicNameProblem } from "../storage/topic_partition.ts";
-export { type Asker, includes, type Role, ROLES } from "../services/host/caller.ts";
-export { type Mount, type Mounted, pathOf, type Place, type Visit } from "../services/host.ts";
-export { ReadDeniedError } from "../services/host/read_denied.ts";
-export type {
-  RefusedRecord,
-  SchemaRules,
-  SchemaValidator,
-  SubjectNameStrategy,
-} from "../protocol/records/schema_validator.ts";
+import type { ServiceHost } from "../services/host.ts";
 
 interface Address {
   readonly host: string;
   readonly port: number;
 }
 
-export interface SurfaceOptions {
+export interface ServiceHostOptions {
   readonly services: Services;
   readonly process: RequestProcessor;
   readonly peers: Pick<NodePeers, "openBroker" | "idle">;
@@ -62,17 +43,16 @@ export interface SurfaceOptions {
 /** How clients within the process are bound to an address: they have none. */
 const OWN: Address = { host: "localhost", port: 0 };
 
-export class Surface {
+export class NodeServiceHost implements ServiceHost {
   /** There once something is served by HTTP. */
   ownReports: NodeReports | null = null;
   private readonly shared: { close(): void }[] = [];
   private readonly revocations: Revocations;
 
-  constructor(private readonly options: SurfaceOptions) {
+  constructor(private readonly options: ServiceHostOptions) {
     this.revocations = new Revocations(options.services.clock);
   }
 
-  /** What only the processes of nodes know. */
   get reports(): NodeReports {
     return this.ownReports!;
   }
@@ -93,7 +73,6 @@ export class Surface {
     return this.options.services.clock;
   }
 
-  /** Works off what takes long, in steps between which others have their turn. */
   get pacer(): Pacer {
     return this.options.services.pacer;
   }
@@ -102,50 +81,40 @@ export class Surface {
     return this.options.services.logger;
   }
 
-  /** How many records this node has taken since its start. */
   get recordsWritten(): number {
     return this.options.services.counts.topics.total.value("records");
   }
 
-  /** All topics as this node knows them: another map after each change, and the same one until then. */
   get topics(): ReadonlyMap<string, TopicImage> {
     return this.options.services.image.topicsByName;
   }
 
-  /** Whether this node leads the partition in its metadata, but is too isolated to serve it. */
   isIsolatedLeader(topic: string, partition: number): boolean {
     return this.options.services.replicas.leadsInVain(topic, partition);
   }
 
-  /** The names of topics for which anything is set. */
   get topicsWithConfigs(): string[] {
     return [...this.options.services.image.configs.keys()].map(configResourceOf)
       .filter(({ type }) => type === ConfigResourceType.TOPIC).map(({ name }) => name);
   }
 
-  /** Tells of a topic or a group whether somebody may know that there is such a thing. */
-  sightOf({ principal, host }: Asker, type: "TOPIC" | "GROUP"): (name: string) => boolean {
+  sightOf({ principal, host }: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean {
     const { authorizer } = this.options.services;
     if (authorizer === null) return () => true;
     const rights = authorizer.rightsOf(principal, javaAddress(host));
     return (name) => rights.permits(AclOperation.DESCRIBE, ResourceType[type], name);
   }
 
-  /**
-   * Throws SASL_AUTHENTICATION_FAILED if the caller's credential is no longer valid, and TOPIC_AUTHORIZATION_FAILED
-   * if it may not read `topic` now. Call it before returning records that were fetched earlier.
-   */
-  requireAccess(asker: Asker, topic: string | null = null): void {
+  requireAccess(asker: Caller, topic: string | null = null): void {
     const error = this.accessError(asker, topic);
     if (error !== null) throw error;
   }
 
-  /** Calls `onEnd` once, as soon as `requireAccess` would throw. Returns a function that cancels. */
-  watchAccess(asker: Asker, topic: string | null, onEnd: (error: KafkaError) => void): () => void {
+  watchAccess(asker: Caller, topic: string | null, onEnd: (error: KafkaError) => void): () => void {
     return this.revocations.watch(() => this.accessError(asker, topic), onEnd);
   }
 
-  private accessError(asker: Asker, topic: string | null): KafkaError | null {
+  private accessError(asker: Caller, topic: string | null): KafkaError | null {
     const { authorizer } = this.options.services;
     const revoked = revocationError(asker);
     if (revoked !== null || topic === null || authorizer === null) return revoked;
@@ -155,11 +124,7 @@ export class Surface {
     return new KafkaError("TOPIC_AUTHORIZATION_FAILED", `Not authorized to read topic ${topic}`);
   }
 
-  /**
-   * A client of the cluster for somebody: cheap, to be closed when he has his answer. What his role does not
-   * allow fails with CLUSTER_AUTHORIZATION_FAILED. It cannot fetch masked topics unless `appliesMasks` is set.
-   */
-  clientOf(asker: Asker, { appliesMasks = false } = {}): ClusterClient {
+  clientOf(asker: Caller, { appliesMasks = false } = {}): ClusterClient {
     return this.open(
       () => {
         const client = new Client(asker.host, asker.port, this.options.listener, "broker");
@@ -172,12 +137,10 @@ export class Surface {
     );
   }
 
-  /** Records changes and denials that do not pass through a Kafka API handler. */
-  auditOf(asker: Asker): SurfaceAudit {
-    return new SurfaceAudit(this.options.services, asker);
+  auditOf(asker: Caller): HttpAudit {
+    return new HttpAudit(this.options.services, asker);
   }
 
-  /** A client for what the node does for itself, with all rights. */
   ownClient(clientId: string): ClusterClient {
     return this.open(() => {
       const client = new Client("127.0.0.1", 0, this.options.listener, "broker");
@@ -188,7 +151,6 @@ export class Surface {
     }, null);
   }
 
-  /** Has something end with the node that several of those who see this share. */
   share(shared: { close(): void }): void {
     this.shared.push(shared);
   }
@@ -198,7 +160,7 @@ export class Surface {
     for (const each of this.shared.splice(0)) each.close();
   }
 
-  private open(client: () => Client, asker: Asker | null, appliesMasks = false): ClusterClient {
+  private open(client: () => Client, asker: Caller | null, appliesMasks = false): ClusterClient {
     const { services, process, peers } = this.options;
     const { clock } = services;
     return new ClusterClient({

@@ -11,7 +11,7 @@ import { ListTransactions } from "../protocol/messages/66_list_transactions.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
 import { AlterClientQuotas } from "../protocol/messages/49_alter_client_quotas.ts";
 import { ANONYMOUS, userNamed } from "../security/principal.ts";
-import type { Asker } from "./service_host.ts";
+import type { Caller } from "../services/host.ts";
 import { batchOfSize } from "../tests/support/wire_records.ts";
 import { SecuredBroker } from "../tests/support/secured_broker.ts";
 import { TestBroker } from "../tests/support/test_broker.ts";
@@ -20,7 +20,7 @@ import type { OperationName } from "../security/acl.ts";
 import { makeAcl } from "../security/testing/acls.ts";
 import { TestCluster } from "../tests/support/test_cluster.ts";
 
-const ASKER: Asker = {
+const ASKER: Caller = {
   principal: ANONYMOUS,
   role: "admin",
   host: "127.0.0.1",

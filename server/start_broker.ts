@@ -19,9 +19,8 @@ import { metadataLost } from "./node_failure.ts";
 import { NodeSecurity } from "./node_security.ts";
 import { openDirectories } from "./open_directories.ts";
 import { withTemporaryData } from "./temporary_data.ts";
-import type { Mount } from "../services/host.ts";
-import type { OpenSchemaValidator } from "../protocol/records/schema_validator.ts";
-import type { World } from "./environment.ts";
+import type { HttpService, OpenSchemaValidator } from "../services/host.ts";
+import type { Environment } from "./environment.ts";
 
 export interface StartOptions {
   /** Kafka's broker configs by name; what is absent has its default. */
@@ -44,7 +43,7 @@ export interface StartOptions {
    */
   readonly httpAddress?: string;
   /** What is served by HTTP beside metrics and health. */
-  readonly mounts?: readonly Mount[];
+  readonly mounts?: readonly HttpService[];
   /** What knows of schemas, for topics that ask for them. */
   readonly openSchemaValidator?: OpenSchemaValidator;
   /** Aborted to give the start up while logs are recovered; later it has no effect. */
@@ -76,7 +75,7 @@ export async function checkStart(options: StartOptions): Promise<readonly Ignore
   return ignored;
 }
 
-function worldOf(options: StartOptions, onReleased?: () => void): World {
+function worldOf(options: StartOptions, onReleased?: () => void): Environment {
   const { logger = SILENT } = options;
   return {
     files: options.files ?? systemFiles,
@@ -96,7 +95,7 @@ function worldOf(options: StartOptions, onReleased?: () => void): World {
 /** The part of a start that `config check` shares. Throws `ConfigError`. */
 async function prepareNode(
   configs: Readonly<Record<string, string>>,
-  world: World,
+  world: Environment,
 ): Promise<NodeConfig & { readonly security: NodeSecurity }> {
   const checked = checkNodeConfig(configs);
   // The constructor reads and validates the encryption keys.

@@ -15,7 +15,7 @@ import type { Client } from "../network/client.ts";
 import type { Transport } from "../network/connection.ts";
 import { hasLogins, type ListenerSpec } from "../network/listeners.ts";
 import { TlsTransport } from "../network/tls_transport.ts";
-import type { World } from "../../server/environment.ts";
+import type { Environment } from "../../server/environment.ts";
 import type { LoginLog } from "./authentication_log.ts";
 
 const CLIENT_AUTH_MODES: readonly ClientAuth[] = ["required", "requested", "none"];
@@ -58,7 +58,7 @@ export class ListenerTls {
   static async open(
     spec: ListenerSpec,
     config: ListenerConfig,
-    { files, clock }: World,
+    { files, clock }: Environment,
     log: LoginLog,
     protocols: readonly string[] = [],
   ): Promise<ListenerTls> {
@@ -119,7 +119,7 @@ export class ListenerTls {
   }
 
   /** Takes over keys and certificates that have changed; where they cannot be used, the old ones stay. */
-  async renew({ clock, logger }: World): Promise<void> {
+  async renew({ clock, logger }: Environment): Promise<void> {
     const listener = this.spec.name;
     try {
       const settings = await readTlsSettings(this.source);

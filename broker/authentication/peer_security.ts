@@ -12,7 +12,7 @@ import {
   type SecurityFailure,
 } from "../../security/secure_connect.ts";
 import { hasLogins, hasTls, peerListeners } from "../network/listeners.ts";
-import type { World } from "../../server/environment.ts";
+import type { Environment } from "../../server/environment.ts";
 import { PeerFailureLog } from "./peer_failure_log.ts";
 
 /** What other nodes are asked as. */
@@ -35,7 +35,7 @@ export class PeerSecurity {
   private readonly lastValid = new Map<PeerKind, ClientSecurity>();
   private readonly failures: PeerFailureLog;
 
-  constructor(private readonly config: BrokerConfig, private readonly world: World) {
+  constructor(private readonly config: BrokerConfig, private readonly world: Environment) {
     this.failures = new PeerFailureLog(world.logger, world.clock);
   }
 

@@ -7,7 +7,7 @@ import { requireHonored } from "../../config/security_rules.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import type { ListenerSpec } from "../network/listeners.ts";
 import { NodeSecurity } from "../../server/node_security.ts";
-import type { World } from "../../server/environment.ts";
+import type { Environment } from "../../server/environment.ts";
 import { type Endpoint, endpointsOf } from "./endpoints.ts";
 import { IgnoredSettings } from "./ignored_settings.ts";
 
@@ -23,7 +23,7 @@ const REASONS_LOGGED_MAX = 10;
 export function guardDynamicSecurity(
   config: BrokerConfig,
   specs: readonly ListenerSpec[],
-  world: World,
+  world: Environment,
 ): void {
   config.onValidate(async (proposed, written) => {
     const [problem] = ineffective(proposed, specs, written);
@@ -107,7 +107,7 @@ function firstUnhonored(config: BrokerConfig, specs: readonly ListenerSpec[]): C
 async function dryRun(
   config: BrokerConfig,
   specs: readonly ListenerSpec[],
-  world: World,
+  world: Environment,
 ): Promise<ConfigError | null> {
   const unhonored = firstUnhonored(config, specs);
   if (unhonored !== null) return unhonored;

@@ -28,7 +28,7 @@ import type { AuditLog } from "../audit/audit_log.ts";
 import type { ProducerIds } from "../handlers/shared/producer_ids.ts";
 import type { ValidatedTopics } from "../produce/validated_topics.ts";
 import type { AddPartitionsToTxnManager } from "../transactions/add_partitions_to_txn_manager.ts";
-import type { ReportKind, Reports } from "../../server/host/report_exchange.ts";
+import type { ReportKind, Reports } from "../../services/host.ts";
 import type { ClientTelemetry } from "../telemetry/client_telemetry.ts";
 
 /** The versions of an API that clients may use. */

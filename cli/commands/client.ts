@@ -1,5 +1,5 @@
 /** `client list`: who is connected to a node, and how these clients are. */
-import type { ClientReport } from "../../server/monitoring/client_report.ts";
+import type { ClientReport } from "../../services/host.ts";
 import { type HttpRequest, httpRequest } from "../../lib/net/http_client.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, noArguments } from "../command.ts";
 import { HTTP_LOGIN_OPTIONS, httpLogin, httpUrl } from "../connection/http_credentials.ts";

@@ -3,7 +3,6 @@
  * broker knows nothing of schemas: it is given this where nodes are put together.
  */
 import type { BatchView } from "../../protocol/records/batch.ts";
-import type { Surface } from "../../server/service_host.ts";
 
 /** How the subject is named that a schema has to belong to. */
 export type SubjectNameStrategy =
@@ -30,6 +29,3 @@ export interface SchemaValidator {
   /** The records that are not acceptable by all that is registered by now. Throws `KafkaError` where that cannot be read. */
   refusals(batch: BatchView, topic: string, rules: SchemaRules): Promise<readonly RefusedRecord[]>;
 }
-
-/** Called once records are written to a topic that asks for it. */
-export type OpenSchemaValidator = (surface: Surface) => Promise<SchemaValidator>;

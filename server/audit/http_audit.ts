@@ -1,20 +1,15 @@
 /** Audits what an HTTP or gRPC client does, or is denied, outside the handlers of Kafka's APIs. */
 import { truncate } from "../../lib/logging/log_limits.ts";
 import type { LogFields } from "../../lib/logging/log_output.ts";
-import { type Principal, principalText } from "../../security/principal.ts";
+import { principalText } from "../../security/principal.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
 import { NAME_BYTES_MAX } from "../../broker/audit/change_event.ts";
+import type { Caller, CallerAudit } from "../../services/host.ts";
 
-interface Caller {
-  readonly principal: Principal;
-  readonly host: string;
-  readonly role: string;
-}
-
-export class SurfaceAudit {
+export class HttpAudit implements CallerAudit {
   constructor(
     private readonly services: Pick<Services, "audit" | "accessLog">,
-    private readonly caller: Caller,
+    private readonly caller: Pick<Caller, "principal" | "host" | "role">,
   ) {}
 
   private origin(request: string): LogFields {

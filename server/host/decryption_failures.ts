@@ -11,12 +11,12 @@ import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import { AclOperation, ResourceType } from "../../security/acl.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
-import type { Asker } from "../../services/host/caller.ts";
+import type { Caller } from "../../services/host/caller.ts";
 import { ReadDeniedError } from "../../services/host/read_denied.ts";
 
 function isAuthorized(
   { authorizer }: Services,
-  { principal, host }: Asker,
+  { principal, host }: Caller,
   operation: "READ" | "DESCRIBE",
   topic: string,
 ): boolean {
@@ -27,7 +27,7 @@ function isAuthorized(
 /** Null if the error code has another cause. */
 function failureOf(
   services: Services,
-  asker: Asker,
+  asker: Caller,
   operation: "READ" | "DESCRIBE",
   topic: string,
   errorCode: number,
@@ -54,7 +54,7 @@ function failureOf(
 
 function explainFetch(
   services: Services,
-  asker: Asker,
+  asker: Caller,
   response: Decoded<typeof Fetch.response>,
 ): Decoded<typeof Fetch.response> {
   let failure: ReadDeniedError | null = null;
@@ -79,7 +79,7 @@ function explainFetch(
 /** Throws `ReadDeniedError` if the response reports records that cannot be decrypted. */
 export function explainDecryptionFailures<R>(
   services: Services,
-  asker: Asker,
+  asker: Caller,
   apiKey: number,
   response: R,
 ): R {

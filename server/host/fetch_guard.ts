@@ -12,15 +12,15 @@ import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
-import { SurfaceAudit } from "../audit/http_audit.ts";
+import { HttpAudit } from "../audit/http_audit.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
-import type { Asker } from "../../services/host/caller.ts";
+import type { Caller } from "../../services/host/caller.ts";
 import { explainDecryptionFailures } from "./decryption_failures.ts";
 import { ReadDeniedError } from "../../services/host/read_denied.ts";
 
 export interface FetchGuardOptions {
   readonly services: Services;
-  readonly asker: Asker;
+  readonly asker: Caller;
   /** True only for code that masks every record before it leaves the node. */
   readonly appliesMasks: boolean;
 }
@@ -93,7 +93,7 @@ export class FetchGuard implements PeerConnection {
   private logDenial(request: string, operation: string, topic: string): void {
     const { services, asker } = this.options;
     const resource = `Topic:${topic}`;
-    new SurfaceAudit(services, asker)
+    new HttpAudit(services, asker)
       .denied(request, { operation, resource, rule: "takhin.mask.fields" });
   }
 

@@ -3,10 +3,10 @@ import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
-import { type Asker, ReadDeniedError } from "../service_host.ts";
+import { type Caller, ReadDeniedError } from "../../services/host.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
 
-const CALLER: Asker = {
+const CALLER: Caller = {
   principal: ANONYMOUS,
   role: "write",
   host: "127.0.0.1",

@@ -5,24 +5,26 @@ import { atMost } from "../../lib/async/clock.ts";
 import { javaAddress } from "../../lib/net/ip_address.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { AclOperation, CLUSTER_NAME, ResourceType } from "../../security/acl.ts";
-import {
-  type ClientReport,
-  connectionReports,
-  joinedClients,
-} from "../monitoring/client_report.ts";
+import { connectionReports, joinedClients } from "../monitoring/client_report.ts";
+import type {
+  ClientReport,
+  ClusterReports,
+  Gathered,
+  Problem,
+  ReportKind,
+  Reports,
+  TopicHistory,
+  TrafficReport,
+  TrafficSample,
+} from "../../services/host.ts";
 import { healthFacts } from "../monitoring/health_facts.ts";
-import { type Problem, problemsOf } from "../monitoring/health_problems.ts";
+import { problemsOf } from "../monitoring/health_problems.ts";
 import type { NodeView } from "../monitoring/node_view.ts";
-import {
-  SAMPLE_MS,
-  summedSamples,
-  type TrafficHistory,
-  type TrafficSample,
-} from "../monitoring/traffic_history.ts";
+import { SAMPLE_MS, summedSamples, type TrafficHistory } from "../monitoring/traffic_history.ts";
 import { nodeClientId } from "../../broker/lifecycle/node_client_id.ts";
-import type { Asker } from "../../services/host/caller.ts";
-import { askForReport, type ReportKind, type Reports } from "./report_exchange.ts";
-import { type TopicHistory, topicHistory } from "./topic_history.ts";
+import type { Caller } from "../../services/host/caller.ts";
+import { askForReport } from "./report_exchange.ts";
+import { topicHistory } from "./topic_history.ts";
 
 /** Who has not answered by then is left out, in milliseconds: a page waits for it. */
 const ANSWER_MS_MAX = 1_000;
@@ -30,20 +32,7 @@ const ANSWER_MS_MAX = 1_000;
 /** Every node would say these of the cluster. */
 const OF_THE_CLUSTER: ReadonlySet<string> = new Set(["noController", "withoutLeader"]);
 
-/** What is gathered from all brokers that serve. */
-interface Gathered {
-  /** Those that are not in it: they did not answer, or serve nothing by HTTP and so keep no reports. */
-  readonly missingNodes: number[];
-}
-
-export interface TrafficReport extends Gathered {
-  /** From one sample to the next. */
-  readonly intervalMs: number;
-  /** Of the last hour, the oldest first. */
-  readonly samples: TrafficSample[];
-}
-
-export class NodeReports {
+export class NodeReports implements ClusterReports {
   /** @param connect Makes a client with the rights of a node. */
   constructor(
     private readonly view: NodeView,
@@ -85,7 +74,7 @@ export class NodeReports {
   }
 
   private permits(
-    { principal, host }: Asker,
+    { principal, host }: Caller,
     operation: keyof typeof AclOperation,
     type: keyof typeof ResourceType,
     name: string,
@@ -97,7 +86,7 @@ export class NodeReports {
   }
 
   /** Throws CLUSTER_AUTHORIZATION_FAILED, as DescribeCluster's neighbours do. */
-  private require(asker: Asker): void {
+  private require(asker: Caller): void {
     if (this.permits(asker, "DESCRIBE", "CLUSTER", CLUSTER_NAME)) return;
     throw new KafkaError(
       "CLUSTER_AUTHORIZATION_FAILED",
@@ -106,14 +95,14 @@ export class NodeReports {
   }
 
   /** Who is connected to this node. */
-  async ownClients(asker: Asker): Promise<readonly ClientReport[]> {
+  async ownClients(asker: Caller): Promise<readonly ClientReport[]> {
     this.require(asker);
     return await this.own("clients");
   }
 
   /** Who is connected to any broker; other nodes of the cluster only `withNodes`. */
   async clients(
-    asker: Asker,
+    asker: Caller,
     withNodes = false,
   ): Promise<Gathered & { readonly clients: ClientReport[] }> {
     this.require(asker);
@@ -129,14 +118,14 @@ export class NodeReports {
   }
 
   /** What went through all brokers together. */
-  async history(asker: Asker): Promise<TrafficReport> {
+  async history(asker: Caller): Promise<TrafficReport> {
     this.require(asker);
     const { reports, missingNodes } = await this.gather("traffic");
     return { intervalMs: SAMPLE_MS, samples: summedSamples([...reports.values()]), missingNodes };
   }
 
   /** What was changed of a topic. Throws TOPIC_AUTHORIZATION_FAILED for who may not see its settings. */
-  async topicHistory(asker: Asker, topic: TopicImage): Promise<TopicHistory> {
+  async topicHistory(asker: Caller, topic: TopicImage): Promise<TopicHistory> {
     if (!this.permits(asker, "DESCRIBE_CONFIGS", "TOPIC", topic.name)) {
       throw new KafkaError(
         "TOPIC_AUTHORIZATION_FAILED",
@@ -148,7 +137,7 @@ export class NodeReports {
   }
 
   /** What is wrong, and what to do about it. `nodeId` is null where it is the cluster's. */
-  async problems(asker: Asker): Promise<(Problem & { readonly nodeId: number | null })[]> {
+  async problems(asker: Caller): Promise<(Problem & { readonly nodeId: number | null })[]> {
     this.require(asker);
     const { reports } = await this.gather("problems");
     return [...reports].flatMap(([id, problems]) =>

@@ -9,18 +9,7 @@ import {
   type DescribeConfigsRequest,
   type DescribeConfigsResponse,
 } from "../../protocol/messages/32_describe_configs.ts";
-import type { ClientReport } from "../monitoring/client_report.ts";
-import type { Problem } from "../monitoring/health_problems.ts";
-import type { TrafficSample } from "../monitoring/traffic_history.ts";
-
-export interface Reports {
-  readonly clients: readonly ClientReport[];
-  /** Of the last hour, the oldest first. */
-  readonly traffic: readonly TrafficSample[];
-  readonly problems: readonly Problem[];
-}
-
-export type ReportKind = keyof Reports;
+import type { ReportKind, Reports } from "../../services/host.ts";
 
 const KINDS: readonly ReportKind[] = ["clients", "traffic", "problems"];
 const keyOf = (kind: ReportKind) => `takhin.report.${kind}`;

@@ -5,7 +5,8 @@ import {
   DescribeConfigs,
   type DescribeConfigsRequest,
 } from "../../protocol/messages/32_describe_configs.ts";
-import { askForReport, reportAnswer, reportAskedBy, type Reports } from "./report_exchange.ts";
+import { askForReport, reportAnswer, reportAskedBy } from "./report_exchange.ts";
+import type { Reports } from "../../services/host.ts";
 
 const VERSION = 4;
 

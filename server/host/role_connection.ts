@@ -4,7 +4,7 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { LeaveGroup } from "../../protocol/messages/13_leave_group.ts";
 import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
-import { type Asker, revocationError } from "../../services/host/caller.ts";
+import { type Caller, revocationError } from "../../services/host/caller.ts";
 import { requireRole } from "./roles.ts";
 
 const LEAVE_EPOCH = -1;
@@ -19,7 +19,7 @@ function leavesGroup({ key }: Api, body: object): boolean {
 export class RoleConnection implements PeerConnection {
   constructor(
     private readonly connection: PeerConnection,
-    private readonly asker: Asker,
+    private readonly asker: Caller,
     private readonly onDenied: (api: string) => void,
   ) {}
 

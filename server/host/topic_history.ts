@@ -4,26 +4,10 @@ import type { Steps } from "../../lib/async/pacer.ts";
 import { decodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { readRecords } from "../../protocol/records/read.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";
+import type { TopicChange, TopicHistory } from "../../services/host.ts";
 
 /** More are not told: the oldest are left out. */
 const CHANGES_MAX = 1_000;
-
-export interface TopicChange {
-  /** In milliseconds since 1970. */
-  readonly timestamp: number;
-  readonly what: "created" | "config" | "partitions";
-  /** The setting, or null. */
-  readonly name: string | null;
-  /** Its new value, null where it was unset; or how many partitions there are since. */
-  readonly value: string | null;
-}
-
-export interface TopicHistory {
-  /** What was before this time is not known any more; null where all is known. */
-  readonly since: number | null;
-  /** The newest first. */
-  readonly items: TopicChange[];
-}
 
 export function* topicHistory(
   raft: Pick<RaftNode, "committedBatches">,

@@ -12,8 +12,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import { hostPort } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { listenError } from "../../broker/network/server.ts";
-import type { Surface } from "../service_host.ts";
-import type { Http2Mount, Http2Mounted } from "../../services/host.ts";
+import type { Http2Mount, Http2Mounted, ServiceHost } from "../../services/host.ts";
 import type { Admission } from "./authentication/authenticator.ts";
 import { type Encrypt, HttpConnections } from "./http_connections.ts";
 import type { HttpAddress } from "./http_server.ts";
@@ -27,7 +26,7 @@ export interface Http2ServerOptions {
   /** Null where nothing is encrypted. */
   readonly encrypt: Encrypt | null;
   readonly mount: Http2Mount;
-  readonly surface: Surface;
+  readonly surface: ServiceHost;
   readonly admission: Admission;
   readonly rules: HttpRules;
   /** Whether the node serves clients. */

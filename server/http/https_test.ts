@@ -1,12 +1,12 @@
 import { assertEquals, assertMatch, assertRejects } from "../../lib/testing/assert.ts";
 import { readTestText, testdataPath } from "../../lib/testing/testdata.ts";
 import { principalText } from "../../security/principal.ts";
-import type { Mount } from "../service_host.ts";
+import type { HttpService } from "../../services/host.ts";
 import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
 
 const file = (name: string) => testdataPath(`tls/${name}`);
 
-const MIRROR: Mount = {
+const MIRROR: HttpService = {
   path: "",
   open: () => ({
     handle(request, { url, asker: { principal } }) {

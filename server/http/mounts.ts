@@ -1,8 +1,7 @@
 /** Hands HTTP requests to what is mounted: the console, the schema registry, the REST proxy. */
 import { atMost, type Clock } from "../../lib/async/clock.ts";
 import type { NodeState } from "../../broker/lifecycle/node_state.ts";
-import type { Surface } from "../service_host.ts";
-import type { Mount, Mounted } from "../../services/host.ts";
+import type { HttpService, Mounted, ServiceHost } from "../../services/host.ts";
 import type { Admission } from "./authentication/authenticator.ts";
 import type { HttpHandler, HttpRoutes } from "./http_server.ts";
 import { OpenedOnce } from "./lazy_resource.ts";
@@ -15,10 +14,10 @@ const RETRY_S = 1;
 const FINISH_MS_MAX = 5_000;
 
 export interface MountsOptions {
-  readonly mounts: readonly Mount[];
+  readonly mounts: readonly HttpService[];
   /** Whether this node serves clients. */
   readonly isBroker: boolean;
-  readonly surface: Surface;
+  readonly surface: ServiceHost;
   readonly state: NodeState;
   readonly admission: Admission;
   /** Where brokers are, for nodes that are none. */
@@ -27,7 +26,7 @@ export interface MountsOptions {
 }
 
 export class Mounts {
-  private readonly opened: ReadonlyMap<Mount, OpenedOnce<Mounted>>;
+  private readonly opened: ReadonlyMap<HttpService, OpenedOnce<Mounted>>;
   /** How many requests are being answered. */
   private underWay = 0;
   private onIdle: (() => void) | null = null;
@@ -47,7 +46,7 @@ export class Mounts {
   }
 
   /** One mount on an address of its own. */
-  ownRoutes(mount: Mount): HttpRoutes {
+  ownRoutes(mount: HttpService): HttpRoutes {
     return new Map([["/", this.handler(mount, "")]]);
   }
 
@@ -64,7 +63,7 @@ export class Mounts {
     return refusal(421, `This node is a controller only. Ask one of the brokers: ${where}.`);
   }
 
-  private handler(mount: Mount, path: string): HttpHandler {
+  private handler(mount: HttpService, path: string): HttpHandler {
     const mounted = this.opened.get(mount)!;
     const handle: HttpHandler = async (request, received) => {
       const hindrance = this.hindrance;

@@ -1,13 +1,13 @@
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { inLaterTurn } from "../../lib/async/clock.ts";
-import type { Mount } from "../service_host.ts";
+import type { HttpService } from "../../services/host.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 
 Deno.test("mounts: a node that ends lets streams end and requests have their answers", async () => {
   const events: string[] = [];
   const asked = Promise.withResolvers<void>();
   const ending = Promise.withResolvers<void>();
-  const streams: Mount = {
+  const streams: HttpService = {
     path: "",
     open(surface) {
       let stream: ReadableStreamDefaultController<Uint8Array>;
@@ -47,7 +47,7 @@ Deno.test("mounts: a node that ends lets streams end and requests have their ans
 });
 
 Deno.test("mounts: a node that is only a controller says who serves clients", async () => {
-  const mount: Mount = {
+  const mount: HttpService = {
     path: "/registry",
     open: () => ({ handle: () => new Response("here"), close() {} }),
   };

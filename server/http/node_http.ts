@@ -9,8 +9,8 @@ import type { NodeView } from "../monitoring/node_view.ts";
 import { TrafficHistory } from "../monitoring/traffic_history.ts";
 import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { ListenError } from "../../broker/network/server.ts";
-import type { Surface } from "../service_host.ts";
-import type { Mount, MountAddressKey } from "../../services/host.ts";
+import type { HttpService, MountAddressKey } from "../../services/host.ts";
+import type { NodeServiceHost } from "../service_host.ts";
 import { NodeReports } from "../host/node_reports.ts";
 import { Admission } from "./authentication/authenticator.ts";
 import { Http2Server } from "./http2_server.ts";
@@ -42,9 +42,9 @@ export interface NodeHttpOptions {
   readonly advertisedNames: () => readonly string[];
   /** Made once something is served. */
   readonly view: () => NodeView;
-  readonly surface: Surface;
+  readonly surface: NodeServiceHost;
   /** What is served beside metrics and health. */
-  readonly mounts: readonly Mount[];
+  readonly mounts: readonly HttpService[];
 }
 
 /** The address that is so many ports further. */
@@ -149,7 +149,7 @@ export class NodeHttp {
   }
 
   /** Where something is served besides `takhin.http.address`; nowhere for an empty address or none. */
-  private ownAddress({ own }: Mount): string | null {
+  private ownAddress({ own }: HttpService): string | null {
     const { config, defaultAddress } = this.options;
     if (own === undefined) return null;
     return config.text(own.key) ??

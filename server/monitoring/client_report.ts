@@ -2,31 +2,7 @@
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { NodeView } from "./node_view.ts";
 import { TOPICS_MAX } from "../../broker/network/client_activity.ts";
-import type { KeptName } from "../../broker/telemetry/kept_numbers.ts";
-
-/** Over the connections that are open. */
-export interface FlowReport {
-  readonly bytes: number;
-  /** Some of them, where there are many. */
-  readonly topics: readonly string[];
-}
-
-export interface ClientReport {
-  readonly clientId: string | null;
-  readonly host: string;
-  readonly listener: string;
-  readonly user: string;
-  readonly software: string | null;
-  /** Whom it is connected to. */
-  readonly nodeIds: readonly number[];
-  readonly connections: number;
-  readonly produced: FlowReport;
-  readonly fetched: FlowReport;
-  /** For how long quotas have held these connections back, in milliseconds. */
-  readonly throttledMs: number;
-  /** What the client has pushed last; empty where it does not. */
-  readonly metrics: Readonly<Partial<Record<KeptName, number>>>;
-}
+import type { ClientReport, FlowReport } from "../../services/host.ts";
 
 const NO_FLOW: FlowReport = { bytes: 0, topics: [] };
 

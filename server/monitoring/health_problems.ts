@@ -1,19 +1,13 @@
 /** What is wrong with a node, each with its remedy. */
 import { NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import type { HealthFacts } from "./health_facts.ts";
+import type { Problem } from "../../services/host.ts";
 
 /** Less than this share of a disk is little room. */
 const ROOM_SHARE_MIN = 0.1;
 
 /** A timer that comes later than this, at the 99th percentile, says that the event loop is overloaded. */
 const DELAY_MS_MAX = 200;
-
-export interface Problem {
-  /** What it is, for programs. */
-  readonly code: string;
-  readonly problem: string;
-  readonly remedy: string;
-}
 
 /** What of it is wrong, and what to do. */
 export function problemsOf(facts: HealthFacts): Problem[] {

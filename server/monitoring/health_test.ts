@@ -6,7 +6,8 @@ import type { NodeStateName } from "../../broker/lifecycle/node_state.ts";
 import { startBroker } from "../start_broker.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { type HealthFacts, unreadiness } from "./health_facts.ts";
-import { type Problem, problemsOf } from "./health_problems.ts";
+import { problemsOf } from "./health_problems.ts";
+import type { Problem } from "../../services/host.ts";
 
 const HTTP = { "takhin.http.address": "127.0.0.1:0" };
 

@@ -10,8 +10,8 @@ import type { Server } from "../../broker/network/server.ts";
 import type { NodeSecurity } from "../node_security.ts";
 import { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
-import type { Surface } from "../service_host.ts";
-import type { World } from "../environment.ts";
+import type { NodeServiceHost } from "../service_host.ts";
+import type { Environment } from "../environment.ts";
 
 /** The parts of a node that are looked at. */
 export interface Observed {
@@ -21,7 +21,7 @@ export interface Observed {
   readonly server: Server;
   readonly security: NodeSecurity;
   readonly loader: MetadataLoader;
-  readonly surface: Surface;
+  readonly surface: NodeServiceHost;
   /** For how many HTTP connections the process has descriptors. */
   readonly httpConnections: number;
   /** The names that clients are given for this node. */
@@ -34,7 +34,7 @@ export class Observation {
   private http: NodeHttp | null = null;
   private eventLoop: EventLoopWatch | null = null;
 
-  constructor(private readonly config: BrokerConfig, private readonly world: World) {
+  constructor(private readonly config: BrokerConfig, private readonly world: Environment) {
     this.state = new NodeState(world.clock);
   }
 

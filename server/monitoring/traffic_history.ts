@@ -1,20 +1,10 @@
 /** What went through a node in the last hour, for charts: a look at what is counted anyway, now and then. */
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
 import type { NodeCounts } from "../../broker/metrics/node_counters.ts";
+import type { TrafficSample } from "../../services/host.ts";
 
 export const SAMPLE_MS = 10_000;
 const SAMPLES_MAX = 60 * 60 * 1000 / SAMPLE_MS;
-
-/** Per second, over the time that ends at `timestamp`, in milliseconds since 1970. */
-export interface TrafficSample {
-  readonly timestamp: number;
-  readonly bytesIn: number;
-  readonly bytesOut: number;
-  readonly recordsIn: number;
-  readonly requests: number;
-  /** Errors in answers: a request about many things may have as many. */
-  readonly errors: number;
-}
 
 type Totals = Omit<TrafficSample, "timestamp">;
 

@@ -1,7 +1,7 @@
 /** The console: the page at `/`, the REST API below `/api/v1`, and the same by gRPC. */
-import type { Mount } from "../../server/service_host.ts";
+import type { HttpService } from "../host.ts";
 
-export const CONSOLE: Mount = {
+export const CONSOLE: HttpService = {
   path: "",
   takesUploads: /^\/api\/v1\/topics\/[^/]+\/import$/,
   async open(surface) {

@@ -6,7 +6,7 @@ import type { RevocationCheck } from "../../security/sasl/exchange.ts";
 
 export { type Role, ROLES };
 
-export interface Asker {
+export interface Caller {
   readonly principal: Principal;
   readonly role: Role;
   /** The address he comes from. */
@@ -19,7 +19,7 @@ export interface Asker {
 }
 
 /** SASL_AUTHENTICATION_FAILED if the caller's credential was revoked or has expired; otherwise null. */
-export function revocationError({ revocation }: Asker): KafkaError | null {
+export function revocationError({ revocation }: Caller): KafkaError | null {
   const reason = revocation?.() ?? null;
   if (reason === null) return null;
   return new KafkaError("SASL_AUTHENTICATION_FAILED", `Authenticate again: ${reason}`);

@@ -1,11 +1,11 @@
-import type { Asker } from "../../server/service_host.ts";
+import type { Caller } from "../host.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { RestProxy } from "./proxy.ts";
 
 const V2 = "application/vnd.kafka.v2+json";
 const JSON_V2 = "application/vnd.kafka.json.v2+json";
-const ASKER: Asker = {
+const ASKER: Caller = {
   principal: { type: "User", name: "ANONYMOUS" },
   role: "admin",
   host: "127.0.0.1",

@@ -1,11 +1,11 @@
 /** The caller's client, with the monitor that fails its reads promptly if a broker is dead or hung. */
-import type { Surface } from "../../server/service_host.ts";
+import type { ServiceHost } from "../host.ts";
 import { type MonitoredCluster, requireOffsets } from "../../client/availability.ts";
 import { BrokerMonitor } from "../../client/broker_monitor.ts";
 import { EARLIEST, LATEST } from "../../client/consumer/reader.ts";
 import type { Call } from "./http/call.ts";
 
-const monitors = new WeakMap<Surface, BrokerMonitor>();
+const monitors = new WeakMap<ServiceHost, BrokerMonitor>();
 
 export function monitoredOf({ surface, client }: Call): MonitoredCluster {
   let monitor = monitors.get(surface);

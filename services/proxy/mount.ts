@@ -1,7 +1,7 @@
 /** Where a node has the REST proxy. */
-import type { Mount } from "../../server/service_host.ts";
+import type { HttpService } from "../host.ts";
 
-export const PROXY: Mount = {
+export const PROXY: HttpService = {
   path: "/proxy",
   own: { key: "takhin.proxy.address", portStep: 2 },
   takesStreams: /\/v3\/clusters\/[^/]+\/topics\/[^/]+\/records\/*$/,

@@ -1,5 +1,5 @@
 /** The REST proxy of a node: both versions of the API. */
-import type { Mounted, Surface, Visit } from "../../server/service_host.ts";
+import type { Mounted, ServiceHost, Visit } from "../host.ts";
 import { App, type Route } from "./http/app.ts";
 import { documentRoute } from "./http/openapi.ts";
 import { Services } from "./services.ts";
@@ -20,7 +20,7 @@ export class RestProxy implements Mounted {
   /** The route table, for tests that must cover every route. */
   readonly routes: readonly Route[];
 
-  constructor(surface: Surface) {
+  constructor(surface: ServiceHost) {
     this.services = new Services(surface);
     // Where two paths fit, the one that comes first is taken.
     const routes: Route[] = [

@@ -1,7 +1,7 @@
 /** What the operations of the proxy share on a node. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { ProducerIdentities } from "../../client/producer/producer_identity.ts";
-import type { Surface } from "../../server/service_host.ts";
+import type { ServiceHost } from "../host.ts";
 import { ConsumerInstances } from "./v2/consumer_instances.ts";
 
 export class Services implements AsyncDisposable {
@@ -11,7 +11,7 @@ export class Services implements AsyncDisposable {
   /** What ends each request that goes on for as long as the client likes. */
   readonly streams = new Set<() => void>();
 
-  constructor(readonly surface: Surface) {
+  constructor(readonly surface: ServiceHost) {
     this.client = surface.ownClient("rest-proxy");
     this.identities = new ProducerIdentities(this.client);
     this.instances = new ConsumerInstances(surface);

@@ -1,9 +1,9 @@
 /** Describes changes of the registry for the audit log, without the schemas and settings themselves. */
-import type { Surface } from "../../server/service_host.ts";
+import type { ServiceHost } from "../host.ts";
 import { RegistryError } from "./core/errors.ts";
 import type { Change } from "./core/records.ts";
 
-export type ChangeAudit = Pick<ReturnType<Surface["auditOf"]>, "changed">;
+export type ChangeAudit = Pick<ReturnType<ServiceHost["auditOf"]>, "changed">;
 
 /** The `request` field of the registry's audit events. */
 export const AUDIT_REQUEST = "SchemaRegistry";

@@ -1,5 +1,5 @@
 /** Serializes the records of an import with the registry's schemas, and checks the schema IDs that they carry. */
-import type { SubjectNameStrategy } from "../../server/service_host.ts";
+import type { SubjectNameStrategy } from "../host.ts";
 import {
   type ImportSchemas,
   RejectedRecordError,

@@ -1,7 +1,7 @@
 /** The schema registry: below `/registry` of the node's HTTP address, and on one of its own as Confluent's has it. */
-import type { Mount, SchemaValidator, Surface } from "../../server/service_host.ts";
+import type { HttpService, SchemaValidator, ServiceHost } from "../host.ts";
 
-export const REGISTRY: Mount = {
+export const REGISTRY: HttpService = {
   path: "/registry",
   own: { key: "takhin.registry.address", portStep: 1 },
   async open(surface) {
@@ -11,7 +11,7 @@ export const REGISTRY: Mount = {
 };
 
 /** For topics that take only records with registered schemas. */
-export async function openSchemaValidator(surface: Surface): Promise<SchemaValidator> {
+export async function openSchemaValidator(surface: ServiceHost): Promise<SchemaValidator> {
   const { RecordSchemas } = await import("./record_schemas.ts");
   const { sharedRegistry } = await import("./registry.ts");
   return new RecordSchemas(sharedRegistry(surface));

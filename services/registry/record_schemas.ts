@@ -2,7 +2,7 @@
  * Looks whether records were written with schemas that are registered for their topic
  * (`confluent.value.schema.validation`).
  */
-import type { RefusedRecord, SchemaRules, SchemaValidator } from "../../server/service_host.ts";
+import type { RefusedRecord, SchemaRules, SchemaValidator } from "../host.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import {

@@ -1,5 +1,5 @@
 /** A schema registry: what `_schemas` holds, and changes of it that any node may make. */
-import type { Surface } from "../../server/service_host.ts";
+import type { ServiceHost } from "../host.ts";
 import { mayPass } from "../../client/cluster.ts";
 import { OneAtATime } from "../../lib/async/serial_queue.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -157,10 +157,10 @@ async function storing<T>(work: Promise<T>): Promise<T> {
   }
 }
 
-const registries = new WeakMap<Surface, Registry>();
+const registries = new WeakMap<ServiceHost, Registry>();
 
 /** The one registry of a node. It reads nothing before it is asked something. */
-export function sharedRegistry(surface: Surface): Registry {
+export function sharedRegistry(surface: ServiceHost): Registry {
   let registry = registries.get(surface);
   if (registry === undefined) {
     const { clock, pacer, logger, config } = surface;

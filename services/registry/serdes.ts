@@ -2,7 +2,7 @@
  * Records whose data begins with the id of its schema, as Confluent's serializers write them: for whoever shows or
  * sends records. A newer form has the schema's GUID in a header, and nothing before the data.
  */
-import type { Surface } from "../../server/service_host.ts";
+import type { ServiceHost } from "../host.ts";
 import { RegistryError } from "./core/errors.ts";
 import type { Reference } from "./core/guid.ts";
 import { findByGuid, findById, isAmbiguous } from "./core/queries.ts";
@@ -204,10 +204,10 @@ export class Serdes {
   }
 }
 
-const opened = new WeakMap<Surface, Serdes>();
+const opened = new WeakMap<ServiceHost, Serdes>();
 
 /** The schemas of a node's cluster. Nothing is read before the first record asks for it. */
-export function registryOf(surface: Surface): Serdes {
+export function registryOf(surface: ServiceHost): Serdes {
   let serdes = opened.get(surface);
   if (serdes === undefined) {
     serdes = new Serdes(sharedRegistry(surface), () => surface.clock.monotonic());

@@ -18,7 +18,7 @@ import {
 import { TooManyLoginsError } from "../../../security/sasl/hash_queue.ts";
 import type { LoginLog } from "../../../broker/authentication/authentication_log.ts";
 import { Client } from "../../../broker/network/client.ts";
-import type { Asker, Role } from "../../../services/host/caller.ts";
+import type { Caller, Role } from "../../../services/host/caller.ts";
 import { cookiesOf, type Credentials, CredentialsError, credentialsOf } from "./credentials.ts";
 import { HTTP_LISTENER } from "../https_listeners.ts";
 import { LoginThrottle } from "./login_throttle.ts";
@@ -91,7 +91,7 @@ export class Admission {
   async admit(
     request: Request,
     { visitor, exchange }: Pick<Place, "visitor" | "exchange">,
-  ): Promise<Asker | Response> {
+  ): Promise<Caller | Response> {
     let identity: Identity | null;
     try {
       const credentials = credentialsOf(request.headers, this.options.nodeId);
@@ -110,7 +110,7 @@ export class Admission {
   }
 
   /**
-   * Routes end their streams with an error of their own protocol (`Surface.watchAccess`). This ends the rest:
+   * Routes end their streams with an error of their own protocol (`ServiceHost.watchAccess`). This ends the rest:
    * routes that do not, clients that have stopped reading, and uploads.
    */
   private abortOnRevocation({ revocation }: Identity, exchange: Exchange): void {

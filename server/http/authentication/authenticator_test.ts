@@ -4,12 +4,12 @@ import { systemRandom } from "../../../lib/random.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import { makeApiKey } from "../../../security/api_keys.ts";
 import { parsePrincipal, principalText } from "../../../security/principal.ts";
-import { includes, type Mount, type Role, ROLES } from "../../service_host.ts";
+import { type HttpService, includes, type Role, ROLES } from "../../../services/host.ts";
 import { SECURED } from "../../../tests/support/secured_broker.ts";
 import { type Configs, TestBroker } from "../../../tests/support/test_broker.ts";
 
 /** Tells who asks. */
-const MIRROR: Mount = {
+const MIRROR: HttpService = {
   path: "",
   open: () => ({
     handle: (_, { asker: { principal, role } }) =>

@@ -4,7 +4,7 @@
  * `DELETE` ends that.
  */
 import { principalText } from "../../../security/principal.ts";
-import type { Asker } from "../../../services/host/caller.ts";
+import type { Caller } from "../../../services/host/caller.ts";
 import type { Admission, Identity } from "./authenticator.ts";
 import { type Credentials, credentialsOf, KEY_COOKIE, sessionCookie } from "./credentials.ts";
 import type { HttpHandler, HttpRoutes } from "../http_server.ts";
@@ -14,12 +14,12 @@ import { refusal } from "../responses.ts";
 export interface SessionReport {
   /** Such as `User:alice`. */
   readonly principal: string;
-  readonly role: Asker["role"];
+  readonly role: Caller["role"];
 }
 
 const NO_STORE = { "cache-control": "no-store" };
 
-const report = ({ principal, role }: Pick<Asker, "principal" | "role">): SessionReport => {
+const report = ({ principal, role }: Pick<Caller, "principal" | "role">): SessionReport => {
   return { principal: principalText(principal), role };
 };
 

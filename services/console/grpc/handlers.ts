@@ -7,7 +7,7 @@ import {
   universalServerResponseToFetch,
 } from "@connectrpc/connect/protocol";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import type { Operation } from "../http/operation.ts";
 import { OPERATIONS } from "../http/routes/mod.ts";
 import { valuesFor } from "./asker_value.ts";
@@ -19,11 +19,11 @@ const READ_BYTES_MAX = 16 * 1024 * 1024;
 export class GrpcHandlers {
   private readonly byPath: ReadonlyMap<string, UniversalHandler>;
   private readonly native: (request: Http2ServerRequest, response: Http2ServerResponse) => void;
-  private readonly askers = new WeakMap<object, Asker>();
+  private readonly askers = new WeakMap<object, Caller>();
   /** Ends streams when the node ends. */
   private readonly ending = new AbortController();
 
-  constructor(surface: Surface, operations: readonly Operation[]) {
+  constructor(surface: ServiceHost, operations: readonly Operation[]) {
     const options = {
       readMaxBytes: READ_BYTES_MAX,
       shutdownSignal: this.ending.signal,
@@ -44,7 +44,7 @@ export class GrpcHandlers {
   }
 
   /** Answers by Connect or gRPC-web; null where there is no such method. */
-  async answer(path: string, request: Request, asker: Asker): Promise<Response | null> {
+  async answer(path: string, request: Request, asker: Caller): Promise<Response | null> {
     const handler = this.byPath.get(path);
     if (handler === undefined) return null;
     const universal = universalServerRequestFromFetch(request, {});
@@ -52,7 +52,7 @@ export class GrpcHandlers {
     return universalServerResponseToFetch(answer);
   }
 
-  handle(request: Http2ServerRequest, response: Http2ServerResponse, asker: Asker): void {
+  handle(request: Http2ServerRequest, response: Http2ServerResponse, asker: Caller): void {
     this.askers.set(request, asker);
     this.native(request, response);
   }
@@ -62,6 +62,6 @@ export class GrpcHandlers {
   }
 }
 
-export function openGrpc(surface: Surface): GrpcHandlers {
+export function openGrpc(surface: ServiceHost): GrpcHandlers {
   return new GrpcHandlers(surface, OPERATIONS);
 }

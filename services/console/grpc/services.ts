@@ -1,7 +1,7 @@
 /** The services of `takhin.console.v1`. */
 import type { DescService } from "@bufbuild/protobuf";
 import type { ConnectRouter, HandlerContext } from "@connectrpc/connect";
-import type { Surface } from "../../../server/service_host.ts";
+import type { ServiceHost } from "../../host.ts";
 import type { Operation } from "../http/operation.ts";
 import { askerOf } from "./asker_value.ts";
 import { connectError } from "./errors.ts";
@@ -46,7 +46,7 @@ const UNARY: readonly (readonly [DescService, Readonly<Record<string, Unary>>])[
 ];
 
 type Stream<Request> = (
-  surface: Surface,
+  surface: ServiceHost,
   request: Request,
   context: HandlerContext,
 ) => AsyncGenerator<unknown>;
@@ -55,7 +55,7 @@ type Stream<Request> = (
  * A call whose errors are reported like those of the REST API. It ends when the caller's credential is revoked, or when the
  * caller may no longer read the topic that the request names.
  */
-function streaming<Request extends object>(surface: Surface, stream: Stream<Request>) {
+function streaming<Request extends object>(surface: ServiceHost, stream: Stream<Request>) {
   return async function* (request: Request, context: HandlerContext) {
     const asker = askerOf(context);
     const topic = "topic" in request ? String(request.topic) : null;
@@ -78,7 +78,7 @@ function streaming<Request extends object>(surface: Surface, stream: Stream<Requ
 
 export function addServices(
   router: ConnectRouter,
-  surface: Surface,
+  surface: ServiceHost,
   operations: readonly Operation[],
 ): void {
   const streams: Readonly<Record<string, object>> = {

@@ -1,7 +1,7 @@
 /** Calls whose answers go on: records as they are written, what a search finds, and numbers of the node. */
 import { fromJson, type JsonValue } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
-import type { Surface } from "../../../server/service_host.ts";
+import type { ServiceHost } from "../../host.ts";
 import type { LiveMessage, LiveRecords } from "../api/live.ts";
 import { RecordFilter, SearchRequest as SearchRequestJson } from "../api/searches.ts";
 import { Encoding } from "../api/records.ts";
@@ -105,7 +105,7 @@ const encodingOf = (name: string | undefined) =>
   name === undefined ? name : checked(Encoding, name);
 
 export async function* tail(
-  surface: Surface,
+  surface: ServiceHost,
   request: TailRequest,
   context: HandlerContext,
 ): AsyncGenerator<TailResponse> {
@@ -141,7 +141,7 @@ export async function* tail(
 }
 
 export async function* search(
-  surface: Surface,
+  surface: ServiceHost,
   request: SearchRequest,
   context: HandlerContext,
 ): AsyncGenerator<SearchResponse> {
@@ -179,7 +179,7 @@ export async function* search(
 }
 
 export async function* watch(
-  surface: Surface,
+  surface: ServiceHost,
   { after = -1n }: WatchRequest,
   context: HandlerContext,
 ): AsyncGenerator<WatchResponse> {
@@ -201,7 +201,7 @@ export async function* watch(
 }
 
 /** Fulfils after a time, or once the call has ended. */
-function restOrEnd({ clock }: Surface, ms: number, signal: AbortSignal): Promise<void> {
+function restOrEnd({ clock }: ServiceHost, ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) return resolve();
     const timer = clock.schedule(ms, end);

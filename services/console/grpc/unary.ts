@@ -10,7 +10,7 @@ import {
   toJson,
 } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
-import type { Surface } from "../../../server/service_host.ts";
+import type { ServiceHost } from "../../host.ts";
 import { ApiContext } from "../http/context.ts";
 import type { Operation } from "../http/operation.ts";
 import { runOperation } from "../http/run_operation.ts";
@@ -90,7 +90,7 @@ function givenBy(operation: Operation, request: JsonObject) {
 }
 
 /** Answers a method by an operation. */
-export function byOperation(surface: Surface, operation: Operation, method: DescMethod) {
+export function byOperation(surface: ServiceHost, operation: Operation, method: DescMethod) {
   return async (request: Message, context: HandlerContext): Promise<Message> => {
     try {
       using api = new ApiContext(surface, askerOf(context));
@@ -108,7 +108,7 @@ export type Unary = readonly [method: Operation["method"], path: string];
 
 /** The methods of a service that are operations. */
 export function unaryMethods(
-  surface: Surface,
+  surface: ServiceHost,
   operations: readonly Operation[],
   service: DescService,
   unary: Readonly<Record<string, Unary>>,

@@ -1,12 +1,6 @@
 /** What the console serves by HTTP: routes of the REST API, its document, and the page's files. */
 import { type Context, Hono } from "hono";
-import {
-  type Mounted,
-  pathOf,
-  type Place,
-  type Surface,
-  type Visit,
-} from "../../../server/service_host.ts";
+import { type Mounted, pathOf, type Place, type ServiceHost, type Visit } from "../../host.ts";
 import { API_DOCS_FOLDER, ASSETS_FOLDER } from "../assets.ts";
 import { Assets } from "./assets.ts";
 import type { GrpcHandlers } from "../grpc/handlers.ts";
@@ -55,7 +49,7 @@ class ConsoleApp implements Mounted {
     return this.app.routes;
   }
 
-  constructor(private readonly surface: Surface, private readonly options: ConsoleOptions) {
+  constructor(private readonly surface: ServiceHost, private readonly options: ConsoleOptions) {
     const { app } = this;
     app.get(`${API}/openapi.json`, (c) => c.json(openApiDocument(OPERATIONS, c.env.base + API)));
     const docs = async (c: Context<Env>, next: () => Promise<void>) =>
@@ -164,6 +158,6 @@ function nothingAt(path: string): Problem {
   return new Problem(404, "RESOURCE_NOT_FOUND", `There is nothing at ${path}.${remedy}`);
 }
 
-export function openConsole(surface: Surface, options: ConsoleOptions = {}): ConsoleApp {
+export function openConsole(surface: ServiceHost, options: ConsoleOptions = {}): ConsoleApp {
   return new ConsoleApp(surface, options);
 }

@@ -1,5 +1,5 @@
 /** Who asks for an operation, and what it works with. */
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 
 export class ApiContext implements Disposable {
@@ -7,8 +7,8 @@ export class ApiContext implements Disposable {
 
   /** `request` is there for operations that read a body of their own, piece by piece. */
   constructor(
-    readonly surface: Surface,
-    readonly asker: Asker,
+    readonly surface: ServiceHost,
+    readonly asker: Caller,
     readonly request: Request | null = null,
   ) {}
 

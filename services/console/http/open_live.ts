@@ -1,5 +1,5 @@
 /** The WebSocket `/live`, which tells of changes to what the REST API answers. */
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import type { Subscribe } from "../api/live.ts";
 import { Live } from "../live/live.ts";
 import { ApiContext } from "./context.ts";
@@ -7,8 +7,8 @@ import type { Operation } from "./operation.ts";
 import { errorBody, Problem, toldProblem } from "./problem.ts";
 import { operationAt, runOperation } from "./run_operation.ts";
 
-export function openLive(surface: Surface, operations: readonly Operation[]): Live {
-  const get = async (path: string, query: Subscribe["query"], asker: Asker) => {
+export function openLive(surface: ServiceHost, operations: readonly Operation[]): Live {
+  const get = async (path: string, query: Subscribe["query"], asker: Caller) => {
     const { operation, params } = operationAt(operations, "get", path);
     using context = new ApiContext(surface, asker);
     const given = { params, query: query ?? {}, body: () => Promise.resolve(undefined) };
@@ -20,7 +20,7 @@ export function openLive(surface: Surface, operations: readonly Operation[]): Li
 }
 
 /** Answers a request for it. Throws `Problem`. */
-export function connectLive(live: Live, request: Request, asker: Asker): Response {
+export function connectLive(live: Live, request: Request, asker: Caller): Response {
   if (request.headers.get("upgrade")?.toLowerCase() !== "websocket") {
     throw new Problem(
       426,

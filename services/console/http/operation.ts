@@ -3,7 +3,7 @@
  * are checked by them, and the OpenAPI document is made of them.
  */
 import type { z } from "zod";
-import type { Role } from "../../../server/service_host.ts";
+import type { Role } from "../../host.ts";
 import type { ApiContext } from "./context.ts";
 
 type Nothing = z.ZodObject<Record<never, never>>;

@@ -1,6 +1,6 @@
 /** Errors as the REST API tells them: Kafka's name, what is wrong and what to do, a fitting status. */
 import type { z } from "zod";
-import { ReadDeniedError } from "../../../server/service_host.ts";
+import { ReadDeniedError } from "../../host.ts";
 import { ConnectionError } from "../../../client/cluster.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";

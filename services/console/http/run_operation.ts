@@ -1,6 +1,6 @@
 /** Runs operations: for requests by HTTP, and for whoever wants to hear of changes to what they answer. */
 import { z } from "zod";
-import { includes } from "../../../server/service_host.ts";
+import { includes } from "../../host.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ApiContext } from "./context.ts";
 import type { Operation } from "./operation.ts";

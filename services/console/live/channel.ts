@@ -1,5 +1,5 @@
 /** What somebody is told of over a WebSocket. */
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import type { Receiver } from "./outlet.ts";
 
 export interface Channel {
@@ -11,8 +11,8 @@ export interface Channel {
 export interface ChannelContext {
   /** As it was subscribed to, such as `records:orders`. */
   readonly channel: string;
-  readonly surface: Surface;
-  readonly asker: Asker;
+  readonly surface: ServiceHost;
+  readonly asker: Caller;
   readonly outlet: Receiver;
 }
 

@@ -1,5 +1,5 @@
 /** The WebSockets of live pages: who is connected, and what he is told of. */
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import type { KafkaError } from "../../../protocol/errors.ts";
 import { LiveRequest, type Subscribe } from "../api/live.ts";
@@ -28,9 +28,9 @@ export interface LiveError {
 }
 
 export interface LiveOptions {
-  readonly surface: Surface;
+  readonly surface: ServiceHost;
   /** What REST answers to a GET of a path below `/api/v1` now. */
-  readonly get: (path: string, query: Subscribe["query"], asker: Asker) => Promise<Answer>;
+  readonly get: (path: string, query: Subscribe["query"], asker: Caller) => Promise<Answer>;
   /** How an error is told that has ended a channel. */
   readonly errorOf: (error: unknown, channel: string) => LiveError;
 }
@@ -55,7 +55,7 @@ export class Live {
   }
 
   /** Answers a request for a WebSocket, which there must be room for. */
-  connect(request: Request, asker: Asker): Response {
+  connect(request: Request, asker: Caller): Response {
     const { socket, response } = Deno.upgradeWebSocket(request);
     const connection = new Connection(this.options, asker, socket);
     this.connections.add(connection);
@@ -87,7 +87,7 @@ class Connection {
 
   constructor(
     private readonly options: LiveOptions,
-    private readonly asker: Asker,
+    private readonly asker: Caller,
     socket: WebSocket,
   ) {
     this.outlet = new Outlet(socket, options.surface.clock);

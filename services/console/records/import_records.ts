@@ -1,5 +1,5 @@
 /** Translates between the REST API and the import pipeline: options in, reports and errors out. */
-import type { Surface } from "../../../server/service_host.ts";
+import type { ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { RecordImport } from "../../../client/record_files/import/import.ts";
 import { formatHintOf, tableOptions } from "../../../client/record_files/import/options.ts";
@@ -37,7 +37,7 @@ const RECORD_CHARACTERS_MIN = 16 * 1024 * 1024;
 /** JSON escapes a byte in up to six characters, and an export can add the original bytes in base64. */
 const CHARACTERS_PER_BYTE_MAX = 8;
 
-async function recordCharactersMaxOf(surface: Surface, topic: string): Promise<number> {
+async function recordCharactersMaxOf(surface: ServiceHost, topic: string): Promise<number> {
   // The caller may lack the DescribeConfigs permission.
   using cluster = surface.ownClient("import");
   const rules = await TopicRules.load(cluster, topic);
@@ -73,7 +73,7 @@ function readOptionsOf(query: ImportQuery, contentType: string): ReadOptions {
 }
 
 async function openSchemas(
-  surface: Surface,
+  surface: ServiceHost,
   topic: string,
   { message, keyMessage }: ImportQuery,
 ): Promise<ImportSchemas> {
@@ -99,7 +99,7 @@ export interface ImportRequest {
 
 /** Throws `Problem`. */
 export async function createImport(
-  surface: Surface,
+  surface: ServiceHost,
   request: ImportRequest,
 ): Promise<RecordImport> {
   const { cluster, topic, target, query, contentType } = request;

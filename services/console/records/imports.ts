@@ -1,5 +1,5 @@
 /** The running and recent imports of a node, so that a client that lost its connection can learn the outcome. */
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import type { RecordImport } from "../../../client/record_files/import/import.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ImportStatus } from "../api/transfers.ts";
@@ -14,7 +14,7 @@ const RETENTION_MS = 24 * 60 * 60 * 1000;
 
 export interface ImportRun {
   readonly id: string | undefined;
-  readonly asker: Asker;
+  readonly asker: Caller;
   readonly topic: string;
   readonly dryRun: boolean;
   /** A prefix may end before its first record. */
@@ -32,17 +32,17 @@ interface Running extends ImportRun {
 }
 
 interface Retained {
-  readonly asker: Asker;
+  readonly asker: Caller;
   readonly status: ImportStatus;
   readonly endedMs: number;
 }
 
-function isSamePrincipal({ principal: a }: Asker, { principal: b }: Asker): boolean {
+function isSamePrincipal({ principal: a }: Caller, { principal: b }: Caller): boolean {
   return a.type === b.type && a.name === b.name;
 }
 
 /** An API key that was created under the name of a revoked one is not the same caller. */
-function isOwner(owner: Asker, caller: Asker): boolean {
+function isOwner(owner: Caller, caller: Caller): boolean {
   if (!isSamePrincipal(owner, caller)) return false;
   return owner.principal.type !== "ApiKey" || (owner.revocation?.() ?? null) === null;
 }
@@ -73,7 +73,7 @@ export class Imports {
   /** The oldest comes first. */
   private retained: Retained[] = [];
 
-  constructor(private readonly surface: Surface) {}
+  constructor(private readonly surface: ServiceHost) {}
 
   /** Throws only if the import cannot start. */
   async run(request: ImportRun, body: AsyncIterable<Uint8Array>): Promise<ImportOutcome> {
@@ -120,7 +120,7 @@ export class Imports {
     this.running.add(run);
   }
 
-  private retain(asker: Asker, status: ImportStatus): void {
+  private retain(asker: Caller, status: ImportStatus): void {
     const { retained } = this;
     retained.push({ asker, status, endedMs: this.surface.clock.monotonic() });
     const own = retained.filter((each) => isSamePrincipal(each.asker, asker));
@@ -129,7 +129,7 @@ export class Imports {
   }
 
   /** The caller's imports: the running ones, then the most recent. */
-  list(asker: Asker): ImportStatus[] {
+  list(asker: Caller): ImportStatus[] {
     const sinceMs = this.surface.clock.monotonic() - RETENTION_MS;
     this.retained = this.retained.filter(({ endedMs }) => endedMs >= sinceMs);
     const isOwn = (entry: Running | Retained) => isOwner(entry.asker, asker);
@@ -140,7 +140,7 @@ export class Imports {
   }
 
   /** Throws RESOURCE_NOT_FOUND. */
-  find(id: string, asker: Asker): ImportStatus {
+  find(id: string, asker: Caller): ImportStatus {
     const found = this.list(asker).find((status) => status.id === id);
     if (found !== undefined) return found;
     const message = `Import ${id} not found. Only the node that received it knows it, for a day.`;
@@ -154,9 +154,9 @@ export class Imports {
   }
 }
 
-const opened = new WeakMap<Surface, Imports>();
+const opened = new WeakMap<ServiceHost, Imports>();
 
-export function importsOf(surface: Surface): Imports {
+export function importsOf(surface: ServiceHost): Imports {
   let imports = opened.get(surface);
   if (imports === undefined) opened.set(surface, imports = new Imports(surface));
   return imports;

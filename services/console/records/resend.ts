@@ -2,7 +2,7 @@
  * Sends the records of a dead-letter topic back to where they came from. A request does a part of it and tells
  * where to go on. What is there at the beginning is all: records that fail again and come back are left alone.
  */
-import { ReadDeniedError } from "../../../server/service_host.ts";
+import { ReadDeniedError } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { FAILURE_HEADERS, ORIGIN_HEADERS } from "../../../client/dead_letters.ts";
 import { Producer } from "../../../client/producer/producer.ts";

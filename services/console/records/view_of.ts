@@ -1,5 +1,5 @@
 /** Records of a topic as this node shows them to somebody. */
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { type Mask, masksForRole } from "../../../config/mask_fields.ts";
 import { renderData } from "../../registry/schemas/payload.ts";
@@ -7,7 +7,10 @@ import { Masks } from "./masks.ts";
 import { type DecodeBySchema, RecordView, type RecordViewOptions } from "./record_view.ts";
 
 /** The rules that hold for somebody. */
-export function masksFor({ config }: Pick<Surface, "config">, { role }: Asker): readonly Mask[] {
+export function masksFor(
+  { config }: Pick<ServiceHost, "config">,
+  { role }: Caller,
+): readonly Mask[] {
   return masksForRole(config, role);
 }
 
@@ -15,19 +18,19 @@ export function masksFor({ config }: Pick<Surface, "config">, { role }: Asker): 
  * The only client of a caller that can fetch masked topics. Its records may leave the node only through a
  * `RecordView`, or into a topic with the same masks.
  */
-export function maskingClientOf(surface: Surface, asker: Asker): ClusterClient {
+export function maskingClientOf(surface: ServiceHost, asker: Caller): ClusterClient {
   return surface.clientOf(asker, { appliesMasks: true });
 }
 
 export type ViewOptions = Omit<RecordViewOptions, "topic" | "masks" | "decode">;
 
 /** What is hidden from somebody in a topic. */
-export function masksOf(surface: Pick<Surface, "config">, asker: Asker, topic: string): Masks {
+export function masksOf(surface: Pick<ServiceHost, "config">, asker: Caller, topic: string): Masks {
   return new Masks(masksFor(surface, asker), topic);
 }
 
 /** Reads what was written with a schema of the registry, which is loaded for the first such record. */
-function decoder(surface: Surface): DecodeBySchema {
+function decoder(surface: ServiceHost): DecodeBySchema {
   return async ({ mark, data }, topic, isKey) => {
     const { registryOf } = await import("../../registry/serdes.ts");
     const schema = await registryOf(surface).schemaOf(mark, topic, isKey);
@@ -39,8 +42,8 @@ function decoder(surface: Surface): DecodeBySchema {
 }
 
 export function viewOf(
-  surface: Surface,
-  asker: Asker,
+  surface: ServiceHost,
+  asker: Caller,
   topic: string,
   options: ViewOptions = {},
 ): RecordView {

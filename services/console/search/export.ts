@@ -1,5 +1,5 @@
 /** Streams all records that a search matches as an HTTP response body. */
-import { type Asker, includes, type Role, type Surface } from "../../../server/service_host.ts";
+import { type Caller, includes, type Role, type ServiceHost } from "../../host.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { blockedPartitions, type ExportOptions, ExportText } from "./export_text.ts";
 import { type OpenScan, openScan } from "./open_scan.ts";
@@ -11,7 +11,7 @@ const EXPORTS_MAX = 4;
 
 const encoder = new TextEncoder();
 
-const underWay = new WeakMap<Surface, number>();
+const underWay = new WeakMap<ServiceHost, number>();
 
 export interface StartedExport {
   /** Fails instead of ending if a record cannot be read. */
@@ -22,8 +22,8 @@ export interface StartedExport {
 
 /** Throws `KafkaError` and `ConditionError`. */
 export async function exportRecords(
-  surface: Surface,
-  asker: Asker,
+  surface: ServiceHost,
+  asker: Caller,
   topic: string,
   planned: PlannedSearch,
   options: ExportOptions,
@@ -104,7 +104,7 @@ export async function exportRecords(
 }
 
 /** Throws CLUSTER_AUTHORIZATION_FAILED. */
-function requireExport(surface: Surface, asker: Asker): void {
+function requireExport(surface: ServiceHost, asker: Caller): void {
   const { role } = asker;
   const needed = surface.config.text("takhin.export.role")!;
   if (needed !== "none" && includes(role, needed as Role)) return;

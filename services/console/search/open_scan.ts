@@ -1,5 +1,5 @@
 /** Begins to search a topic for somebody. */
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { ExportFormat } from "../../../client/record_files/write.ts";
 import { pause } from "../../../lib/async/clock.ts";
@@ -18,7 +18,7 @@ import { withSchemas } from "./with_schemas.ts";
 const PAUSE_MS = 4;
 
 /** Rests between pieces while others write. That makes a search several times as slow, so not otherwise. */
-function givingWay(surface: Surface, search: SearchPiece): SearchPiece {
+function givingWay(surface: ServiceHost, search: SearchPiece): SearchPiece {
   let written = surface.recordsWritten;
   return async (piece) => {
     const result = await search(piece);
@@ -29,7 +29,7 @@ function givingWay(surface: Surface, search: SearchPiece): SearchPiece {
   };
 }
 
-function searchInWorker(surface: Surface, worker: SearchInWorker): SearchPiece {
+function searchInWorker(surface: ServiceHost, worker: SearchInWorker): SearchPiece {
   const registry = async () => (await import("../../registry/serdes.ts")).registryOf(surface);
   return withSchemas(registry, (piece) =>
     // The worker takes ownership of the buffer, which other requests may share.
@@ -43,8 +43,8 @@ export interface OpenScan {
 }
 
 export interface ScanOptions {
-  readonly surface: Surface;
-  readonly asker: Asker;
+  readonly surface: ServiceHost;
+  readonly asker: Caller;
   readonly worker: SearchInWorker;
   /** Unless the request says which. */
   readonly order: Order;

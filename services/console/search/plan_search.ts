@@ -1,5 +1,5 @@
 /** Plans a search from its request, and from the masks and partition sizes that this node knows. */
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import type { SearchRequest } from "../api/searches.ts";
 import { masksFor } from "../records/view_of.ts";
 import { sizeOf } from "../state/topics/log_sizes.ts";
@@ -12,8 +12,8 @@ export type PlannedSearch = Omit<SearchRequest, "limit">;
 
 /** Throws `ConditionError`. */
 export function specOf(
-  surface: Pick<Surface, "config">,
-  asker: Asker,
+  surface: Pick<ServiceHost, "config">,
+  asker: Caller,
   topic: string,
   { partitions: _, from = -Infinity, to = Infinity, order: __, keyAs, valueAs, ...filter }:
     PlannedSearch,
@@ -32,7 +32,7 @@ export function specOf(
 
 /** What a partition takes where its leader has it, in bytes; null where that is not known. */
 export async function sizesOf(
-  surface: Surface,
+  surface: ServiceHost,
   topic: string,
 ): Promise<PartitionSize> {
   const sizes = await stateOf(surface).sizes.get();

@@ -1,5 +1,5 @@
 /** The searches of a node: two at work at a time, the others wait their turn. */
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { MATCHES_LIMIT, type SearchRequest } from "../api/searches.ts";
@@ -18,7 +18,7 @@ const SWEEP_MS = 30_000;
 
 interface Owned {
   readonly job: SearchJob;
-  readonly asker: Asker;
+  readonly asker: Caller;
   readonly request: SearchRequest;
   /** Stops watching the caller's credential. */
   readonly unwatch: () => void;
@@ -31,12 +31,12 @@ export class Searches {
   private running = 0;
   private sweep: Timer | null = null;
 
-  constructor(private readonly surface: Surface) {
+  constructor(private readonly surface: ServiceHost) {
     this.worker = new SearchInWorker(surface.clock);
   }
 
   /** Begins a search. Throws `KafkaError` and `ConditionError`. */
-  async begin(asker: Asker, topic: string, request: SearchRequest): Promise<SearchJob> {
+  async begin(asker: Caller, topic: string, request: SearchRequest): Promise<SearchJob> {
     this.makeRoom();
     const { surface, worker } = this;
     const { limit: matchesMax = MATCHES_LIMIT, ...planned } = request;
@@ -54,7 +54,7 @@ export class Searches {
   }
 
   /** Somebody's own search, and what it was begun with. Throws RESOURCE_NOT_FOUND, or if READ was revoked. */
-  find(id: string, asker: Asker): Owned {
+  find(id: string, asker: Caller): Owned {
     const found = this.searches.get(id);
     if (found !== undefined && isSame(found.asker, asker)) {
       this.surface.requireAccess(asker, found.job.topic);
@@ -120,21 +120,21 @@ export class Searches {
   }
 }
 
-const opened = new WeakMap<Surface, Searches>();
+const opened = new WeakMap<ServiceHost, Searches>();
 
-export function searchesOf(surface: Surface): Searches {
+export function searchesOf(surface: ServiceHost): Searches {
   let searches = opened.get(surface);
   if (searches === undefined) opened.set(surface, searches = new Searches(surface));
   return searches;
 }
 
 /** The console ends. */
-export function closeSearches(surface: Surface): void {
+export function closeSearches(surface: ServiceHost): void {
   opened.get(surface)?.close();
   opened.delete(surface);
 }
 
-function isSame(a: Asker, b: Asker): boolean {
+function isSame(a: Caller, b: Caller): boolean {
   return a.role === b.role && a.principal.type === b.principal.type &&
     a.principal.name === b.principal.name;
 }

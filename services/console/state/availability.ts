@@ -1,5 +1,5 @@
 /** Which brokers and partitions are unavailable now. Every open page polls this for its banner. */
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import { ascending } from "../../../client/availability.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
@@ -9,7 +9,7 @@ import type { Availability } from "../api/cluster.ts";
 import { stateOf } from "./cluster_state.ts";
 
 /** The registered brokers that are fenced. Metadata omits them. */
-async function fencedBrokers(surface: Surface): Promise<number[]> {
+async function fencedBrokers(surface: ServiceHost): Promise<number[]> {
   const { errorCode, errorMessage, brokers } = await stateOf(surface).nodes.client.ask(
     DescribeCluster,
     { includeFencedBrokers: true },
@@ -20,7 +20,7 @@ async function fencedBrokers(surface: Surface): Promise<number[]> {
 
 /** Reports are only requested from unfenced brokers, so fenced ones are missing too. */
 export async function withFencedBrokers<T extends { readonly missingNodes: readonly number[] }>(
-  surface: Surface,
+  surface: ServiceHost,
   report: T,
 ): Promise<T & { missingNodes: number[] }> {
   const missingNodes = ascending([...report.missingNodes, ...await fencedBrokers(surface)]);
@@ -29,7 +29,7 @@ export async function withFencedBrokers<T extends { readonly missingNodes: reado
 
 /** Without a quorum, no controller removes a dead leader from the metadata, so `leader >= 0` is not enough. */
 function* countUnavailable(
-  surface: Surface,
+  surface: ServiceHost,
   responding: ReadonlySet<number>,
   isVisible: (topic: string) => boolean,
 ): Steps<number> {
@@ -46,7 +46,7 @@ function* countUnavailable(
   return count;
 }
 
-export async function availabilityOf(surface: Surface, asker: Asker): Promise<Availability> {
+export async function availabilityOf(surface: ServiceHost, asker: Caller): Promise<Availability> {
   const { nodes } = stateOf(surface);
   const [unfenced, fenced, problems, responded] = await Promise.all([
     nodes.client.nodes(),

@@ -1,5 +1,5 @@
 /** What the console finds out about the whole cluster, for everybody who looks at it. */
-import type { Surface } from "../../../server/service_host.ts";
+import type { ServiceHost } from "../../host.ts";
 import { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { ProducerIdentities } from "../../../client/producer/producer_identity.ts";
@@ -18,7 +18,7 @@ import { type TopicOffsets, topicOffsets } from "./topics/topic_offsets.ts";
 import { Rates, Trends } from "./trends.ts";
 
 export class ClusterState {
-  /** It may ask for everything: whoever is told must be allowed to see it (`Surface.sightOf`). */
+  /** It may ask for everything: whoever is told must be allowed to see it (`ServiceHost.sightOf`). */
   private readonly client: ClusterClient;
   readonly nodes: Nodes;
   readonly offsets: Survey<ReadonlyMap<string, TopicOffsets>>;
@@ -33,7 +33,7 @@ export class ClusterState {
   readonly rates: Rates;
   readonly identities: ProducerIdentities;
 
-  constructor(private readonly surface: Surface) {
+  constructor(private readonly surface: ServiceHost) {
     const { clock, pacer } = surface;
     this.client = surface.ownClient("console");
     const monitor = new BrokerMonitor({
@@ -94,16 +94,16 @@ export class ClusterState {
   }
 }
 
-const states = new WeakMap<Surface, ClusterState>();
+const states = new WeakMap<ServiceHost, ClusterState>();
 
-export function stateOf(surface: Surface): ClusterState {
+export function stateOf(surface: ServiceHost): ClusterState {
   let state = states.get(surface);
   if (state === undefined) states.set(surface, state = new ClusterState(surface));
   return state;
 }
 
 /** The console ends. */
-export function closeState(surface: Surface): void {
+export function closeState(surface: ServiceHost): void {
   states.get(surface)?.close();
   states.delete(surface);
 }

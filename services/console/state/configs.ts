@@ -1,6 +1,6 @@
 /** Settings of topics, brokers, groups and others: read, searched, changed. */
 import { type ClusterClient, mayPass, type Node, requireNoError } from "../../../client/cluster.ts";
-import type { Surface } from "../../../server/service_host.ts";
+import type { ServiceHost } from "../../host.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../../config/internal_topics.ts";
 import { defaultTopicValue, topicConfigKey } from "../../../config/topic/topic_config.ts";
@@ -154,7 +154,7 @@ export async function configsOf(
 async function entitiesOf(
   client: ClusterClient,
   all: readonly ConfigKind[],
-  { topicsWithConfigs }: Surface,
+  { topicsWithConfigs }: ServiceHost,
 ): Promise<Entity[]> {
   const topics = all.includes("topic")
     ? topicsWithConfigs.map((name): Entity => ({ kind: "topic", name }))
@@ -178,7 +178,7 @@ async function entitiesOf(
 export async function allConfigs(
   client: ClusterClient,
   kinds: readonly ConfigKind[],
-  surface: Surface,
+  surface: ServiceHost,
 ): Promise<FoundConfig[]> {
   const entities = await entitiesOf(client, kinds, surface);
   const { pacer, config: broker } = surface;

@@ -1,5 +1,5 @@
 /** A page of a list that is there as a whole: filtered by a text, sorted by a value. */
-import type { Surface } from "../../../server/service_host.ts";
+import type { ServiceHost } from "../../host.ts";
 import { type Entry, type Page, pageOf, type PageOptions, type SortValue } from "./page.ts";
 
 export interface ListOptions<T> extends PageOptions {
@@ -13,7 +13,7 @@ export interface ListOptions<T> extends PageOptions {
 }
 
 export async function listPage<T>(
-  { pacer }: Surface,
+  { pacer }: ServiceHost,
   items: readonly T[],
   { q, textOf, nameOf, valueOf, ...options }: ListOptions<T>,
 ): Promise<Page<T>> {

@@ -1,5 +1,5 @@
 /** The cluster as a whole: its nodes with their disks, how much there is, and what is wrong. */
-import { type Asker, isInternalTopic, type Surface } from "../../../server/service_host.ts";
+import { type Caller, isInternalTopic, type ServiceHost } from "../../host.ts";
 import { ifAvailable } from "../../../client/availability.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { atMost } from "../../../lib/async/clock.ts";
@@ -25,7 +25,7 @@ interface Amounts {
   readonly replicas: Map<number, number>;
 }
 
-function* amountsOf({ topics }: Surface, sees: (name: string) => boolean): Steps<Amounts> {
+function* amountsOf({ topics }: ServiceHost, sees: (name: string) => boolean): Steps<Amounts> {
   const led = new Map<number, number>();
   const replicas = new Map<number, number>();
   const amounts = { topics: 0, partitions: 0, withoutLeader: 0, underReplicated: 0, led, replicas };
@@ -83,11 +83,11 @@ function bytesIn(directories: readonly LogDirectory[]): number {
 }
 
 /** When something was first seen to be wrong, by what it is. */
-const since = new WeakMap<Surface, Map<string, number>>();
+const since = new WeakMap<ServiceHost, Map<string, number>>();
 
 type Problem = Omit<Cluster["problems"][number], "since">;
 
-async function problemsOf(surface: Surface, asker: Asker): Promise<Problem[]> {
+async function problemsOf(surface: ServiceHost, asker: Caller): Promise<Problem[]> {
   return (await surface.reports.problems(asker)).map(({ code, problem, remedy, nodeId }) => {
     return { code, message: problem, remedy, values: {}, nodeId };
   });
@@ -104,7 +104,7 @@ function absences(nodes: readonly Node[]): Problem[] {
   }));
 }
 
-function withTimes(surface: Surface, problems: readonly Problem[]): Cluster["problems"] {
+function withTimes(surface: ServiceHost, problems: readonly Problem[]): Cluster["problems"] {
   const keyOf = ({ code, nodeId }: Problem) => `${code} ${nodeId}`;
   const before = since.get(surface);
   const nowMs = Math.round(surface.clock.now());
@@ -114,8 +114,8 @@ function withTimes(surface: Surface, problems: readonly Problem[]): Cluster["pro
 }
 
 export async function clusterOverview(
-  surface: Surface,
-  asker: Asker,
+  surface: ServiceHost,
+  asker: Caller,
   cluster: ClusterClient,
 ): Promise<Cluster> {
   const state = stateOf(surface);

@@ -1,6 +1,6 @@
 /** Finds the operation that a request asks for, and writes its answer. */
 import { type Context, Hono } from "hono";
-import type { Surface, Visit } from "../../../server/service_host.ts";
+import type { ServiceHost, Visit } from "../../host.ts";
 import { Call } from "./call.ts";
 import { HttpError, httpErrorOf, internalError, notFound } from "./errors.ts";
 import { jsonBody } from "./json_text.ts";
@@ -68,7 +68,7 @@ function pathOf(request: Request, options?: { readonly env?: Bindings }): string
 export class App {
   private readonly hono = new Hono<{ Bindings: Bindings }>({ getPath: pathOf });
 
-  constructor(private readonly surface: Surface, routes: readonly Route[]) {
+  constructor(private readonly surface: ServiceHost, routes: readonly Route[]) {
     for (const [path, operations] of routes) {
       this.hono.all(path, (context) => this.run(context, operations));
     }

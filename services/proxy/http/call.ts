@@ -1,12 +1,12 @@
 /** A request to the proxy, as its operations see it. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import type { Surface, Visit } from "../../../server/service_host.ts";
+import type { ServiceHost, Visit } from "../../host.ts";
 import { decodeBody, parseBody, readBody } from "./body.ts";
 import { notFound, payloadError } from "./errors.ts";
 import { Links } from "./links.ts";
 
 export interface CallOptions {
-  readonly surface: Surface;
+  readonly surface: ServiceHost;
   readonly visit: Visit;
   readonly request: Request;
   /** The parts of the path that have names, decoded. */
@@ -21,7 +21,7 @@ export class Call implements Disposable {
 
   constructor(private readonly options: CallOptions) {}
 
-  get surface(): Surface {
+  get surface(): ServiceHost {
     return this.options.surface;
   }
 

@@ -2,7 +2,7 @@
 import type { Call } from "../http/call.ts";
 import { badRequest, HttpError, unprocessable } from "../http/errors.ts";
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import type { Record as KafkaRecord } from "../../../protocol/records/read.ts";
 import type {
   EncodeOptions,
@@ -68,7 +68,7 @@ const REQUEST_FIELDS = [
 ] as const satisfies readonly (keyof SchemaRequest)[];
 
 /** The parts of the registry that records are written by. */
-async function loadWriting(surface: Surface) {
+async function loadWriting(surface: ServiceHost) {
   const { SchemaDataError } = await import("../../registry/schemas/parsed_schema.ts");
   return { serdes: await serdesOf(surface), SchemaDataError };
 }
@@ -78,7 +78,7 @@ function serializationError(why: string): HttpError {
 }
 
 /** Loads the registry with the first record that needs it. */
-async function serdesOf(surface: Surface): Promise<Serdes> {
+async function serdesOf(surface: ServiceHost): Promise<Serdes> {
   const { registryOf } = await import("../../registry/serdes.ts");
   return registryOf(surface);
 }
@@ -90,8 +90,8 @@ export class RecordSchemas {
   private writing: Awaited<ReturnType<typeof loadWriting>> | null = null;
 
   constructor(
-    private readonly surface: Surface,
-    private readonly asker: Asker,
+    private readonly surface: ServiceHost,
+    private readonly asker: Caller,
     private readonly topic: string,
   ) {}
 
@@ -253,7 +253,7 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The data of a key or value. Throws an `HttpError` for what no schema of the registry has written. */
 export async function decodeData(
-  surface: Surface,
+  surface: ServiceHost,
   topic: string,
   record: KafkaRecord,
   part: "key" | "value",

@@ -1,6 +1,6 @@
 /** A node with the REST proxy, asked by HTTP. */
 import { type Configs, TestBroker } from "../../../tests/support/test_broker.ts";
-import type { Mount, Role } from "../../../server/service_host.ts";
+import type { HttpService, Role } from "../../host.ts";
 import { PROXY } from "../mount.ts";
 
 export interface Answer {
@@ -23,7 +23,7 @@ export class ProxyNode implements AsyncDisposable {
 
   static async start(configs: Configs = {}): Promise<ProxyNode> {
     const asked: { role: Role } = { role: "admin" };
-    const mount: Mount = {
+    const mount: HttpService = {
       ...PROXY,
       async open(surface) {
         const proxy = await PROXY.open(surface);

@@ -4,12 +4,7 @@ import { type Assigned, GroupMember, type Polled } from "../../../client/consume
 import { originTopics } from "../../../client/dead_letters.ts";
 import { type NotedOffset, partitionName } from "../../../client/admin/group_offsets.ts";
 import type { StartPosition } from "../../../client/consumer/reader.ts";
-import {
-  type Asker,
-  includes,
-  ReadDeniedError,
-  type Surface,
-} from "../../../server/service_host.ts";
+import { type Caller, includes, ReadDeniedError, type ServiceHost } from "../../host.ts";
 import { appliesToTopic, type Mask, masksForRole } from "../../../config/mask_fields.ts";
 import { OneAtATime } from "../../../lib/async/serial_queue.ts";
 import type { Format } from "./media_types.ts";
@@ -44,8 +39,8 @@ export interface InstanceSettings {
 }
 
 export interface InstanceOptions {
-  readonly surface: Surface;
-  readonly asker: Asker;
+  readonly surface: ServiceHost;
+  readonly asker: Caller;
   readonly groupId: string;
   readonly settings: InstanceSettings;
 }
@@ -99,7 +94,7 @@ export class ConsumerInstance implements AsyncDisposable {
     this.usedMs = this.committedMs = surface.clock.monotonic();
   }
 
-  get asker(): Asker {
+  get asker(): Caller {
     return this.options.asker;
   }
 

@@ -1,10 +1,10 @@
-import type { Asker } from "../../../server/service_host.ts";
+import type { Caller } from "../../host.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 import { ConsumerInstance } from "./consumer_instance.ts";
 import { settingsFrom } from "./consumer_settings.ts";
 
-const ASKER: Asker = {
+const ASKER: Caller = {
   principal: { type: "User", name: "ANONYMOUS" },
   role: "admin",
   host: "127.0.0.1",

@@ -1,5 +1,5 @@
 /** The consumers that live on this node: each belongs to who made it, and goes when nobody asks for it. */
-import { type Asker, includes, type Surface } from "../../../server/service_host.ts";
+import { type Caller, includes, type ServiceHost } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import { HttpError } from "../http/errors.ts";
 import { ConsumerInstance, type InstanceSettings } from "./consumer_instance.ts";
@@ -20,14 +20,14 @@ function instanceNotFound(): HttpError {
 }
 
 /** Another user's instance is as good as none. */
-function keyOf({ principal: { type, name } }: Asker, group: string, instance: string): string {
+function keyOf({ principal: { type, name } }: Caller, group: string, instance: string): string {
   return JSON.stringify([type, name, group, instance]);
 }
 
 interface Entry {
   readonly instance: ConsumerInstance;
   /** The instance depends on the credential that used it last, so that a client can refresh its token. */
-  lastAsker: Asker;
+  lastAsker: Caller;
   readonly unwatch: () => void;
 }
 
@@ -35,10 +35,10 @@ export class ConsumerInstances implements AsyncDisposable {
   private readonly instances = new Map<string, Entry>();
   private check: Timer | null = null;
 
-  constructor(private readonly surface: Surface) {}
+  constructor(private readonly surface: ServiceHost) {}
 
   /** Throws an `HttpError` where there is one with this name already, or too many. */
-  create(asker: Asker, groupId: string, name: string, settings: InstanceSettings): void {
+  create(asker: Caller, groupId: string, name: string, settings: InstanceSettings): void {
     const key = keyOf(asker, groupId, name);
     if (this.instances.has(key)) {
       throw new HttpError(
@@ -56,7 +56,7 @@ export class ConsumerInstances implements AsyncDisposable {
       );
     }
     const { surface } = this;
-    const owner: Asker = { ...asker, revocation: () => entry.lastAsker.revocation?.() ?? null };
+    const owner: Caller = { ...asker, revocation: () => entry.lastAsker.revocation?.() ?? null };
     const entry: Entry = {
       instance: new ConsumerInstance({ surface, asker: owner, groupId, settings }),
       lastAsker: asker,
@@ -67,11 +67,11 @@ export class ConsumerInstances implements AsyncDisposable {
   }
 
   /** Throws an `HttpError` where there is none, or it may do more than whoever asks. */
-  find(asker: Asker, group: string, name: string): ConsumerInstance {
+  find(asker: Caller, group: string, name: string): ConsumerInstance {
     return this.entryOf(asker, group, name).instance;
   }
 
-  private entryOf(asker: Asker, group: string, name: string): Entry {
+  private entryOf(asker: Caller, group: string, name: string): Entry {
     const entry = this.instances.get(keyOf(asker, group, name));
     // A key that is created again under the same name does not inherit the revoked key's instances.
     if (entry === undefined || entry.lastAsker.revocation?.()) throw instanceNotFound();
@@ -88,7 +88,7 @@ export class ConsumerInstances implements AsyncDisposable {
     return entry;
   }
 
-  async delete(asker: Asker, group: string, name: string): Promise<void> {
+  async delete(asker: Caller, group: string, name: string): Promise<void> {
     await this.remove(keyOf(asker, group, name), this.entryOf(asker, group, name));
   }
 

@@ -1,4 +1,4 @@
-import type { Asker } from "../../../server/service_host.ts";
+import type { Caller } from "../../host.ts";
 import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/async/clock.ts";
@@ -6,7 +6,7 @@ import { HttpError } from "../http/errors.ts";
 import { ConsumerInstances } from "./consumer_instances.ts";
 import { settingsFrom } from "./consumer_settings.ts";
 
-const ASKER: Asker = {
+const ASKER: Caller = {
   principal: { type: "User", name: "ANONYMOUS" },
   role: "admin",
   host: "127.0.0.1",

@@ -1,4 +1,4 @@
-import type { Asker } from "../../../server/service_host.ts";
+import type { Caller } from "../../host.ts";
 import { fetchRecords } from "../../../client/consumer/reader.ts";
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { Call } from "../http/call.ts";
@@ -137,7 +137,7 @@ Deno.test("a client that hangs up in the middle of a record leaves nothing behin
   await proxy.createTopic("t");
   const services = new Services(proxy.node.broker.surface);
   const [[, { POST }]] = produceRoutes(services);
-  const asker: Asker = {
+  const asker: Caller = {
     principal: { type: "User", name: "ANONYMOUS" },
     role: "admin",
     host: "127.0.0.1",

@@ -1,6 +1,6 @@
 /** Writes records of version 3 of the API, and says what became of each. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import type { Asker } from "../../../server/service_host.ts";
+import type { Caller } from "../../host.ts";
 import type { Written } from "../../../client/producer/record_writer.ts";
 import { httpErrorOf, internalError, partitionNotFound } from "../http/errors.ts";
 import { plainBytes } from "../records/plain.ts";
@@ -47,7 +47,7 @@ function withSchemaHeader(
 export interface ProducerOptions {
   readonly services: Services;
   readonly client: ClusterClient;
-  readonly asker: Asker;
+  readonly asker: Caller;
   /** As the client calls the cluster. */
   readonly clusterId: string;
   readonly topic: string;

@@ -1,5 +1,5 @@
 /** Topics: list, create, add partitions, delete. */
-import { topicNameProblem } from "../../../server/service_host.ts";
+import { topicNameProblem } from "../../host.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";

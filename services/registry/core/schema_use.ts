@@ -2,7 +2,7 @@
  * Whether a record's key or value may have the schema that it names: one that is registered for the subject to which
  * its topic's strategy leads. As in Confluent Server, only the id is looked at, not the data.
  */
-import type { SubjectNameStrategy } from "../../../server/service_host.ts";
+import type { SubjectNameStrategy } from "../../host.ts";
 import type { MarkedPayload, SchemaMark } from "../schemas/payload.ts";
 import type { SchemaParser } from "./parsing.ts";
 import { idsOfGuid, withoutAlias } from "./queries.ts";

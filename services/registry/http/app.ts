@@ -1,6 +1,6 @@
 /** The registry's HTTP interface, as Confluent's registry has it. */
 import { Hono } from "hono";
-import type { Mounted, Surface } from "../../../server/service_host.ts";
+import type { Mounted, ServiceHost } from "../../host.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { VERSION } from "../../../lib/version.ts";
 import { RegistryError } from "../core/errors.ts";
@@ -28,7 +28,7 @@ export interface RegistryApp extends Mounted {
   readonly routes: readonly { readonly method: string; readonly path: string }[];
 }
 
-export function openRegistryApp(surface: Surface): RegistryApp {
+export function openRegistryApp(surface: ServiceHost): RegistryApp {
   const registry = sharedRegistry(surface);
   const app = new Hono<{ Bindings: Bindings }>({
     getPath: (_, options) => (options?.env as Bindings).path,

@@ -2,7 +2,7 @@
  * What somebody may do with schemas: as much as with the topic `_schemas`, by his role and by ACLs. Reading it is
  * reading schemas, writing to it is registering them, and so on.
  */
-import { type Asker, includes, type Role, type Surface } from "../../../server/service_host.ts";
+import { type Caller, includes, type Role, type ServiceHost } from "../../host.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { AUDIT_REQUEST } from "../audit.ts";
@@ -29,7 +29,11 @@ const ROLES: Readonly<Record<Right, Role>> = {
 const FORBIDDEN = 40301;
 
 /** Throws `RegistryError`. */
-export async function requireRight(surface: Surface, asker: Asker, right: Right): Promise<void> {
+export async function requireRight(
+  surface: ServiceHost,
+  asker: Caller,
+  right: Right,
+): Promise<void> {
   const role = ROLES[right];
   if (!includes(asker.role, role)) {
     surface.auditOf(asker).roleDenied(AUDIT_REQUEST);

@@ -1,6 +1,6 @@
 /** What the routes of the registry have in common: a request, its place and who sends it. */
 import type { Context, Hono } from "hono";
-import type { Asker, Surface } from "../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import { invalidVersion, RegistryError } from "../core/errors.ts";
 import { withoutAlias } from "../core/queries.ts";
 import type { Decision } from "../core/registering.ts";
@@ -11,7 +11,7 @@ import { type Place, placed } from "./place.ts";
 import { requireRight, type Right } from "./rights.ts";
 
 export interface Bindings extends Place {
-  readonly asker: Asker;
+  readonly asker: Caller;
   readonly type: string;
 }
 
@@ -60,7 +60,7 @@ export function versionIn(c: RegistryContext): number {
 }
 
 export interface Service {
-  readonly surface: Surface;
+  readonly surface: ServiceHost;
   readonly registry: Registry;
 }
 

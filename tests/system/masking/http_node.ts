@@ -1,5 +1,5 @@
 /** A node with the console, the schema registry and the REST proxy, called over HTTP with API keys. */
-import type { Role } from "../../../server/service_host.ts";
+import type { Role } from "../../../services/host.ts";
 import { type Configs, createTopic, TestBroker } from "../../support/test_broker.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { apiKeyConfig, ROLES } from "../../../config/api_keys.ts";

@@ -5,7 +5,7 @@ import {
   createGrpcTransport,
   createGrpcWebTransport,
 } from "@connectrpc/connect-node";
-import type { Mount } from "../../../server/service_host.ts";
+import type { HttpService } from "../../../services/host.ts";
 import { type AuthHeaders, Credentials } from "../../support/credentials.ts";
 import { SECURED } from "../../support/secured_broker.ts";
 import { type Configs, TestBroker } from "../../support/test_broker.ts";
@@ -22,7 +22,7 @@ import { PROXY } from "../../../services/proxy/mount.ts";
 const encoder = new TextEncoder();
 
 /** A route that was written without any thought of revocation. */
-const CARELESS: Mount = {
+const CARELESS: HttpService = {
   path: "/careless",
   open: () => ({
     handle(request) {

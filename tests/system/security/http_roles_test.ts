@@ -1,5 +1,5 @@
 /** What each role may do by HTTP, on a node with all that it serves. */
-import { ROLES } from "../../../server/service_host.ts";
+import { ROLES } from "../../../services/host.ts";
 import { run } from "../../../cli/testing/run.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { startNode } from "../../../server/start_node.ts";

@@ -1,5 +1,5 @@
 /** Several operations in one request. */
-import type { Surface } from "../../../../server/service_host.ts";
+import type { ServiceHost } from "../../../host.ts";
 import { BatchRequest, BatchResponse } from "../../api/batch.ts";
 import { ApiContext } from "../context.ts";
 import { type Operation, operation } from "../operation.ts";
@@ -29,7 +29,7 @@ async function answerOf(
   throw new Problem(409, "INVALID_REQUEST", message);
 }
 
-function failureOf(error: unknown, { logger }: Surface): { status: number; body: unknown } {
+function failureOf(error: unknown, { logger }: ServiceHost): { status: number; body: unknown } {
   const problem = problemOf(error);
   if (problem !== null) return { status: problem.status, body: errorBody(problem) };
   logger.error("an operation of a batch failed unexpectedly", { error: String(error) });

@@ -1,5 +1,5 @@
 /** What goes on in the cluster, and who takes part. */
-import type { ClientReport } from "../../../../server/service_host.ts";
+import type { ClientReport } from "../../../host.ts";
 import { type Client, Clients, ClientsQuery } from "../../api/activity.ts";
 import { Availability, Cluster, History } from "../../api/cluster.ts";
 import { PAGE_LIMIT } from "../../api/common.ts";

@@ -1,6 +1,6 @@
 /** Transactions of all coordinators. */
 import { z } from "zod";
-import type { Surface } from "../../../../server/service_host.ts";
+import type { ServiceHost } from "../../../host.ts";
 import { unavailableCoordinators } from "../../../../client/availability.ts";
 import type { ClusterClient, Node } from "../../../../client/cluster.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
@@ -34,7 +34,11 @@ interface Listing {
 }
 
 /** All transactions, or only the one with `onlyId`. */
-async function listed(surface: Surface, cluster: ClusterClient, onlyId?: string): Promise<Listing> {
+async function listed(
+  surface: ServiceHost,
+  cluster: ClusterClient,
+  onlyId?: string,
+): Promise<Listing> {
   const { nodes } = stateOf(surface);
   const partitions = surface.topics.get(TRANSACTION_STATE_TOPIC)?.partitions ?? [];
   const responded = new Set<number>();
@@ -57,7 +61,7 @@ async function listed(surface: Surface, cluster: ClusterClient, onlyId?: string)
 }
 
 async function described(
-  surface: Surface,
+  surface: ServiceHost,
   cluster: ClusterClient,
   coordinator: Node,
   ids: readonly string[],

@@ -1,5 +1,5 @@
 /** A node with the console's API, asked by HTTP; each answer is held against what is declared. */
-import type { Role } from "../../../../server/service_host.ts";
+import type { Role } from "../../../host.ts";
 import { type Configs, TestBroker } from "../../../../tests/support/test_broker.ts";
 import type { ClusterClient } from "../../../../client/cluster.ts";
 import { CONSOLE } from "../../mount.ts";

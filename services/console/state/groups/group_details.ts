@@ -1,5 +1,5 @@
 /** One group, as its page shows it: where it is in each partition, and why it stands still. */
-import type { TopicImage } from "../../../../server/service_host.ts";
+import type { TopicImage } from "../../../host.ts";
 import {
   type CommittedOffset,
   committedOffsets,

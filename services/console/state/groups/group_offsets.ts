@@ -1,5 +1,5 @@
 /** All groups, and what they have committed: many at once, from each coordinator. */
-import type { TopicImage } from "../../../../server/service_host.ts";
+import type { TopicImage } from "../../../host.ts";
 import { ascending, unavailableCoordinators } from "../../../../client/availability.ts";
 import { TOPIC_NAMES_VERSION_MAX } from "../../../../client/admin/group_offsets.ts";
 import { GROUP_TYPES } from "../../../../client/admin/groups.ts";

@@ -1,5 +1,5 @@
 /** Groups as lists show them. */
-import type { Asker, Surface, TopicImage } from "../../../../server/service_host.ts";
+import type { Caller, ServiceHost, TopicImage } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import type { Steps } from "../../../../lib/async/pacer.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
@@ -83,7 +83,7 @@ export interface GroupFacts {
 }
 
 export async function rowsFrom(
-  surface: Surface,
+  surface: ServiceHost,
   groups: readonly ListedGroup[],
   { committed, members, offsets }: GroupFacts,
 ): Promise<Group[]> {
@@ -107,7 +107,7 @@ export async function rowsFrom(
 }
 
 /** Rows of groups, with their numbers as they are now. */
-async function groupRows(surface: Surface, groups: readonly ListedGroup[]): Promise<Group[]> {
+async function groupRows(surface: ServiceHost, groups: readonly ListedGroup[]): Promise<Group[]> {
   const state = stateOf(surface);
   const [committed, members] = await Promise.all([
     committedBy(state.nodes, groups),
@@ -133,7 +133,7 @@ export interface GroupLags {
 type Sort = typeof GROUP_SORTS[number];
 
 async function sortValues(
-  surface: Surface,
+  surface: ServiceHost,
   sort: Sort,
   groups: readonly ListedGroup[],
 ): Promise<(group: ListedGroup) => SortValue> {
@@ -158,7 +158,7 @@ async function sortValues(
 }
 
 /** How far all groups are behind. */
-export async function groupLags(surface: Surface, state: ClusterState): Promise<GroupLags> {
+export async function groupLags(surface: ServiceHost, state: ClusterState): Promise<GroupLags> {
   const [{ byGroup, unavailableCoordinators }, offsets] = await Promise.all([
     state.readers.get(),
     state.offsets.get(),
@@ -229,8 +229,8 @@ function* visibleGroups(
 }
 
 export async function groupsPage(
-  surface: Surface,
-  asker: Asker,
+  surface: ServiceHost,
+  asker: Caller,
   wanted: GroupsWanted,
 ): Promise<Groups> {
   const { sort = "groupId", topic, limit, after } = wanted;

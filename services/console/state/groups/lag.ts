@@ -1,5 +1,5 @@
 /** How far groups are behind, in records and in time. */
-import type { TopicImage } from "../../../../server/service_host.ts";
+import type { TopicImage } from "../../../host.ts";
 import type { ClusterState } from "../cluster_state.ts";
 import type { CommittedTopic } from "./group_offsets.ts";
 import { lowerBound } from "../partial.ts";

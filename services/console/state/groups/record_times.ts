@@ -2,7 +2,7 @@
  * When records were written that groups have not consumed yet: their batches have the time, so that nobody has
  * to watch groups to know how far behind they are.
  */
-import type { TopicImage } from "../../../../server/service_host.ts";
+import type { TopicImage } from "../../../host.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { Fetch } from "../../../../protocol/messages/01_fetch.ts";
 import { batchesOf } from "../../../../protocol/records/read.ts";

@@ -1,5 +1,5 @@
 /** The `next` cursor of record pages: a direction, and a position in each partition. */
-import type { TopicImage } from "../../../../server/service_host.ts";
+import type { TopicImage } from "../../../host.ts";
 import { Problem } from "../../http/problem.ts";
 
 /** An offset, or a timestamp that could not be resolved yet because the partition was unavailable. */

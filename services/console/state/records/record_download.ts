@@ -1,5 +1,5 @@
 /** The complete key or value of one record, as a file. */
-import { ReadDeniedError } from "../../../../server/service_host.ts";
+import { ReadDeniedError } from "../../../host.ts";
 import type { RecordPart } from "../../api/records.ts";
 import { Problem } from "../../http/problem.ts";
 import { viewOf } from "../../records/view_of.ts";

@@ -1,5 +1,5 @@
 /** Pages of a topic's records: from a place on, or the newest first. */
-import type { Surface, TopicImage } from "../../../../server/service_host.ts";
+import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { partitionsUnavailableError } from "../../../../client/availability.ts";
 import { type ClusterClient, mayPass } from "../../../../client/cluster.ts";
 import type { Steps } from "../../../../lib/async/pacer.ts";
@@ -51,7 +51,7 @@ class PartitionReader {
 
   constructor(
     private readonly client: ClusterClient,
-    private readonly surface: Surface,
+    private readonly surface: ServiceHost,
     private readonly wanted: RecordsWanted,
     readonly partition: number,
     /** Where the next page goes on. */
@@ -182,7 +182,7 @@ export interface RecordsPage {
  */
 export async function readPage(
   client: ClusterClient,
-  surface: Surface,
+  surface: ServiceHost,
   wanted: RecordsWanted,
   shownBytes: (record: StoredRecord) => number,
   bytesMax: number,

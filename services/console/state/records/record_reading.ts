@@ -1,6 +1,6 @@
 /** Records of a topic, as the API shows them: a page, or one of them whole. */
 import type { z } from "zod";
-import type { TopicImage } from "../../../../server/service_host.ts";
+import type { TopicImage } from "../../../host.ts";
 import {
   ascending,
   availableOffsets,

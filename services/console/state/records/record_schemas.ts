@@ -1,5 +1,5 @@
 /** The schema registry as the produce API uses it. The registry's code is loaded on first use. */
-import type { Asker, Surface } from "../../../../server/service_host.ts";
+import type { Caller, ServiceHost } from "../../../host.ts";
 import { RegistryError } from "../../../registry/core/errors.ts";
 import { SchemaDataError } from "../../../registry/schemas/parsed_schema.ts";
 import type { RegisteredSchema, Serdes } from "../../../registry/serdes.ts";
@@ -13,7 +13,7 @@ export interface Encoded {
   readonly header?: readonly [name: string, value: Uint8Array];
 }
 
-async function serdesOf(surface: Surface): Promise<Serdes> {
+async function serdesOf(surface: ServiceHost): Promise<Serdes> {
   const { registryOf } = await import("../../../registry/serdes.ts");
   return registryOf(surface);
 }
@@ -33,8 +33,8 @@ export async function withRegistry<T>(run: () => T | Promise<T>): Promise<T> {
 
 /** Throws `Problem`. */
 export async function messageNames(
-  surface: Surface,
-  asker: Asker,
+  surface: ServiceHost,
+  asker: Caller,
   id: number,
   subject?: string,
 ): Promise<readonly string[]> {
@@ -46,7 +46,7 @@ export async function messageNames(
 }
 
 function findSchema(
-  surface: Surface,
+  surface: ServiceHost,
   id: number,
   subject?: string,
 ): Promise<RegisteredSchema | null> {
@@ -55,7 +55,7 @@ function findSchema(
 
 /** Throws `ContentError`, and `Problem` if the registry cannot be read. */
 export async function encodeWithSchema(
-  surface: Surface,
+  surface: ServiceHost,
   { data, schemaId, subject, message, schemaIdIn }: NewContent,
   part: RecordPart,
 ): Promise<Encoded> {

@@ -1,5 +1,5 @@
 /** What partitions take on the disks of all nodes. */
-import type { TopicImage } from "../../../../server/service_host.ts";
+import type { TopicImage } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { DescribeLogDirs } from "../../../../protocol/messages/35_describe_log_dirs.ts";

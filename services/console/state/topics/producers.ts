@@ -1,5 +1,5 @@
 /** Who writes to a topic: what its leaders remember of idempotent and transactional producers. */
-import type { TopicImage } from "../../../../server/service_host.ts";
+import type { TopicImage } from "../../../host.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import { isRetriable } from "../../../../protocol/errors.ts";
 import { DescribeProducers } from "../../../../protocol/messages/61_describe_producers.ts";

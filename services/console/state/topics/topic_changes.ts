@@ -1,5 +1,5 @@
 /** Changes to topics: planned, then done. */
-import type { Surface, TopicImage } from "../../../../server/service_host.ts";
+import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import { pause } from "../../../../lib/async/clock.ts";
@@ -51,7 +51,7 @@ export function requireTopic({ surface, asker }: Omit<By, "cluster">, name: stri
 }
 
 /** Whoever has changed a topic is to see that here, too, with what he asks for next. */
-async function settled(surface: Surface, isSo: () => boolean): Promise<void> {
+async function settled(surface: ServiceHost, isSo: () => boolean): Promise<void> {
   const { clock } = surface;
   const untilMs = clock.monotonic() + KNOWN_MS_MAX;
   while (!isSo() && clock.monotonic() < untilMs) {

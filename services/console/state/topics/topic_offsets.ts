@@ -1,5 +1,5 @@
 /** Where partitions begin and end, for many topics at once. */
-import type { TopicImage } from "../../../../server/service_host.ts";
+import type { TopicImage } from "../../../host.ts";
 import { partitionsUnavailableError } from "../../../../client/availability.ts";
 import { EARLIEST, LATEST } from "../../../../client/consumer/reader.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";

@@ -1,10 +1,5 @@
 /** Topics as lists show them. */
-import {
-  type Asker,
-  isInternalTopic,
-  type Surface,
-  type TopicImage,
-} from "../../../../server/service_host.ts";
+import { type Caller, isInternalTopic, type ServiceHost, type TopicImage } from "../../../host.ts";
 import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
 import type { SortOrder } from "../../api/common.ts";
 import type { Topic, TOPIC_SORTS, Topics } from "../../api/topics.ts";
@@ -96,8 +91,8 @@ interface RowsOptions {
 
 /** Rows of topics, with their numbers as they are now. */
 export async function topicRows(
-  surface: Surface,
-  asker: Asker,
+  surface: ServiceHost,
+  asker: Caller,
   topics: readonly TopicImage[],
   { found, quick = false }: RowsOptions = {},
 ): Promise<Topic[]> {
@@ -146,8 +141,8 @@ type Sort = typeof TOPIC_SORTS[number];
 
 /** What topics are sorted by, for all of them at once. */
 async function sortValues(
-  surface: Surface,
-  asker: Asker,
+  surface: ServiceHost,
+  asker: Caller,
   sort: Sort,
   topics: readonly TopicImage[],
 ): Promise<(topic: TopicImage) => SortValue> {
@@ -212,7 +207,7 @@ export interface TopicsWanted {
 }
 
 function* visibleTopics(
-  { topics }: Surface,
+  { topics }: ServiceHost,
   { q = "", internal = false }: TopicsWanted,
   sees: (name: string) => boolean,
 ): Steps<TopicImage[]> {
@@ -228,8 +223,8 @@ function* visibleTopics(
 }
 
 export async function topicsPage(
-  surface: Surface,
-  asker: Asker,
+  surface: ServiceHost,
+  asker: Caller,
   wanted: TopicsWanted,
 ): Promise<Topics> {
   const { sort = "name", quick, limit, after } = wanted;

@@ -1,0 +1,102 @@
+/** Reports on state that exists only in the memory of each node (ADR 23). */
+import type { TopicImage } from "../../cluster/image/metadata_image.ts";
+import type { Caller } from "./caller.ts";
+
+/** Traffic in one direction, summed over a client's open connections. */
+export interface FlowReport {
+  readonly bytes: number;
+  /** A bounded sample of the topics. */
+  readonly topics: readonly string[];
+}
+
+export interface ClientReport {
+  readonly clientId: string | null;
+  readonly host: string;
+  readonly listener: string;
+  readonly user: string;
+  readonly software: string | null;
+  /** The brokers that the client is connected to. */
+  readonly nodeIds: readonly number[];
+  readonly connections: number;
+  readonly produced: FlowReport;
+  readonly fetched: FlowReport;
+  /** Total time for which quotas have throttled these connections. */
+  readonly throttledMs: number;
+  /** The metrics that the client pushed last (KIP-714); empty if it pushes none. */
+  readonly metrics: Readonly<Record<string, number>>;
+}
+
+/** Rates per second over the interval that ends at `timestamp` (Unix time in milliseconds). */
+export interface TrafficSample {
+  readonly timestamp: number;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+  readonly recordsIn: number;
+  readonly requests: number;
+  /** Error codes in responses. A single response can contain several. */
+  readonly errors: number;
+}
+
+export interface Problem {
+  /** A stable identifier for scripts. */
+  readonly code: string;
+  readonly problem: string;
+  readonly remedy: string;
+}
+
+/** The reports that each node keeps about itself, by kind. */
+export interface Reports {
+  readonly clients: readonly ClientReport[];
+  /** The last hour, oldest first. */
+  readonly traffic: readonly TrafficSample[];
+  readonly problems: readonly Problem[];
+}
+
+export type ReportKind = keyof Reports;
+
+/** A result collected from all unfenced brokers. */
+export interface Gathered {
+  /** Brokers that did not respond, or that have no HTTP listener and therefore keep no reports. */
+  readonly missingNodes: number[];
+}
+
+export interface TrafficReport extends Gathered {
+  /** The time between two samples. */
+  readonly intervalMs: number;
+  /** The last hour, oldest first. */
+  readonly samples: TrafficSample[];
+}
+
+export interface TopicChange {
+  /** Unix time in milliseconds. */
+  readonly timestamp: number;
+  readonly what: "created" | "config" | "partitions";
+  /** The config key, or null for other changes. */
+  readonly name: string | null;
+  /** The new config value (null if it was deleted), or the new partition count. */
+  readonly value: string | null;
+}
+
+export interface TopicHistory {
+  /** Changes before this time are no longer known. Null if the history is complete. */
+  readonly since: number | null;
+  /** Newest first. */
+  readonly items: TopicChange[];
+}
+
+/** Unless noted otherwise, each method throws CLUSTER_AUTHORIZATION_FAILED if the caller lacks Describe on the cluster. */
+export interface ClusterReports {
+  /** This node's report, without an authorization check. */
+  own<K extends ReportKind>(kind: K): Promise<Reports[K]>;
+  /** The clients of all brokers. Connections between nodes are included only if `withNodes` is set. */
+  clients(
+    caller: Caller,
+    withNodes?: boolean,
+  ): Promise<Gathered & { readonly clients: ClientReport[] }>;
+  /** The traffic of all brokers, summed. */
+  history(caller: Caller): Promise<TrafficReport>;
+  /** Throws TOPIC_AUTHORIZATION_FAILED if the caller lacks DescribeConfigs on the topic. */
+  topicHistory(caller: Caller, topic: TopicImage): Promise<TopicHistory>;
+  /** Health problems of all brokers. `nodeId` is null for a problem of the whole cluster. */
+  problems(caller: Caller): Promise<(Problem & { readonly nodeId: number | null })[]>;
+}
