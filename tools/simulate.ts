@@ -3,8 +3,8 @@
  * seed, by which `tests/sim/cluster_simulation_test.ts` does it again.
  */
 import { ArgumentError, readArguments } from "../lib/text/args.ts";
-import { SCENARIO_NAMES } from "../tests/sim/cluster_simulation/simulation.ts";
-import type { HistoryDone, HistoryWanted } from "../tests/sim/cluster_simulation/worker.ts";
+import { SCENARIO_NAMES } from "../tests/sim/workloads/scenarios.ts";
+import type { HistoryDone, HistoryWanted } from "../tests/sim/worker.ts";
 
 const SCENARIOS = [...SCENARIO_NAMES, "operator"] as const;
 
@@ -30,7 +30,7 @@ const FAILURES_MAX = 50;
 
 const PROGRESS_MS = 30_000;
 
-const WORKER = new URL("../tests/sim/cluster_simulation/worker.ts", import.meta.url);
+const WORKER = new URL("../tests/sim/worker.ts", import.meta.url);
 
 class Simulations {
   private done = 0;

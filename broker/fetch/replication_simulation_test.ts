@@ -3,7 +3,7 @@
  * must be seen.
  */
 import { assert } from "../../lib/testing/assert.ts";
-import { REPLICATION_FAULTS } from "../../tests/sim/replication/replication_faults.ts";
+import { REPLICATION_FAULTS } from "../../tests/sim/bugs/replication_bugs.ts";
 import { ReplicaHistory } from "../../tests/sim/replication/replica_history.ts";
 
 /** How many histories run, and from which seed on: `REPLICAS_RUNS=500 REPLICAS_SEED=7`. */

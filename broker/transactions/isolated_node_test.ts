@@ -11,7 +11,7 @@ import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { EndTxn } from "../../protocol/messages/26_end_txn.ts";
 import { TxnOffsetCommit } from "../../protocol/messages/28_txn_offset_commit.ts";
 import { batchOf } from "../../tests/support/wire_records.ts";
-import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../../tests/sim/simulation/scripted_cluster.ts";
+import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../../tests/sim/clusters/scripted_cluster.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 
 /** The failure detector needs 1.5 s, and a connection attempt up to 2 s. In virtual milliseconds. */

@@ -7,7 +7,7 @@ import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { EndTxn } from "../../protocol/messages/26_end_txn.ts";
 import { TxnOffsetCommit } from "../../protocol/messages/28_txn_offset_commit.ts";
-import { ScriptedCluster } from "../../tests/sim/simulation/scripted_cluster.ts";
+import { ScriptedCluster } from "../../tests/sim/clusters/scripted_cluster.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const OFFSET = 100;

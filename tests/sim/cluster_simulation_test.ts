@@ -7,14 +7,10 @@
  * `deno task simulate` does so on all processors.
  */
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { CLUSTER_FAULTS } from "./cluster_simulation/faults.ts";
-import { prepareCluster } from "./cluster_simulation/prepared_cluster.ts";
-import {
-  SCENARIO_NAMES,
-  type ScenarioName,
-  simulateCluster,
-} from "./cluster_simulation/simulation.ts";
-import { BrokenPromiseError, type Counts } from "./simulation/world.ts";
+import { CLUSTER_FAULTS } from "./bugs/cluster_bugs.ts";
+import { prepareCluster } from "./clusters/prepared_cluster.ts";
+import { SCENARIO_NAMES, type ScenarioName, simulateCluster } from "./workloads/scenarios.ts";
+import { BrokenPromiseError, type Counts } from "./core/simulation.ts";
 
 const RUNS = Number(Deno.env.get("CLUSTER_RUNS") ?? 10);
 const SEED = Number(Deno.env.get("CLUSTER_SEED") ?? 1);

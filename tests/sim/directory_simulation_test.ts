@@ -1,5 +1,5 @@
 /** Set DIRECTORY_RUNS and DIRECTORY_SEED to run more or other histories. */
-import { simulateDirectories } from "./simulation/directory_history.ts";
+import { simulateDirectories } from "./workloads/directory_history.ts";
 
 const RUNS = Number(Deno.env.get("DIRECTORY_RUNS") ?? 3);
 const SEED = Number(Deno.env.get("DIRECTORY_SEED") ?? 1);

@@ -4,9 +4,9 @@
  * OPERATOR_RUNS and OPERATOR_SEED select the seeds, and OPERATOR_ACTION limits the run to one action.
  */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { OPERATOR_FAULTS } from "./cluster_simulation/operator/faults.ts";
-import { OPERATOR_ACTIONS, simulateOperator } from "./cluster_simulation/operator/simulation.ts";
-import { BrokenPromiseError } from "./simulation/world.ts";
+import { OPERATOR_FAULTS } from "./bugs/operator_bugs.ts";
+import { OPERATOR_ACTIONS, simulateOperator } from "./workloads/operator/history.ts";
+import { BrokenPromiseError } from "./core/simulation.ts";
 
 const RUNS = Number(Deno.env.get("OPERATOR_RUNS") ?? 3);
 const SEED = Number(Deno.env.get("OPERATOR_SEED") ?? 1);

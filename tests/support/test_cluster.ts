@@ -5,7 +5,7 @@ import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import type { Broker } from "../../server/broker.ts";
 import { startBroker } from "../../server/start_broker.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
-import { MemoryNetwork } from "../sim/simulation/memory_network.ts";
+import { MemoryNetwork } from "./memory_network.ts";
 import type { Configs } from "./test_broker.ts";
 import { WireClient } from "./wire_client.ts";
 

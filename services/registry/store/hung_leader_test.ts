@@ -1,10 +1,10 @@
-import { Life } from "../../../tests/sim/cluster_simulation/life.ts";
-import { CLIENT_PORT } from "../../../tests/sim/cluster_simulation/machine.ts";
+import { Life } from "../../../tests/sim/core/simulated_process.ts";
+import { CLIENT_PORT } from "../../../tests/sim/core/machine.ts";
 import {
   DEFAULT_TIMEOUTS,
   NODE_IDS,
   ScriptedCluster,
-} from "../../../tests/sim/simulation/scripted_cluster.ts";
+} from "../../../tests/sim/clusters/scripted_cluster.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { afterSockets } from "../../../lib/async/clock.ts";

@@ -1,5 +1,5 @@
 import type { Broker } from "../../../server/broker.ts";
-import { inside } from "../../../tests/sim/cluster_simulation/invariants.ts";
+import { inside } from "../../../tests/sim/checks/invariants.ts";
 import { SecuredBroker } from "../../../tests/support/secured_broker.ts";
 import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { TestCluster } from "../../../tests/support/test_cluster.ts";

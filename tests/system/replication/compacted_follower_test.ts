@@ -2,7 +2,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { produceBatch } from "../../support/wire_records.ts";
-import { ScriptedCluster } from "../../sim/simulation/scripted_cluster.ts";
+import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 
 const CLEANER = { "log.cleaner.enable": "true" };
 const COMPACTED = {

@@ -20,7 +20,7 @@ import { DescribeTransactions } from "../../../protocol/messages/65_describe_tra
 import { ListTransactions } from "../../../protocol/messages/66_list_transactions.ts";
 import { ClusterClient, GROUP, TRANSACTION } from "../../support/cluster_client.ts";
 import { batchOf } from "../../support/wire_records.ts";
-import { PartitionReader } from "../../sim/simulation/partition_reader.ts";
+import { PartitionReader } from "../../support/visible_records.ts";
 import { TestCluster } from "../../support/test_cluster.ts";
 
 const NODES = [1, 2, 3];

@@ -1,7 +1,7 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
-import { NODE_IDS, ScriptedCluster } from "../../sim/simulation/scripted_cluster.ts";
+import { NODE_IDS, ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 
 const VALUES = Array.from({ length: 12 }, (_, i) => `${i}`.padEnd(930, "."));
 const DIRECTORY = "/data/t-0";

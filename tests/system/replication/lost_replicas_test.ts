@@ -1,9 +1,9 @@
 /** A replica whose log is missing or unusable must neither lead nor make other replicas truncate. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
-import type { Machine } from "../../sim/cluster_simulation/machine.ts";
+import type { Machine } from "../../sim/core/machine.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
-import { ScriptedCluster } from "../../sim/simulation/scripted_cluster.ts";
+import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 
 const DIRECTORIES = ["/a", "/b"];
 const CONFIG = { "metadata.log.dir": "/metadata", "log.dirs": DIRECTORIES.join() };

@@ -1,8 +1,8 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
-import { Machine } from "../../sim/cluster_simulation/machine.ts";
-import { NODE_IDS, ScriptedCluster } from "../../sim/simulation/scripted_cluster.ts";
+import { Machine } from "../../sim/core/machine.ts";
+import { NODE_IDS, ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 
 const MIN_ISR = "min.insync.replicas";
 

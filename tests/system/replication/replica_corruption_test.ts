@@ -4,7 +4,7 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
 import { inspectLog } from "../../../storage/recovery/inspect_log.ts";
 import { repairLog } from "../../../storage/recovery/repair_log.ts";
-import { NODE_IDS, ScriptedCluster } from "../../sim/simulation/scripted_cluster.ts";
+import { NODE_IDS, ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 
 const PAGE_BYTES = 4096;
 const UNCLEAN_ELECTION = 1;

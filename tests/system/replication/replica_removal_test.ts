@@ -4,7 +4,7 @@ import { errorName } from "../../../protocol/errors.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
-import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../../sim/simulation/scripted_cluster.ts";
+import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 import type { WireClient } from "../../support/wire_client.ts";
 
 const timeoutMs = 10_000;

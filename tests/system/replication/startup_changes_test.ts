@@ -4,7 +4,7 @@ import { patchMethod } from "../../../lib/testing/patches.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
-import { NODE_IDS, ScriptedCluster } from "../../sim/simulation/scripted_cluster.ts";
+import { NODE_IDS, ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 
 const TOPIC_RESOURCE = 2;
 const BROKER_RESOURCE = 4;

@@ -5,7 +5,7 @@ import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica_log_dirs.ts";
 import { textBatch } from "../../../storage/testing/batches.ts";
-import { ScriptedCluster } from "../../sim/simulation/scripted_cluster.ts";
+import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 
 const DIRECTORIES = ["/a", "/b"];
 const RETENTION_MS = 20_000;

@@ -1,0 +1,194 @@
+/** Three whole nodes on virtual time, for tests that inject one specific sequence of faults. */
+import type { Partition } from "../../../cluster/replicas/partition.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { ErrorCode, errorName } from "../../../protocol/errors.ts";
+import { Metadata } from "../../../protocol/messages/03_metadata.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
+import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
+import { bytesOf } from "../../../storage/testing/test_log.ts";
+import { CLUSTER_METADATA_TOPIC } from "../../../storage/topic_partition.ts";
+import { inside } from "../checks/invariants.ts";
+import { Life } from "../core/simulated_process.ts";
+import { CLIENT_PORT, Machine } from "../core/machine.ts";
+import { Network } from "../core/network.ts";
+import { batchOf, produceBatch, valuesIn } from "../../support/wire_records.ts";
+import { WireClient } from "../../support/wire_client.ts";
+import { drive, World } from "../core/simulation.ts";
+
+export const NODE_IDS = [1, 2, 3];
+const CLIENT_ADDRESS = 101;
+
+/** How often `until` checks its condition, and for how long, in virtual milliseconds. */
+const POLL_MS = 20;
+const WAIT_MS_MAX = 20_000;
+
+type Config = Readonly<Record<string, string | null>>;
+
+/** Overrides that restore the default timeouts, which simulated machines shorten. */
+export const DEFAULT_TIMEOUTS: Config = Object.fromEntries([
+  "controller.quorum.election.timeout.ms",
+  "controller.quorum.fetch.timeout.ms",
+  "controller.quorum.election.backoff.max.ms",
+  "controller.quorum.request.timeout.ms",
+  "broker.heartbeat.interval.ms",
+  "broker.session.timeout.ms",
+  "replica.lag.time.max.ms",
+  "replica.fetch.wait.max.ms",
+  "replica.socket.timeout.ms",
+  "replica.fetch.backoff.ms",
+  "request.timeout.ms",
+].map((key) => [key, null]));
+
+export class ScriptedCluster {
+  readonly world: World;
+  readonly network: Network;
+  private readonly machines: readonly Machine[];
+
+  private constructor(config: Config, seed: number) {
+    const world = this.world = new World(seed, new Map());
+    const network = this.network = new Network(world);
+    this.machines = NODE_IDS.map((id) =>
+      new Machine(world, network, id, NODE_IDS, undefined, { config })
+    );
+  }
+
+  /** Starts a cluster and runs `script` against it. An error includes the nodes' log. */
+  static async run(
+    config: Config,
+    script: (cluster: ScriptedCluster) => Promise<void>,
+    seed = 1,
+  ): Promise<void> {
+    const cluster = new ScriptedCluster(config, seed);
+    const { world, machines } = cluster;
+    try {
+      const started = Promise.all(machines.map((machine) => machine.start()));
+      await drive(world, started.then(() => script(cluster)));
+    } catch (error) {
+      throw new Error(`${error}\n${world.story}`, { cause: error });
+    } finally {
+      for (const machine of machines) machine.end("killed");
+    }
+  }
+
+  node(id: number): Machine {
+    return this.machines[NODE_IDS.indexOf(id)];
+  }
+
+  async start(...ids: readonly number[]): Promise<void> {
+    await Promise.all(ids.map((id) => this.node(id).start()));
+  }
+
+  /** Shuts nodes down gracefully, one after the other. */
+  async stop(...ids: readonly number[]): Promise<void> {
+    for (const id of ids) await this.node(id).stop();
+  }
+
+  /** Sends a request to the first running node. */
+  async request<Q extends Fields, S extends Fields>(
+    api: Api<Q, S>,
+    version: number,
+    body: Draft<Message<Q>>,
+  ): Promise<Decoded<Message<S>>> {
+    using client = await this.connect(this.running[0]);
+    return await client.request(api, version, body);
+  }
+
+  private get running(): number[] {
+    return NODE_IDS.filter((id) => this.node(id).broker !== null);
+  }
+
+  /** Opens a connection without a request timeout. */
+  async connect(id: number): Promise<WireClient> {
+    const host = { machine: CLIENT_ADDRESS, life: new Life(this.world.clock) };
+    const address = { hostname: `10.0.0.${id}`, port: CLIENT_PORT };
+    return WireClient.over(await this.network.connect(host)(address));
+  }
+
+  /** Isolates a node from the other nodes, but not from clients. */
+  isolateFromPeers(id: number): void {
+    this.world.tell(`node ${id} is isolated from its peers`);
+    for (const other of NODE_IDS.filter((each) => each !== id)) {
+      this.network.cut(id, other);
+      this.network.cut(other, id);
+    }
+  }
+
+  /** Creates a topic with one partition, and waits until every running node knows it. */
+  async createTopic(
+    name: string,
+    replicas: readonly number[] = NODE_IDS,
+    topicConfigs: Readonly<Record<string, string>> = {},
+  ): Promise<void> {
+    const configs = Object.entries(topicConfigs).map(([name, value]) => ({ name, value }));
+    using client = await this.connect(replicas[0]);
+    const assignments = [{ partitionIndex: 0, brokerIds: [...replicas] }];
+    const { topics } = await client.request(CreateTopics, 7, {
+      topics: [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }],
+      timeoutMs: WAIT_MS_MAX,
+    });
+    assertEquals(errorName(topics[0].errorCode), "NONE");
+    for (const id of this.running) {
+      await this.until(`node ${id} knows ${name}`, async () => !!await this.partition(id, name));
+    }
+  }
+
+  /** The first partition of a topic, as one node reports it. */
+  async partition(id: number, name: string) {
+    using client = await this.connect(id);
+    const request = { topics: [{ name }], allowAutoTopicCreation: false };
+    const { topics: [topic] } = await client.request(Metadata, 12, request);
+    return topic.errorCode === ErrorCode.NONE ? topic.partitions[0] : undefined;
+  }
+
+  /** Writes one batch for each value with acks=all, once the first partition has a leader. */
+  async produce(topic: string, values: readonly string[]): Promise<void> {
+    await this.until(`${topic} has a leader`, () => this.leaderOf(topic) !== undefined);
+    using client = await this.connect(this.leaderOf(topic)!);
+    for (const value of values) {
+      const { errorCode } = await produceBatch(client, topic, batchOf([value]));
+      assertEquals(errorName(errorCode), "NONE");
+    }
+  }
+
+  /** A node's replica of a topic's first partition, if the node is running and the log is usable. */
+  replicaOn(id: number, topic: string): Partition | undefined {
+    const { broker } = this.node(id);
+    return broker === null ? undefined : inside(broker).replicas.find(topic, 0);
+  }
+
+  leaderOf(topic: string): number | undefined {
+    return NODE_IDS.find((id) => this.replicaOn(id, topic)?.isLeader);
+  }
+
+  /** The values in a replica's log, committed or not. Each batch must have one record. */
+  valuesOn(id: number, topic: string): string[] {
+    const { log } = this.replicaOn(id, topic)!;
+    const values: string[] = [];
+    for (let offset = log.logStartOffset; offset < log.logEndOffset; offset++) {
+      values.push(...valuesIn(bytesOf(log.read(offset, 1, offset + 1, true))));
+    }
+    return values;
+  }
+
+  /** Waits until these nodes know that they are the ISR. */
+  inSync(topic: string, ids: readonly number[] = NODE_IDS): Promise<void> {
+    const isInSync = (id: number) => this.replicaOn(id, topic)?.inSyncCount === ids.length;
+    return this.until(`${ids} are the ISR of ${topic}`, () => ids.every(isInSync));
+  }
+
+  async activeController(): Promise<number> {
+    using client = await this.connect(NODE_IDS[0]);
+    const topics = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
+    const response = await client.request(DescribeQuorum, 2, { topics });
+    return response.topics[0].partitions[0].leaderId;
+  }
+
+  async until(description: string, isMet: () => boolean | Promise<boolean>): Promise<void> {
+    const deadlineMs = this.world.nowMs + WAIT_MS_MAX;
+    while (!await isMet()) {
+      if (this.world.nowMs > deadlineMs) throw new Error(`timed out waiting until ${description}`);
+      await this.world.pause(POLL_MS);
+    }
+  }
+}

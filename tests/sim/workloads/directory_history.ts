@@ -1,0 +1,141 @@
+/**
+ * A random history of three nodes with two log directories each. Replicas move between directories and nodes
+ * while a producer and a transactional pipeline write. Each round fails one disk, so no record may be lost.
+ */
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { FileSystemError } from "../../../lib/testing/memory_files.ts";
+import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica_log_dirs.ts";
+import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
+import { Copier } from "../clients/copier.ts";
+import { Producer } from "../clients/producer.ts";
+import { Reader } from "../clients/consumer.ts";
+import { RoamingClient } from "../clients/simulated_client.ts";
+import { NODE_IDS, ScriptedCluster } from "../clusters/scripted_cluster.ts";
+
+const DIRECTORIES = ["/a", "/b"];
+const CONFIG = { "metadata.log.dir": "/metadata", "log.dirs": DIRECTORIES.join() };
+
+const INPUT = { topic: "input", partition: 0 };
+const OUTPUT = { topic: "output", partition: 0 };
+const TOPICS = [INPUT.topic, OUTPUT.topic, "__consumer_offsets", "__transaction_state"];
+
+const ROUNDS = 3;
+const STEPS_MAX = 6;
+
+/** The longest pause between two steps, in virtual milliseconds. */
+const PAUSES_MS_MAX = [3, 30, 300];
+
+class DirectoryHistory {
+  private clients = 0;
+  private readonly admin: RoamingClient;
+
+  constructor(private readonly cluster: ScriptedCluster) {
+    this.admin = this.newClient();
+  }
+
+  private newClient(): RoamingClient {
+    const { world, network } = this.cluster;
+    return new RoamingClient(world, network, 110 + this.clients++, NODE_IDS);
+  }
+
+  async run(): Promise<void> {
+    const { cluster, cluster: { world } } = this;
+    for (const topic of TOPICS) await cluster.createTopic(topic, this.shuffledNodes());
+    const producer = new Producer(this.newClient(), "producer", INPUT);
+    const copier = new Copier(this.newClient(), this.newClient(), INPUT, OUTPUT);
+    let isOver = false;
+    let isProduced = false;
+    const producing = world.watch(producer.run(() => isOver));
+    const copying = world.watch(copier.run(() => isProduced));
+    for (let round = 0; round < ROUNDS; round++) await this.runRound();
+    isOver = true;
+    await producing;
+    isProduced = true;
+    await copying;
+    for (const partition of [INPUT, OUTPUT]) {
+      const reader = new Reader(this.newClient(), partition, true);
+      await reader.readUntil(await new Reader(this.newClient(), partition, false).whereItEnds());
+      assertEquals(reader.records.map(({ value }) => value), producer.acknowledged);
+    }
+  }
+
+  private async runRound(): Promise<void> {
+    const { cluster, cluster: { world } } = this;
+    const [victim, other] = this.shuffledNodes().map((id) => cluster.node(id));
+    const directory = world.pick(DIRECTORIES);
+    await this.moveReplicas();
+    world.tell(`${directory} of node ${victim.id} fails`);
+    victim.mayExit = true;
+    victim.disk.failure = (_, path) =>
+      path.startsWith(`${directory}/`) ? new FileSystemError("EIO", path) : null;
+    await this.moveReplicas();
+    if (world.chance(50)) await other.stop();
+    if (other.isUp && world.chance(30)) other.end("killed");
+    if (world.chance(50)) await victim.stop();
+    victim.end("killed");
+    victim.disk.failure = () => null;
+    const remedy = world.pick(["repaired", "replaced", "removed"]);
+    if (remedy === "replaced") victim.disk.remove(directory);
+    world.tell(`${directory} of node ${victim.id} is ${remedy}`);
+    const kept = DIRECTORIES.filter((path) => remedy !== "removed" || path !== directory);
+    victim.config["log.dirs"] = kept.join();
+    await Promise.all([
+      victim.start(),
+      world.pause(world.between(0, 500)).then(() => other.start()),
+    ]);
+    await this.restoreReplicas();
+    if (remedy !== "removed") return;
+    // The directory comes back, with logs that are out of date.
+    await victim.stop();
+    victim.config["log.dirs"] = DIRECTORIES.join();
+    await victim.start();
+    await this.restoreReplicas();
+  }
+
+  private async moveReplicas(): Promise<void> {
+    const { world } = this.cluster;
+    for (let steps = world.between(1, STEPS_MAX); steps > 0; steps--) {
+      const name = world.pick(TOPICS);
+      if (world.chance(40)) {
+        await this.reassign(name, this.shuffledNodes().slice(world.between(0, 1)));
+      } else {
+        const [id, path] = [world.pick(NODE_IDS), world.pick(DIRECTORIES)];
+        world.tell(`${name} moves to ${path} on node ${id}`);
+        const dirs = [{ path, topics: [{ name, partitions: [0] }] }];
+        await this.admin.ask(id, AlterReplicaLogDirs, 2, [{ dirs }]);
+      }
+      await world.pause(world.between(0, world.pick(PAUSES_MS_MAX)));
+    }
+  }
+
+  private async reassign(name: string, replicas: readonly number[]): Promise<void> {
+    const { world } = this.cluster;
+    world.tell(`${name} is reassigned to ${replicas}`);
+    const topics = [{ name, partitions: [{ partitionIndex: 0, replicas }] }];
+    await this.admin.ask(world.pick(NODE_IDS), AlterPartitionReassignments, 1, [{ topics }]);
+  }
+
+  /** Waits until every topic has a leader and all nodes in its ISR. */
+  private async restoreReplicas(): Promise<void> {
+    const { cluster } = this;
+    for (const name of TOPICS) {
+      await cluster.until(`the ISR of ${name} is complete`, async () => {
+        const views = await Promise.all(NODE_IDS.map((id) => cluster.partition(id, name)));
+        if (views[0]!.replicaNodes.length < NODE_IDS.length) await this.reassign(name, NODE_IDS);
+        return views.every((view) =>
+          view!.leaderId >= 0 && view!.isrNodes.length === NODE_IDS.length
+        );
+      });
+    }
+  }
+
+  private shuffledNodes(): number[] {
+    const left = [...NODE_IDS];
+    return NODE_IDS.map(() => left.splice(this.cluster.world.between(0, left.length - 1), 1)[0]);
+  }
+}
+
+/** Throws, with the nodes' log, if a record is lost or duplicated or a partition does not recover. */
+export function simulateDirectories(seed: number): Promise<void> {
+  return ScriptedCluster.run(CONFIG, (cluster) => new DirectoryHistory(cluster).run(), seed);
+}

@@ -1,0 +1,115 @@
+/** A network in memory: what is sent arrives at once and in order, until somebody closes or cuts it. */
+import type { ListeningSocket, Socket } from "../../lib/net/sockets.ts";
+
+const ADDRESS = { transport: "tcp", hostname: "10.0.0.1" } as const;
+
+/** One direction of a connection. */
+class Stream {
+  private readonly chunks: Uint8Array[] = [];
+  private isClosed = false;
+  private onChange: (() => void) | null = null;
+
+  write(bytes: Uint8Array): void {
+    if (this.isClosed) throw new Deno.errors.BrokenPipe("the other end has gone");
+    this.chunks.push(bytes.slice());
+    this.onChange?.();
+  }
+
+  async read(target: Uint8Array): Promise<number | null> {
+    while (this.chunks.length === 0 && !this.isClosed) {
+      await new Promise<void>((resolve) => this.onChange = resolve);
+    }
+    const chunk = this.chunks.shift();
+    if (chunk === undefined) return null;
+    const length = Math.min(chunk.length, target.length);
+    target.set(chunk.subarray(0, length));
+    if (length < chunk.length) this.chunks.unshift(chunk.subarray(length));
+    return length;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.onChange?.();
+  }
+}
+
+function end(incoming: Stream, outgoing: Stream, localPort: number, remotePort: number): Socket {
+  return {
+    localAddr: { ...ADDRESS, port: localPort },
+    remoteAddr: { ...ADDRESS, port: remotePort },
+    read: (target) => incoming.read(target),
+    write(bytes) {
+      outgoing.write(bytes);
+      return Promise.resolve(bytes.length);
+    },
+    close() {
+      incoming.close();
+      outgoing.close();
+    },
+    setNoDelay() {},
+    setKeepAlive() {},
+  };
+}
+
+class Listener implements ListeningSocket {
+  private readonly arrived: Socket[] = [];
+  private onChange: (() => void) | null = null;
+  isClosed = false;
+
+  constructor(private readonly port: number) {}
+
+  get addr(): Deno.NetAddr {
+    return { ...ADDRESS, port: this.port };
+  }
+
+  arrive(socket: Socket): void {
+    this.arrived.push(socket);
+    this.onChange?.();
+  }
+
+  async accept(): Promise<Socket> {
+    while (this.arrived.length === 0 && !this.isClosed) {
+      await new Promise<void>((resolve) => this.onChange = resolve);
+    }
+    if (this.isClosed) throw new Deno.errors.BadResource("the listener is closed");
+    return this.arrived.shift()!;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const socket of this.arrived.splice(0)) socket.close();
+    this.onChange?.();
+  }
+}
+
+export class MemoryNetwork {
+  private readonly listeners = new Map<number, Listener>();
+  private readonly sockets = new Set<Socket>();
+  private lastPort = 50_000;
+
+  /** For `StartOptions`. */
+  readonly listen = ({ port }: { readonly port: number }): ListeningSocket => {
+    const listener = new Listener(port);
+    this.listeners.set(port, listener);
+    return listener;
+  };
+
+  /** The client's end of a new connection, or null where nobody listens. */
+  connect(port: number): Socket | null {
+    const listener = this.listeners.get(port);
+    if (listener === undefined || listener.isClosed) return null;
+    const [up, down] = [new Stream(), new Stream()];
+    const localPort = ++this.lastPort;
+    const client = end(down, up, localPort, port);
+    this.sockets.add(client);
+    listener.arrive(end(up, down, port, localPort));
+    return client;
+  }
+
+  /** The node is no more. What it has sent still arrives, nothing else. */
+  cut(): void {
+    for (const listener of this.listeners.values()) listener.close();
+    for (const socket of this.sockets) socket.close();
+    this.sockets.clear();
+  }
+}

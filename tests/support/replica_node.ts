@@ -1,0 +1,191 @@
+/**
+ * A node of a test's cluster as far as replication goes: its disk, logs and replicas, and what answers the
+ * fetches of others. It follows the metadata as far as the test lets it.
+ */
+import { applyRecords } from "../../cluster/image/apply.ts";
+import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
+import type { Partition } from "../../cluster/replicas/partition.ts";
+import { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
+import { BrokerConfig } from "../../config/broker_config.ts";
+import type { ManualClock } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { Pacer } from "../../lib/async/pacer.ts";
+import { SeededRandom } from "../../lib/random.ts";
+import { PeerGoneError } from "../../peers/peer_gone.ts";
+import { codeOf } from "../../protocol/errors.ts";
+import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
+import { TestManager } from "../../storage/testing/test_manager.ts";
+import type { ApiHandler, RequestContext } from "../../broker/dispatch/api_handler.ts";
+import { FetchSessions } from "../../broker/fetch/fetch_sessions.ts";
+import { WaitingFetches } from "../../broker/fetch/waiting_fetch.ts";
+import { fetch } from "../../broker/handlers/01_fetch.ts";
+import { listOffsets } from "../../broker/handlers/02_list_offsets.ts";
+import { offsetForLeaderEpoch } from "../../broker/handlers/23_offset_for_leader_epoch.ts";
+import { NodeCounts } from "../../broker/metrics/node_counters.ts";
+import { Client } from "../../broker/network/client.ts";
+import type { Services } from "../../broker/dispatch/services.ts";
+
+const HANDLERS: readonly ApiHandler[] = [fetch, listOffsets, offsetForLeaderEpoch];
+
+export const LISTENER = "PLAINTEXT";
+
+/** What a node asks of the others. */
+export interface NodeLinks {
+  readonly ask: <Q extends Fields, S extends Fields>(
+    to: number,
+    api: Api<Q, S>,
+    body: Draft<Message<Q>>,
+  ) => Promise<Decoded<Message<S>>>;
+  readonly isInSession: () => boolean;
+  readonly alterPartition: ConstructorParameters<typeof ReplicaManager>[0]["alterPartition"];
+}
+
+export interface ReplicaNodeOptions {
+  readonly id: number;
+  readonly brokerEpoch: number;
+  readonly files: MemoryFiles;
+  readonly clock: ManualClock;
+  readonly logger: LogOutput;
+  readonly links: NodeLinks;
+  readonly configs?: Readonly<Record<string, string>>;
+}
+
+export class ReplicaNode {
+  readonly id: number;
+  readonly brokerEpoch: number;
+  readonly logs: TestManager;
+  readonly replicas: ReplicaManager;
+  image = EMPTY_IMAGE;
+  /** Fulfils when the process has ended. */
+  readonly gone: Promise<never>;
+  private readonly end = Promise.withResolvers<never>();
+  private readonly services: Services;
+  private readonly clients = new Map<number, { client: Client; last: Promise<unknown> }>();
+  private later: (() => void)[] = [];
+  private isStarted = false;
+  private isOver = false;
+
+  constructor(readonly options: ReplicaNodeOptions) {
+    const { id, brokerEpoch, files, clock, logger, links, configs = {} } = options;
+    this.id = id;
+    this.brokerEpoch = brokerEpoch;
+    this.gone = this.end.promise;
+    this.gone.catch(() => {});
+    this.logs = new TestManager(files, ["/data"], 1000, { clock });
+    const config = new BrokerConfig(new Map(Object.entries(configs)));
+    const { manager: logs } = this.logs;
+    const later = (run: () => void) => void this.later.push(run);
+    const pacer = new Pacer(clock, later);
+    this.replicas = new ReplicaManager({
+      nodeId: id,
+      brokerEpoch: () => brokerEpoch,
+      config,
+      logs,
+      clock,
+      logger,
+      pacer,
+      later,
+      assign: () => Promise.resolve(),
+      brokers: { ask: links.ask },
+      isInSession: links.isInSession,
+      alterPartition: links.alterPartition,
+    });
+    const image = () => this.image;
+    this.services = {
+      nodeId: id,
+      config,
+      clock,
+      pacer,
+      logger,
+      logs,
+      replicas: this.replicas,
+      counts: new NodeCounts(),
+      authorizer: null,
+      fetchSessions: new FetchSessions({
+        clock,
+        random: new SeededRandom(brokerEpoch),
+        sessionsMax: () => 100,
+      }),
+      waitingFetches: new WaitingFetches(clock, this.replicas),
+      get image() {
+        return image();
+      },
+    } as Partial<Services> as Services;
+  }
+
+  /** Opens its logs on the metadata of these records, which it has seen already. */
+  async start(records: readonly MetadataRecord[]): Promise<void> {
+    this.image = applyRecords(EMPTY_IMAGE, records, records.length - 1, 1).image;
+    await this.replicas.recover(this.image);
+    this.replicas.start(this.image);
+    this.isStarted = true;
+  }
+
+  /** Follows the metadata up to the end of these records, which are all that there ever were. */
+  follow(records: readonly MetadataRecord[]): void {
+    if (!this.isStarted || records.length - 1 <= this.image.offset) return;
+    const news = records.slice(this.image.offset + 1);
+    const { image, changes } = applyRecords(this.image, news, records.length - 1, 1);
+    this.image = image;
+    this.replicas.applyImage(image, changes);
+  }
+
+  partition(topic: string, index = 0): Partition | undefined {
+    return this.isOver ? undefined : this.replicas.find(topic, index);
+  }
+
+  /** Ends the turn of the event loop. */
+  endTurn(): void {
+    this.logs.endTurn();
+    const { later } = this;
+    this.later = [];
+    for (const run of later) run();
+    this.logs.endTurn();
+  }
+
+  /** Answers a request as a broker does: those of one other node one after the other. */
+  async answer<Q extends Fields, S extends Fields>(
+    from: number,
+    api: Api<Q, S>,
+    version: number,
+    request: Decoded<Message<Q>>,
+  ): Promise<Draft<Message<S>>> {
+    const handler = HANDLERS.find((each) => each.api.key === api.key);
+    if (handler === undefined) return {};
+    let connection = this.clients.get(from);
+    if (connection === undefined) {
+      const client = new Client(`10.0.0.${from}`, 1, LISTENER, "broker");
+      this.clients.set(from, connection = { client, last: Promise.resolve() });
+    }
+    const { client, last } = connection;
+    client.asksNext();
+    const { services } = this;
+    const context: RequestContext = { services, client, clientId: null, version, throttle: null };
+    const answered = last.then(async () => {
+      if (this.isOver) throw new PeerGoneError("the node was killed");
+      try {
+        return await handler.handle(request, context);
+      } catch (error) {
+        return handler.failed({ code: codeOf(error), message: String(error) }, request, context);
+      }
+    });
+    connection.last = answered.catch(() => {});
+    return await answered as Draft<Message<S>>;
+  }
+
+  /** Another node's process has ended its connections. */
+  disconnected(from: number): void {
+    this.clients.get(from)?.client.left();
+    this.clients.delete(from);
+  }
+
+  /** Kills the process; what it has written stays. */
+  kill(): void {
+    this.isOver = true;
+    this.end.reject(new PeerGoneError("the node was killed"));
+    this.replicas.stop();
+    this.logs.manager.abandon();
+  }
+}
