@@ -17,7 +17,7 @@ import { HashQueue } from "../security/sasl/hash_queue.ts";
 import type { LoginSources } from "../security/sasl/mechanisms.ts";
 import { ActiveValidators } from "../security/sasl/oauth/active_validators.ts";
 import { JwksRegistry } from "../security/sasl/oauth/jwks_registry.ts";
-import { GRPC_LISTENER, HTTP_LISTENER, httpsListeners } from "./http/https_listeners.ts";
+import { GRPC_LISTENER, HTTP_LISTENER, httpsListeners } from "../broker/network/https_listeners.ts";
 import { ListenerMechanisms } from "../broker/authentication/listener_mechanisms.ts";
 import { ListenerTls } from "../broker/authentication/listener_tls.ts";
 import { LoginGate, type RefuseRequest } from "../broker/authentication/authentication_gate.ts";

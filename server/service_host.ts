@@ -20,7 +20,7 @@ import { HttpAudit } from "./audit/http_audit.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import { type Caller, revocationError } from "../services/host/caller.ts";
 import { FetchGuard } from "./host/fetch_guard.ts";
-import type { NodeReports } from "./host/node_reports.ts";
+import type { NodeReports } from "./host/report_collector.ts";
 import { OwnConnection } from "./host/local_connection.ts";
 import { RemoteConnection } from "./host/remote_connection.ts";
 import { RoleConnection } from "./host/role_connection.ts";

@@ -7,7 +7,7 @@ import { type RootLog, silentLog } from "../lib/logging/log_output.ts";
 import { type Random, systemRandom } from "../lib/random.ts";
 import type { Connect, Listen } from "../lib/net/sockets.ts";
 import { Broker } from "./broker.ts";
-import { guardDynamicSecurity } from "../broker/configs/dynamic_security.ts";
+import { guardDynamicSecurity } from "./dynamic_security.ts";
 import { LOG_AREAS } from "../broker/configs/loggers.ts";
 import {
   checkNodeConfig,

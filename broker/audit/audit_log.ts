@@ -9,7 +9,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
 import { type LogFields, type LogOutput, makeLogOutput } from "../../lib/logging/log_output.ts";
 import { RotatingFile } from "../../lib/fs/rotating_file.ts";
-import { AuditDrops } from "../../server/audit/audit_drops.ts";
+import { AuditDrops } from "./audit_drops.ts";
 import { AuditLimiter } from "./audit_limiter.ts";
 import { AuditTopic } from "../../server/audit/audit_topic.ts";
 

@@ -2,7 +2,7 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { KeyScope } from "../../config/define.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
-import { HTTP_LISTENER, httpsListeners } from "../../server/http/https_listeners.ts";
+import { HTTP_LISTENER, httpsListeners } from "../network/https_listeners.ts";
 import { isOfSeveral } from "../authentication/peer_security.ts";
 import { hasLogins, hasTls, type ListenerSpec, peerListeners } from "../network/listeners.ts";
 

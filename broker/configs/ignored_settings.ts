@@ -12,7 +12,7 @@ import {
 } from "../../config/listener_keys.ts";
 import { isSecurityKey, isSecuritySetting } from "../../config/security_keys.ts";
 import { appliesTo } from "../../config/security_rules.ts";
-import { HTTP_LISTENER } from "../../server/http/https_listeners.ts";
+import { HTTP_LISTENER } from "../network/https_listeners.ts";
 import type { Endpoint } from "./endpoints.ts";
 
 export interface IgnoredSetting {

@@ -10,7 +10,7 @@ import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { AuditBacklog, type AuditRecord } from "./audit_backlog.ts";
-import { AuditDrops } from "./audit_drops.ts";
+import { AuditDrops } from "../../broker/audit/audit_drops.ts";
 
 /** How long lines wait for others, and for another attempt where they could not be written, in milliseconds. */
 const LINGER_MS = 500;

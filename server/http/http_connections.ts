@@ -11,7 +11,7 @@ import { BurstLimiter } from "../../broker/network/burst_limiter.ts";
 import { Client } from "../../broker/network/client.ts";
 import type { Transport } from "../../broker/network/connection.ts";
 import type { ConnectionLimits } from "../../broker/network/connection_limits.ts";
-import { HTTP_LISTENER } from "./https_listeners.ts";
+import { HTTP_LISTENER } from "../../broker/network/https_listeners.ts";
 import { INNER_HOST, Passage } from "./loopback_relay.ts";
 import type { Peer } from "./request_origin.ts";
 import { ReadBudget } from "./read_budget.ts";

@@ -11,7 +11,7 @@ import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { ListenError } from "../../broker/network/server.ts";
 import type { HttpService, MountAddressKey } from "../../services/host.ts";
 import type { NodeServiceHost } from "../service_host.ts";
-import { NodeReports } from "../host/node_reports.ts";
+import { NodeReports } from "../host/report_collector.ts";
 import { Admission } from "./authentication/authenticator.ts";
 import { Http2Server } from "./http2_server.ts";
 import { type HttpRules, httpRules } from "./http_policy.ts";

@@ -5,7 +5,7 @@ import { CONTENT_TYPES, type TextFormat } from "../../metrics/metrics_text.ts";
 import type { NodeView } from "./node_view.ts";
 import { type Pieces, Scrapes } from "./scrapes.ts";
 import { selectionOf } from "./selection.ts";
-import type { NodeReports } from "../host/node_reports.ts";
+import type { NodeReports } from "../host/report_collector.ts";
 import type { Admission } from "../http/authentication/authenticator.ts";
 import { healthFacts, unreadiness, withoutNames } from "./health_facts.ts";
 import { problemsOf } from "./health_problems.ts";

@@ -20,7 +20,7 @@ import type { LoginLog } from "../../../broker/authentication/authentication_log
 import { Client } from "../../../broker/network/client.ts";
 import type { Caller, Role } from "../../../services/host/caller.ts";
 import { cookiesOf, type Credentials, CredentialsError, credentialsOf } from "./credentials.ts";
-import { HTTP_LISTENER } from "../https_listeners.ts";
+import { HTTP_LISTENER } from "../../../broker/network/https_listeners.ts";
 import { LoginThrottle } from "./login_throttle.ts";
 import { PasswordCache } from "./password_cache.ts";
 import type { Exchange, Place, Visitor } from "../request_origin.ts";

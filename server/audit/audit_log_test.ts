@@ -7,7 +7,7 @@ import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
-import { openAuditLog } from "./audit_log.ts";
+import { openAuditLog } from "../../broker/audit/audit_log.ts";
 import { fetchRecords } from "../../client/consumer/reader.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";

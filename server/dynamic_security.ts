@@ -1,15 +1,15 @@
 /** Holds a running node's dynamic configs to the security checks of its start. */
-import { apiKeyNameOf } from "../../config/api_keys.ts";
-import { BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
-import { ConfigError } from "../../config/parse.ts";
-import { isSecurityKey } from "../../config/security_keys.ts";
-import { requireHonored } from "../../config/security_rules.ts";
-import { silentLog } from "../../lib/logging/log_output.ts";
-import type { ListenerSpec } from "../network/listeners.ts";
-import { NodeSecurity } from "../../server/node_security.ts";
-import type { Environment } from "../../server/environment.ts";
-import { type Endpoint, endpointsOf } from "./endpoints.ts";
-import { IgnoredSettings } from "./ignored_settings.ts";
+import { apiKeyNameOf } from "../config/api_keys.ts";
+import { BrokerConfig, brokerConfigKey } from "../config/broker_config.ts";
+import { ConfigError } from "../config/parse.ts";
+import { isSecurityKey } from "../config/security_keys.ts";
+import { requireHonored } from "../config/security_rules.ts";
+import { silentLog } from "../lib/logging/log_output.ts";
+import type { ListenerSpec } from "../broker/network/listeners.ts";
+import { NodeSecurity } from "./node_security.ts";
+import type { Environment } from "./environment.ts";
+import { type Endpoint, endpointsOf } from "../broker/configs/endpoints.ts";
+import { IgnoredSettings } from "../broker/configs/ignored_settings.ts";
 
 /** TLS listeners read these keys when they open, and not when they reload their certificates. */
 const READ_AT_START = ["ssl.client.auth", "ssl.principal.mapping.rules"] as const;
