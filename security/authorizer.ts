@@ -2,6 +2,7 @@
  * Who may do what, as Kafka's `StandardAuthorizer` decides it. All operations that a client may carry out
  * on a resource are found at once and kept, so that a request costs a look into a map.
  */
+import { LRUCache } from "lru-cache";
 import {
   type Acl,
   AclOperation,
@@ -58,7 +59,7 @@ export interface Ruling {
 
 export class Authorizer {
   readonly acls = new AclIndex();
-  private readonly kept = new Map<string, Rights>();
+  private readonly kept = new LRUCache<string, Rights>({ max: KEPT_CLIENTS_MAX });
 
   constructor(readonly settings: AuthorizerSettings) {}
 
@@ -67,7 +68,6 @@ export class Authorizer {
     const key = `${host} ${principalText(principal)}`;
     let rights = this.kept.get(key);
     if (rights === undefined) {
-      if (this.kept.size >= KEPT_CLIENTS_MAX) this.kept.clear();
       this.kept.set(key, rights = new Rights(this, principalText(principal), host));
     }
     return rights;

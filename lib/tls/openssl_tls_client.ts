@@ -1,4 +1,5 @@
 /** The client's side of TLS by the system's OpenSSL. */
+import { LRUCache } from "lru-cache";
 import type { Libssl } from "./libssl.ts";
 import { OpensslContext } from "./openssl_context.ts";
 import { OpensslSocket } from "./openssl_tls.ts";
@@ -9,19 +10,18 @@ import type { TlsClientEngine, TlsClientSettings } from "./tls_settings.ts";
 const CONTEXTS_MAX = 16;
 
 export function opensslTlsClient(library: Libssl): TlsClientEngine {
-  /** By their settings, the least recently used first. */
-  const contexts = new Map<string, OpensslContext>();
+  /** Keyed by the settings as JSON. */
+  const contexts = new LRUCache<string, OpensslContext>({
+    max: CONTEXTS_MAX,
+    dispose: (context) => context.replaced(),
+  });
   const contextFor = (settings: TlsClientSettings) => {
     const key = JSON.stringify(settings);
-    const context = contexts.get(key) ??
-      OpensslContext.forClient(library, settings, settings.authorities ?? defaultAuthorities());
-    contexts.delete(key);
+    const cached = contexts.get(key);
+    if (cached !== undefined) return cached;
+    const authorities = settings.authorities ?? defaultAuthorities();
+    const context = OpensslContext.forClient(library, settings, authorities);
     contexts.set(key, context);
-    if (contexts.size > CONTEXTS_MAX) {
-      const [[oldestKey, oldest]] = contexts;
-      contexts.delete(oldestKey);
-      oldest.replaced();
-    }
     return context;
   };
   return async (socket, host, settings) => {

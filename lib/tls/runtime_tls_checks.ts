@@ -1,5 +1,6 @@
 /** What must be checked after a handshake by `node:tls`, before any data is exchanged (ADR 15). */
 import type { TLSSocket } from "node:tls";
+import { LRUCache } from "lru-cache";
 import { sameBytes } from "../bytes.ts";
 import { type Certificate, certificatesIn, parseCertificate } from "./tls_certificate.ts";
 import { chainProblem, type Expectations } from "./tls_chain.ts";
@@ -11,12 +12,11 @@ const CHAIN_LENGTH_MAX = 10;
 /** How many parsed truststores are cached. */
 const TRUSTSTORES_MAX = 16;
 
-const truststores = new Map<string, readonly Certificate[]>();
+const truststores = new LRUCache<string, readonly Certificate[]>({ max: TRUSTSTORES_MAX });
 
 function parseTruststore(pem: string): readonly Certificate[] {
   let parsed = truststores.get(pem);
   if (parsed === undefined) {
-    if (truststores.size >= TRUSTSTORES_MAX) truststores.clear();
     truststores.set(pem, parsed = certificatesIn(pem).map(parseCertificate));
   }
   return parsed;

@@ -1,4 +1,5 @@
 /** Where the members of a quorum are reached: as the log, the configuration and other members say. */
+import { LRUCache } from "lru-cache";
 import type { QuorumHistory } from "../log/voter_history.ts";
 
 export interface Address {
@@ -37,7 +38,7 @@ const TOLD_MAX = 16;
 
 export class MemberAddresses {
   /** By id, newer than what the log says up to `toldEnd`. */
-  private readonly told = new Map<number, Address>();
+  private readonly told = new LRUCache<number, Address>({ max: TOLD_MAX });
   private toldEnd = 0;
 
   constructor(private readonly options: MemberAddressesOptions) {}
@@ -51,9 +52,7 @@ export class MemberAddresses {
   note(id: number, { host, port }: Address): void {
     if (id < 0) return;
     this.forgetOld();
-    this.told.delete(id);
     this.told.set(id, { host, port });
-    if (this.told.size > TOLD_MAX) this.told.delete(this.told.keys().next().value!);
   }
 
   /** Drops an address from `note` that turned out to be wrong. */
@@ -70,12 +69,12 @@ export class MemberAddresses {
 
   of(id: number): Address | undefined {
     const { nodeId, own, voters, bootstrapServers, history } = this.options;
-    if (id === SAME_ID_LEADER) return this.told.get(nodeId);
+    if (id === SAME_ID_LEADER) return this.told.peek(nodeId);
     if (id < 0) return bootstrapServers[FIRST_BOOTSTRAP_ID - id];
     if (id === nodeId) return this.ofMembers(own) ?? own.at(0);
     this.forgetOld();
     const listed = history.latest.voters?.find(({ voterId }) => voterId === id);
-    return this.told.get(id) ?? this.ofMembers(listed?.endpoints ?? []) ??
+    return this.told.peek(id) ?? this.ofMembers(listed?.endpoints ?? []) ??
       voters.find((voter) => voter.id === id);
   }
 

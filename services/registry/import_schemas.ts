@@ -1,4 +1,5 @@
 /** Serializes the records of an import with the registry's schemas, and checks the schema IDs that they carry. */
+import { LRUCache } from "lru-cache";
 import type { SubjectNameStrategy } from "../host.ts";
 import {
   type ImportSchemas,
@@ -61,12 +62,6 @@ function schemaHeaderIndex(headers: readonly RecordHeader[], isKey: boolean): nu
   return headers.findLastIndex(([name]) => lenient.decode(name) === headerOfGuid(isKey));
 }
 
-function cache<T>(map: Map<string, T>, key: string, value: T): T {
-  if (map.size >= CACHED_MAX) map.clear();
-  map.set(key, value);
-  return value;
-}
-
 /** Returns the error instead of throwing it if the data does not match. */
 function attempt<T>(encode: () => T): T | SchemaDataError {
   try {
@@ -124,9 +119,11 @@ function strictText(bytes: Uint8Array, isKey: boolean): string {
 }
 
 export class RegistrySchemas implements ImportSchemas {
-  private readonly schemas = new Map<string, RegisteredSchema | null>();
-  private readonly verdicts = new Map<string, SchemaVerdict>();
-  private readonly checked = new Map<string, true>();
+  private readonly schemas = new LRUCache<string, { schema: RegisteredSchema | null }>({
+    max: CACHED_MAX,
+  });
+  private readonly verdicts = new LRUCache<string, SchemaVerdict>({ max: CACHED_MAX });
+  private readonly checked = new LRUCache<string, true>({ max: CACHED_MAX });
   private guessedIds = 0;
 
   constructor(private readonly options: RegistrySchemasOptions) {}
@@ -257,8 +254,10 @@ export class RegistrySchemas implements ImportSchemas {
   ): Promise<RegisteredSchema | null> {
     const key = `${id} ${subject}`;
     const known = this.schemas.get(key);
-    if (known !== undefined) return known;
-    return cache(this.schemas, key, await this.options.serdes.schemaById(id, subject));
+    if (known !== undefined) return known.schema;
+    const schema = await this.options.serdes.schemaById(id, subject);
+    this.schemas.set(key, { schema });
+    return schema;
   }
 
   private compare(
@@ -289,7 +288,7 @@ export class RegistrySchemas implements ImportSchemas {
     if (this.checked.has(key)) return;
     const isGuess = source === undefined && "id" in mark;
     if (isGuess && this.guessedIds++ >= GUESSED_IDS_MAX) return;
-    cache(this.checked, key, true);
+    this.checked.set(key, true);
     const claim = `A ${partName(isKey)} ${isGuess ? "appears to carry" : "carries"} schema ${name}`;
     try {
       const schema = "id" in mark
@@ -315,7 +314,7 @@ export class RegistrySchemas implements ImportSchemas {
       const key = `${isKey} ${JSON.stringify(marked?.mark)}`;
       const verdict = this.verdicts.get(key) ??
         await registry.read((view) => judgeSchema(view, marked, { topic, isKey, strategy }));
-      if (verdict.isAlways) cache(this.verdicts, key, verdict);
+      if (verdict.isAlways) this.verdicts.set(key, verdict);
       if (!verdict.isGood) throw new RejectedRecordError(verdict.message);
     }
   }

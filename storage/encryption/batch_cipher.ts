@@ -5,6 +5,7 @@
  * and counts the batches that it encrypts with that.
  */
 import { hkdfSync } from "node:crypto";
+import { LRUCache } from "lru-cache";
 import {
   type Aead,
   AEAD_KEY_BYTES,
@@ -55,7 +56,7 @@ export class BatchCipher {
   private written = 0;
   /** What was decrypted last, and all that is known by its beginning. */
   private reading: Run | null = null;
-  private readonly runs = new Map<string, Run>();
+  private readonly runs = new LRUCache<string, Run>({ max: RUNS_KEPT });
   private output = new Uint8Array(0);
   /** Ids of keys that records would have needed, since there were new ones. */
   readonly missing = new Set<string>();
@@ -160,7 +161,6 @@ export class BatchCipher {
     if (this.reading !== null && areEqual(this.reading.start, start)) return this.reading;
     const name = start.toHex();
     const run = this.runs.get(name) ?? this.runOf(start);
-    if (this.runs.size >= RUNS_KEPT) this.runs.clear();
     this.runs.set(name, run);
     return this.reading = run;
   }

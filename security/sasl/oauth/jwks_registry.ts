@@ -1,4 +1,5 @@
 /** A node's JWKS caches. They outlive the mechanisms, which are rebuilt on every configuration change. */
+import { LRUCache } from "lru-cache";
 import type { Clock } from "../../../lib/async/clock.ts";
 import { type KeyUse, parseJwks, type VerificationKey } from "../../../lib/crypto/jwt.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
@@ -31,7 +32,7 @@ export interface JwksSettings {
 }
 
 export class JwksRegistry {
-  private readonly caches = new Map<string, JwksCache>();
+  private readonly caches = new LRUCache<string, JwksCache>({ max: CACHES_MAX });
 
   constructor(private readonly clock: Clock, private readonly logger: LogOutput) {}
 
@@ -40,9 +41,7 @@ export class JwksRegistry {
     const { endpoint, policy, keyUse } = settings;
     const id = JSON.stringify([endpoint.url, policy, keyUse, [...options.values]]);
     const cache = this.caches.get(id) ?? this.create(settings);
-    this.caches.delete(id);
     this.caches.set(id, cache);
-    if (this.caches.size > CACHES_MAX) this.caches.delete(this.caches.keys().next().value!);
     return cache;
   }
 

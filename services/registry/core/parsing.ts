@@ -1,4 +1,5 @@
 /** From what is sent or stored to schemas that can be compared, with all that they refer to. */
+import { LRUCache } from "lru-cache";
 import {
   type EarlierText,
   InvalidSchemaError,
@@ -55,7 +56,7 @@ function typeOf(name: string): SchemaType {
 }
 
 export class SchemaParser {
-  private readonly parsed = new Map<string, ParsedSchema>();
+  private readonly parsed = new LRUCache<string, ParsedSchema>({ max: PARSED_MAX });
 
   constructor(
     private readonly state: RegistryState,
@@ -86,7 +87,6 @@ export class SchemaParser {
     const known = this.parsed.get(key);
     if (known !== undefined) return known;
     const parsed = this.parse(schema.subject, schema, true);
-    if (this.parsed.size >= PARSED_MAX) this.parsed.delete(this.parsed.keys().next().value!);
     this.parsed.set(key, parsed);
     return parsed;
   }
