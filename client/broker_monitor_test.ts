@@ -1,5 +1,5 @@
 import { assertEquals } from "../lib/testing/assert.ts";
-import { ManualClock } from "../lib/async/clock.ts";
+import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { BrokerMonitor } from "./broker_monitor.ts";
 import { type ClusterClient, ConnectionError } from "./cluster.ts";
 

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
-import { ManualClock } from "../lib/async/clock.ts";
+import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { ErrorCode, KafkaError } from "../protocol/errors.ts";
 import { ListOffsets } from "../protocol/messages/02_list_offsets.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";

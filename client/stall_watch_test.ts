@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
-import { ManualClock } from "../lib/async/clock.ts";
+import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { ConnectionError } from "../peers/connection.ts";
 import { hedge } from "./hedge.ts";
 import { RECHECK_MS, STALL_MS, StallWatch } from "./stall_watch.ts";

@@ -1,5 +1,6 @@
 import { assertEquals } from "../lib/testing/assert.ts";
-import { inLaterTurn, ManualClock } from "../lib/async/clock.ts";
+import { inLaterTurn } from "../lib/async/clock.ts";
+import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { Silence } from "./failure_detector.ts";
 
 const SESSION_MS = 9_000;

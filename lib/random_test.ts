@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertNotEquals } from "./testing/assert.ts";
-import { type Random, SeededRandom, systemRandom } from "./random.ts";
+import { type Random, systemRandom } from "./random.ts";
+import { SeededRandom } from "./testing/seeded_random.ts";
 import { randomUuidBytes } from "./uuid.ts";
 
 const some = (random: Random) => Array.from({ length: 20 }, () => random.fraction());

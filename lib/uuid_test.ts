@@ -1,5 +1,5 @@
 import { assertEquals, assertMatch } from "./testing/assert.ts";
-import { SeededRandom } from "./random.ts";
+import { SeededRandom } from "./testing/seeded_random.ts";
 import { hyphenatedUuid, randomUuidBytes } from "./uuid.ts";
 
 Deno.test("uuids: hexadecimal with hyphens, version and variant where RFC 9562 has them", () => {

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
-import { ManualClock, systemClock } from "../lib/async/clock.ts";
+import { systemClock } from "../lib/async/clock.ts";
+import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { DecodeError } from "../protocol/codec/reader.ts";
 import type { LimitedSocket } from "../lib/net/sockets.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
-import { ManualClock } from "../lib/async/clock.ts";
+import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
 import { Vote } from "../protocol/messages/52_vote.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";

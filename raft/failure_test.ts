@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { FileSystemError } from "../lib/testing/memory_files.ts";
 import { patchMethod } from "../lib/testing/patches.ts";
-import { SeededRandom } from "../lib/random.ts";
+import { SeededRandom } from "../lib/testing/seeded_random.ts";
 import { readElectionState } from "./quorum_state.ts";
 import { RaftLog } from "./log/raft_log.ts";
 import { listSnapshots } from "./log/snapshot.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
 import { MemoryFiles } from "../lib/testing/memory_files.ts";
-import { SeededRandom } from "../lib/random.ts";
+import { SeededRandom } from "../lib/testing/seeded_random.ts";
 import { readTestArchive } from "../lib/testing/testdata.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { DIRECTORY_ID, METADATA_DIRECTORY as DIRECTORY, TestVoter } from "./testing/test_voter.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../lib/testing/assert.ts";
-import { SeededRandom } from "../lib/random.ts";
+import { SeededRandom } from "../lib/testing/seeded_random.ts";
 import { type TestMember, TestQuorum } from "./testing/test_quorum.ts";
 
 /** How many histories run, and from which seed on: `REPLICATION_RUNS=500 REPLICATION_SEED=7`. */

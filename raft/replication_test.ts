@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../lib/testing/assert.ts";
-import { SeededRandom } from "../lib/random.ts";
+import { SeededRandom } from "../lib/testing/seeded_random.ts";
 import { TestQuorum } from "./testing/test_quorum.ts";
 
 Deno.test("three voters elect one of them, and all are told what it writes", async () => {

@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
-import { ManualClock } from "../lib/async/clock.ts";
+import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { fc } from "../lib/testing/fast_check.ts";
-import { SeededRandom } from "../lib/random.ts";
+import { SeededRandom } from "../lib/testing/seeded_random.ts";
 import { Login } from "./login.ts";
 import { principalText } from "./principal.ts";
 import { type ClientExchange, clientExchange } from "./sasl/client_exchange.ts";

@@ -9,7 +9,7 @@ import { BrokerConfig, checkBrokerConfigs } from "../config/broker_config.ts";
 import { nodeSettings } from "../config/node_settings.ts";
 import type { FileLock } from "../lib/fs/file_lock.ts";
 import { type DiskOperation, FileSystemError, MemoryFiles } from "../lib/testing/memory_files.ts";
-import { SeededRandom } from "../lib/random.ts";
+import { SeededRandom } from "../lib/testing/seeded_random.ts";
 import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import { readMetaProperties } from "../storage/manager/meta_properties.ts";
 import { type OpenDirectories, openDirectories } from "./open_directories.ts";

@@ -9,7 +9,7 @@ import { OffsetManager } from "../../coordinator/group/offsets/offset_manager.ts
 import { LogReplay } from "../../coordinator/runtime/loader.ts";
 import type { CoordinatorShard } from "../../coordinator/runtime/shard.ts";
 import { TestRuntime } from "../../coordinator/testing/test_runtime.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { type GroupRecord, groupRecords } from "../../protocol/group_records/mod.ts";
 import { BatchBuilder } from "../../protocol/records/builder.ts";
 import type { MicroGroup } from "./runner.ts";

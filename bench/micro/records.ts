@@ -1,6 +1,6 @@
 /** What is done to the bytes of a batch: checksum, scan, validation, decompression. */
 import { crc32c, crc32cSliced } from "../../lib/crypto/crc32c.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { BatchBuilder } from "../../protocol/records/builder.ts";
 import {

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { AuditBacklog } from "../../server/audit/audit_backlog.ts";
 import { AuditLimiter, SUMMARY_MS } from "./audit_limiter.ts";

@@ -1,6 +1,6 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assertEquals, assertMatch, assertRejects } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import {

@@ -1,7 +1,7 @@
 import { type BrokerImage, EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { systemRandom } from "../../lib/random.ts";

@@ -1,5 +1,6 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { inLaterTurn, ManualClock } from "../../lib/async/clock.ts";
+import { inLaterTurn } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { PeerGoneError } from "../../peers/peer_gone.ts";
 import { completed } from "../../protocol/codec/complete.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";

@@ -1,8 +1,8 @@
 import { assert, assertEquals, assertNotEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { atOnce } from "../../lib/async/pacer.ts";
 import { userNamed } from "../../security/principal.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";

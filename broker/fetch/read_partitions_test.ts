@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { atOnce } from "../../lib/async/pacer.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";

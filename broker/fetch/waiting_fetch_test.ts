@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { Client } from "../network/client.ts";

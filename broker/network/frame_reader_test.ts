@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { FrameError, FrameReader } from "./frame_reader.ts";
 import { RequestBuffers } from "./request_buffers.ts";
 

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { userNamed } from "../../security/principal.ts";
 import { type Peer, request, Served } from "../testing/test_server.ts";
 import type { ConnectionSecurity } from "./server.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { AuthenticationPacer } from "./authentication_pacer.ts";
 import { BurstLimiter } from "./burst_limiter.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { decode } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { ResponseHeader } from "../../protocol/headers.ts";

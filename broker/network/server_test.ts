@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { listenerSpecs } from "./listeners.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { RefusedConnections } from "./throttled_connections.ts";
 
 class FakeSocket {

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";

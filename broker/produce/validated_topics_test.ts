@@ -5,7 +5,7 @@ import {
 } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { applyRecords } from "../../cluster/image/apply.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { EntityQuota } from "../../quota/quota_limits.ts";
 import { type ClientQuotaKey, QuotaManagers } from "../../quota/quota_managers.ts";

@@ -1,6 +1,6 @@
 /** A node with quotas, as its clients see it: over real connections, on the test's clock. */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { encodeBytes } from "../../protocol/codec/codec.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";

@@ -1,5 +1,5 @@
 /** A connection over a transport in memory, whose requests the test answers. */
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import { HeartbeatResponse } from "../../protocol/messages/12_heartbeat.ts";
 import { BufferPool } from "../network/buffer_pool.ts";

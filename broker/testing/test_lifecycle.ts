@@ -1,5 +1,6 @@
 /** A broker's lifecycle with a fake controller, on a manual clock. */
-import { inLaterTurn, ManualClock } from "../../lib/async/clock.ts";
+import { inLaterTurn } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { completed } from "../../protocol/codec/complete.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { KafkaError } from "../../protocol/errors.ts";

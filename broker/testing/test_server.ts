@@ -1,5 +1,6 @@
 /** A server over the machine's own network, and clients at the level of frames. */
-import { type Clock, ManualClock, systemClock, type Timer } from "../../lib/async/clock.ts";
+import { type Clock, systemClock, type Timer } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ConnectionRates } from "../../quota/connection_rates.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { HeartbeatResponse } from "../../protocol/messages/12_heartbeat.ts";

@@ -1,6 +1,6 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import type { TransactionSupport } from "./add_partitions_to_txn_manager.ts";
 import { type Round, verifyInRounds } from "./verification_rounds.ts";
 

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { murmur2, partitionForKey } from "./partitioner.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

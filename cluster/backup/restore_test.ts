@@ -7,7 +7,7 @@ import {
 } from "../../lib/testing/assert.ts";
 import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { atOnce } from "../../lib/async/pacer.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { readCleanShutdown, removeCleanShutdown } from "../../storage/text_formats.ts";
 import { readMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { writeProducerSnapshot } from "../../storage/producer/producer_snapshot.ts";

@@ -1,5 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { inLaterTurn, ManualClock } from "../../lib/async/clock.ts";
+import { inLaterTurn } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { HeardLeader } from "../../raft/raft_listener.ts";

@@ -2,7 +2,7 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BrokerRegistrationRequest } from "../../protocol/messages/62_broker_registration.ts";
 import { BrokerHeartbeatRequest } from "../../protocol/messages/63_broker_heartbeat.ts";

@@ -4,7 +4,7 @@ import { silentLog } from "../../lib/logging/log_output.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import { Pacer, type Steps } from "../../lib/async/pacer.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {
   encodeMetadataRecord,

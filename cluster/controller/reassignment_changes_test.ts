@@ -1,6 +1,6 @@
 /** Reassignments that are replaced or canceled while they are in progress. */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { type ErrorName, errorName } from "../../protocol/errors.ts";
 import {
   AlterPartitionReassignmentsRequest,

@@ -1,5 +1,5 @@
 import { assertEquals, assertNotEquals } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import {
   decodeMetadataRecord,
   encodeMetadataRecord,

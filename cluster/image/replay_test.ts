@@ -3,7 +3,7 @@
  * into runs, comes to the image that grew decision by decision.
  */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { RandomCluster } from "../testing/random_cluster.ts";
 import { applyRecords } from "./apply.ts";
 import { EMPTY_IMAGE, isActive, type MetadataImage } from "./metadata_image.ts";

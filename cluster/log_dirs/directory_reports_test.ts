@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { type DirectoryAssignment, DirectoryReports } from "./directory_reports.ts";

@@ -5,7 +5,7 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";

@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { FileSystemError, type MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { encodeMetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { readElectionState, writeElectionState } from "../../raft/quorum_state.ts";
 import { type TestMember, TestQuorum } from "../../raft/testing/test_quorum.ts";

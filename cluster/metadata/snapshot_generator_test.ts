@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import type { Clock, ManualClock } from "../../lib/async/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import type { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { Pacer } from "../../lib/async/pacer.ts";

@@ -1,6 +1,6 @@
 /** How proposals reach the controller, and what comes of its answers. */
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ErrorCode, type ErrorName } from "../../protocol/errors.ts";
 import {
   AlterPartitionRequest,

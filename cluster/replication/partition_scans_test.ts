@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { Pacer } from "../../lib/async/pacer.ts";
 import type { Partition } from "../replicas/partition.ts";
 import { PartitionScans } from "./partition_scans.ts";

@@ -1,6 +1,6 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { alterLogDirsQuota, type QuotaSettings, ReplicationQuota } from "./replication_quota.ts";
 
 function quotaOf(settings: Partial<QuotaSettings>) {

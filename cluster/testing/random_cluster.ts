@@ -1,6 +1,6 @@
 /** A cluster to which random things happen, from a seed: for tests of what holds of any history. */
 import { assert } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { CreateTopicsRequest } from "../../protocol/messages/19_create_topics.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";

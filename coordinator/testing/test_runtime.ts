@@ -3,9 +3,9 @@
  * they record, and keeps the records, so that a test can replay them into another state.
  */
 import { EMPTY_IMAGE, type MetadataImage } from "../../cluster/image/metadata_image.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type CoordinatorResult, NO_PRODUCER_ID, type ShardContext } from "../runtime/shard.ts";
 import { CoordinatorTimers } from "../runtime/timers.ts";

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertGreaterOrEqual, assertRejects } from "../testing/assert.ts";
-import { atMost, every, ManualClock, systemClock } from "./clock.ts";
+import { atMost, every, systemClock } from "./clock.ts";
+import { ManualClock } from "../testing/manual_clock.ts";
 
 Deno.test("manual clock: time stands still until it is advanced", () => {
   const clock = new ManualClock(1000);

@@ -1,5 +1,6 @@
 import { assertEquals, assertRejects } from "../testing/assert.ts";
-import { inLaterTurn, ManualClock } from "./clock.ts";
+import { inLaterTurn } from "./clock.ts";
+import { ManualClock } from "../testing/manual_clock.ts";
 import { ConcurrencyLimit } from "./concurrency_limit.ts";
 import { STEP_MS_MAX } from "./pacer.ts";
 

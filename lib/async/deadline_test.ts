@@ -1,5 +1,5 @@
 import { assertEquals } from "../testing/assert.ts";
-import { ManualClock } from "./clock.ts";
+import { ManualClock } from "../testing/manual_clock.ts";
 import { Deadline } from "./deadline.ts";
 
 /** A clock that counts the timers it is asked for. */

@@ -1,5 +1,5 @@
 import { assertEquals } from "../testing/assert.ts";
-import { ManualClock } from "./clock.ts";
+import { ManualClock } from "../testing/manual_clock.ts";
 import { LoopShare, STEP_MS_MAX } from "./loop_share.ts";
 
 /** A job of so much that a step of it takes some time, and turns in between that do. */

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "../testing/assert.ts";
-import { ManualClock } from "./clock.ts";
+import { ManualClock } from "../testing/manual_clock.ts";
 import { fc } from "../testing/fast_check.ts";
 import { atOnce, mapInSteps, Pacer, sortInSteps, STEP_MS_MAX, type Steps } from "./pacer.ts";
 

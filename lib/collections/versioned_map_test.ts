@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertStrictEquals, assertThrows } from "../testing/assert.ts";
-import { SeededRandom } from "../random.ts";
+import { SeededRandom } from "../testing/seeded_random.ts";
 import { VersionedMap } from "./versioned_map.ts";
 
 const from = (values: Record<string, number>) =>

@@ -9,7 +9,7 @@ import {
   systemFiles,
 } from "./files.ts";
 import { FileSystemError, MemoryFiles } from "../testing/memory_files.ts";
-import { SeededRandom } from "../random.ts";
+import { SeededRandom } from "../testing/seeded_random.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (content: Uint8Array) => new TextDecoder().decode(content);

@@ -1,5 +1,5 @@
 import { assertEquals } from "../testing/assert.ts";
-import { ManualClock } from "../async/clock.ts";
+import { ManualClock } from "../testing/manual_clock.ts";
 import { type LogFields, silentLog } from "./log_output.ts";
 import { RareWarning } from "./rate_limited_warning.ts";
 

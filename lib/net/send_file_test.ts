@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "../testing/assert.ts";
 import { inLaterTurn } from "../async/clock.ts";
 import { joinPath, systemFiles } from "../fs/files.ts";
-import { SeededRandom } from "../random.ts";
+import { SeededRandom } from "../testing/seeded_random.ts";
 import { ConnectionDescriptors, type ConnectionEnds } from "./connection_descriptors.ts";
 import { canSendFiles, sendFile } from "./send_file.ts";
 

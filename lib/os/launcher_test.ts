@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../testing/assert.ts";
-import { ManualClock } from "../async/clock.ts";
+import { ManualClock } from "../testing/manual_clock.ts";
 import { onLauncherGone, type ProcessInfo, processInfo } from "./launcher.ts";
 
 /** Processes as `npx deno task start` makes them: 10 is npm, 13 the program. */

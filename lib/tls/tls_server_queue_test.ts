@@ -1,5 +1,6 @@
 import { assertEquals } from "../testing/assert.ts";
-import { inLaterTurn, ManualClock } from "../async/clock.ts";
+import { inLaterTurn } from "../async/clock.ts";
+import { ManualClock } from "../testing/manual_clock.ts";
 import type { Socket } from "../net/sockets.ts";
 import { TlsServer, WAITING_MAX } from "./tls_server.ts";
 import type { TlsEngine, TlsSettings } from "./tls_settings.ts";

@@ -1,6 +1,7 @@
 import { connect as connectTls } from "node:tls";
 import { assert, assertEquals, assertRejects } from "../testing/assert.ts";
-import { type Clock, inLaterTurn, ManualClock, systemClock } from "../async/clock.ts";
+import { type Clock, inLaterTurn, systemClock } from "../async/clock.ts";
+import { ManualClock } from "../testing/manual_clock.ts";
 import type { Socket } from "../net/sockets.ts";
 import { readTestText } from "../testing/testdata.ts";
 import { type Libssl, libssl } from "./libssl.ts";

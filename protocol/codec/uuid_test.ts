@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { isUuid, randomUuid, uuidFromBytes, uuidText, uuidToBytes, ZERO_UUID } from "./uuid.ts";
 
 function bytesOf(text: string): Uint8Array {

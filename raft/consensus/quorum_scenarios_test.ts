@@ -1,7 +1,7 @@
 /** Ways in which quorums have stood still, each with the fault that leads to it. */
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { type Patch, patchAccessor, patchMethod } from "../../lib/testing/patches.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { Leadership } from "./leadership.ts";
 import { Quorum } from "./quorum.ts";
 import { SimulatedLog } from "./testing/simulated_log.ts";

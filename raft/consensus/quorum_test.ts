@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import type { QuorumEffect, QuorumEvent } from "./effects.ts";
 import type { FetchRequest, PeerRequest, ReplicaKey } from "./messages.ts";
 import { Quorum } from "./quorum.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { MalformedFileError, readLeaderEpochs } from "../../storage/text_formats.ts";
 import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
 import { segmentOffsets } from "./log_check.ts";

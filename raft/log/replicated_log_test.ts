@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { Delivery } from "./listener_delivery.ts";

@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { encodeBytes } from "../../protocol/codec/codec.ts";
 import { KRaftVersionRecord } from "../../protocol/control_records/kraft_version.ts";
 import { ControlType } from "../../protocol/control_records/mod.ts";

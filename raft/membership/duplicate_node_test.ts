@@ -2,7 +2,7 @@
 import { ConfigError } from "../../config/parse.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { patchMethod } from "../../lib/testing/patches.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { type TestMember, TestQuorum } from "../testing/test_quorum.ts";
 import { VoterChanges } from "./voter_changes.ts";
 

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { voterEntry } from "./voter_set.ts";
 import { type TestMember, TestQuorum } from "../testing/test_quorum.ts";
 

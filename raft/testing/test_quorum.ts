@@ -2,7 +2,8 @@
  * Several voters of a metadata quorum in one process, on virtual time, with disks in memory. What they say to
  * each other goes as Kafka's own bytes over a network that takes its time, and may be cut.
  */
-import { inLaterTurn, ManualClock } from "../../lib/async/clock.ts";
+import { inLaterTurn } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import type { Random } from "../../lib/random.ts";
 import { PeerGoneError } from "../../peers/peer_gone.ts";

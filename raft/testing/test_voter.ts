@@ -1,8 +1,9 @@
 /** The only voter of a metadata quorum, on a disk in memory, with a record of what it tells. */
-import { type Clock, ManualClock } from "../../lib/async/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { type LogOutput, silentLog } from "../../lib/logging/log_output.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 import { OpenFiles } from "../../storage/segment/open_files.ts";

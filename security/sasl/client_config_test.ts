@@ -3,7 +3,7 @@ import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { STRIMZI_LOGIN, TOKEN_ENDPOINT_LOGINS } from "../../config/sasl_classes.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { IdentityProvider } from "../testing/identity_provider.ts";
 import { readClientLogin } from "./client_config.ts";

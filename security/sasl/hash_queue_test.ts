@@ -1,5 +1,6 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { ManualClock, pause } from "../../lib/async/clock.ts";
+import { pause } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { HashQueue, TooManyLoginsError } from "./hash_queue.ts";
 
 Deno.test("hash queue: hashing takes half of the time at most, and the queue is bounded", async () => {

@@ -1,6 +1,7 @@
 /** Mechanisms with the users alice and mallory, and clients that log in with them: for tests. */
 import type { Clock } from "../../lib/async/clock.ts";
-import { type Random, SeededRandom } from "../../lib/random.ts";
+import type { Random } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import type { Login, LoginMechanism } from "../login.ts";
 import { userNamed } from "../principal.ts";
 import { clientExchange, type Credentials } from "../sasl/client_exchange.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";

@@ -1,7 +1,8 @@
 import { connect as connectHttp2 } from "node:http2";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { type Clock, ManualClock } from "../../lib/async/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { UnauthenticatedConnections } from "../../broker/network/unauthenticated.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";

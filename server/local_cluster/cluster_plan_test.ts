@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { writeConfigs } from "./cluster_directory.ts";
 import { planCluster } from "./cluster_plan.ts";

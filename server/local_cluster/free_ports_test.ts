@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { ReservedPorts } from "./free_ports.ts";
 
 Deno.test("free ports: who chooses later takes others, until the first are given up", () => {

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import type { ChildListener, NodeEnd } from "./child_node.ts";
 import { ATTEMPTS_MAX } from "./restarts.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { EventLoopWatch } from "./event_loop_monitor.ts";
 
 Deno.test("event loop: a few long moments are no overload, many are, and they are forgotten", () => {

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
 import { NodeCounts } from "../../broker/metrics/node_counters.ts";

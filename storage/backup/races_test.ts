@@ -6,7 +6,7 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import { FileSystemError } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { CompactedLog, keyedBatch, textOf } from "../testing/cleaning.ts";
 import { LogSource, SNAPSHOT_FOLDER, snapshotRecords, takeSnapshot } from "../testing/snapshots.ts";
 import { SnapshotError } from "./create.ts";

@@ -1,6 +1,6 @@
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { readOffsetCheckpoint } from "../text_formats.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertNotEquals } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KeyHash } from "./key_hash.ts";
 
 /** The key and, by message length, the tags of the authors' reference; byte i of a message is i. */

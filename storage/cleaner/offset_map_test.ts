@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertGreater } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KeyHash } from "./key_hash.ts";
 import { ENTRY_BYTES, OffsetMap } from "./offset_map.ts";
 

@@ -1,7 +1,7 @@
 /** Logs that are encrypted: what lies on disk, and what readers get of it. */
 import { opensslCipher, runtimeCipher } from "../../lib/crypto/aead.ts";
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";

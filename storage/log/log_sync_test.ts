@@ -1,6 +1,6 @@
 /** When what was appended has to be on the device: `flush.messages` and `flush.ms`. */
 import { assertEquals, assertGreater } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogConfig } from "./log_config.ts";
 import { batchOfSize, textBatch } from "../testing/batches.ts";

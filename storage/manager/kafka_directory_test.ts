@@ -1,9 +1,9 @@
 /** Our formats held against the data folder of a stopped Apache Kafka 4.3.1 node. */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { readTestArchive } from "../../lib/testing/testdata.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
 import {

@@ -5,7 +5,7 @@ import {
   FileSystemError,
   type MemoryFiles,
 } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
 import { textBatch } from "../testing/batches.ts";
 import { TEST_TOPIC_ID } from "../testing/test_log.ts";

@@ -1,6 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { batchOfSize } from "../testing/batches.ts";
 import type { BatchBytes } from "../segment/segment_scan.ts";

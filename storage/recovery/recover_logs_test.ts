@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { JobAbortedError, JobFailedError } from "../../lib/async/jobs.ts";
 import type { LogFields } from "../../lib/logging/log_output.ts";
 import { IN_PROCESS_BYTES_MAX, LogRecoveries } from "./recover_logs.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { isLeftover } from "../log/swap_recovery.ts";
 import { batchOfSize, producerBatch, TEST_TIME_MS } from "../testing/batches.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { offsetFileName, Segment, type SegmentOptions } from "./segment.ts";
 import { OpenFiles } from "./open_files.ts";

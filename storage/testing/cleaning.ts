@@ -1,7 +1,7 @@
 /** Cleaning by hand: batches through a filter, and a log on a disk in memory that is compacted. */
 import { assert } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { controlRecordKey, ControlType } from "../../protocol/control_records/mod.ts";
 import { batchesOf, readRecords, type Record } from "../../protocol/records/read.ts";
 import { type BatchOptions, buildBatch } from "../../protocol/records/builder.ts";

@@ -1,5 +1,5 @@
 /** What encrypts the logs of tests, where they are to be encrypted. */
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchCipher } from "../encryption/batch_cipher.ts";
 
 export const TEST_CIPHER = new BatchCipher(new SeededRandom(1)).use({

@@ -1,7 +1,7 @@
 /** A partition's log on a disk in memory, with a clock that the test moves. */
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { batchesOf, readRecords, type Record } from "../../protocol/records/read.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { AppendInfo, LogEnvironment } from "../log/log_environment.ts";

@@ -1,5 +1,5 @@
 /** A node's logs on a disk in memory, with a clock and turns of the event loop that the test ends. */
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { parentPath } from "../../lib/fs/files.ts";
 import type { LogFields } from "../../lib/logging/log_output.ts";
 import {
@@ -7,7 +7,7 @@ import {
   FileSystemError,
   MemoryFiles,
 } from "../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import type { CleanerSettings } from "../cleaner/cleaner_settings.ts";
 import type { CleaningRunner } from "../cleaner/cleaning.ts";
 import { CleaningInProcess } from "../cleaner/cleaning_in_process.ts";

@@ -5,7 +5,7 @@
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffset } from "../../client/consumer/reader.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";

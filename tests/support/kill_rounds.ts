@@ -8,7 +8,7 @@ import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { commitOffsets, committedOffsets } from "../../client/admin/group_offsets.ts";
 import { EARLIEST, LATEST, listOffset } from "../../client/consumer/reader.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";

@@ -5,7 +5,7 @@
 import { alterPartition } from "../../cluster/controller/alter_partition.ts";
 import type { Decide } from "../../cluster/controller/operation.ts";
 import { requestOf, TestCluster } from "../../cluster/testing/test_cluster.ts";
-import { ManualClock } from "../../lib/async/clock.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import type { Random } from "../../lib/random.ts";
 import { PeerGoneError } from "../../peers/peer_gone.ts";

@@ -7,7 +7,7 @@ import type { GroupHistory } from "../../services/console/api/groups.ts";
 import { commitOffsets } from "../../client/admin/group_offsets.ts";
 import { Producer } from "../../client/producer/producer.ts";
 import { pause, systemClock } from "../../lib/async/clock.ts";
-import { SeededRandom } from "../../lib/random.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { kafkaJs } from "../support/kafkajs.ts";
 import { findBrowser, openBrowser, type Page } from "./browser.ts";
 import { Stage } from "./stage.ts";

@@ -1,9 +1,10 @@
 /** The smallest state machine: names with numbers, for tests of the runtime. */
 import type { ImageChanges } from "../../../cluster/image/apply.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import { type Clock, ManualClock } from "../../../lib/async/clock.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { Pacer, STEP_MS_MAX } from "../../../lib/async/pacer.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { UnknownCoordinatorRecordError } from "../../../protocol/coordinator_record.ts";
 import type { KafkaError } from "../../../protocol/errors.ts";

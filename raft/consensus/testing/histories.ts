@@ -1,5 +1,5 @@
 /** Random histories of a quorum: crashes, cuts, losses and replaced disks, then calm. */
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { type PlantedFault, SimulatedQuorum } from "./simulated_quorum.ts";
 
 const STEPS = 40;

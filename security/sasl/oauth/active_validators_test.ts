@@ -1,10 +1,10 @@
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import { ListenerConfig } from "../../../config/listener_config.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { ManualClock } from "../../../lib/async/clock.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
 import { silentLog } from "../../../lib/logging/log_output.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { scramUsers } from "../../testing/logins.ts";
 import { userNamed } from "../../principal.ts";
 import { loginMechanisms } from "../mechanisms.ts";

@@ -2,7 +2,7 @@ import { BrokerConfig } from "../../../config/broker_config.ts";
 import { ListenerConfig } from "../../../config/listener_config.ts";
 import { STRIMZI_VALIDATOR } from "../../../config/sasl_classes.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
-import { ManualClock } from "../../../lib/async/clock.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
 import { silentLog } from "../../../lib/logging/log_output.ts";
 import { testdataPath } from "../../../lib/testing/testdata.ts";

@@ -1,6 +1,6 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { ManualClock } from "../../../lib/async/clock.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { userNamed } from "../../../security/principal.ts";
 import { settle } from "../../../broker/testing/test_connection.ts";
 import { LoginThrottle } from "./login_throttle.ts";

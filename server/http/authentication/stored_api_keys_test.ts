@@ -2,7 +2,7 @@ import { applyRecords } from "../../../cluster/image/apply.ts";
 import { ConfigResourceType, EMPTY_IMAGE } from "../../../cluster/image/metadata_image.ts";
 import { apiKeyConfig } from "../../../config/api_keys.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
-import { ManualClock } from "../../../lib/async/clock.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { Pacer } from "../../../lib/async/pacer.ts";
 import { encodeMetadataRecord, metadataRecord } from "../../../protocol/metadata_records/mod.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";

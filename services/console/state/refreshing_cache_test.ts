@@ -1,5 +1,5 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { ManualClock } from "../../../lib/async/clock.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { Survey } from "./refreshing_cache.ts";
 
 Deno.test("survey: whoever cannot wait gets nothing at first, and then what there is", async () => {

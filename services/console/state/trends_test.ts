@@ -1,5 +1,5 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { ManualClock } from "../../../lib/async/clock.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { Rates } from "./trends.ts";
 
 Deno.test("rates: a total that was found out earlier keeps its rate, however often it is seen", () => {

@@ -1,7 +1,7 @@
 import type { Caller } from "../../host.ts";
 import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
-import { ManualClock } from "../../../lib/async/clock.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { HttpError } from "../http/errors.ts";
 import { ConsumerInstances } from "./consumer_instances.ts";
 import { settingsFrom } from "./consumer_settings.ts";

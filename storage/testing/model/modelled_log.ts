@@ -1,6 +1,6 @@
 /** One log of a node beside its model: what cuts and shortens it, and what a crash may leave of it. */
 import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
-import type { ManualClock } from "../../../lib/async/clock.ts";
+import type { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { PartitionLog } from "../../log/log.ts";

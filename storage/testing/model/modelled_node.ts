@@ -3,7 +3,8 @@
  * restarted, killed, or loses its power, between steps and in the midst of them.
  */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { inLaterTurn, ManualClock } from "../../../lib/async/clock.ts";
+import { inLaterTurn } from "../../../lib/async/clock.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import type { Patch } from "../../../lib/testing/patches.ts";
 import type { CleaningRunner } from "../../cleaner/cleaning.ts";

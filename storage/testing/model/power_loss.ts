@@ -1,6 +1,6 @@
 /** What a power loss leaves of the logs on a disk, holes between what was written included. */
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 
 const PAGE_BYTES = 4096;
 

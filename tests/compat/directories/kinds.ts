@@ -6,7 +6,7 @@ import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { LATEST, listOffset } from "../../../client/consumer/reader.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";

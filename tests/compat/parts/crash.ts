@@ -8,7 +8,8 @@
  * minutes, and twenty one.
  */
 import { createHash } from "node:crypto";
-import { SeededRandom, systemRandom } from "../../../lib/random.ts";
+import { systemRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { killUnderLoad } from "../../support/kill_rounds.ts";
 import type { KafkaTools } from "../kafka_tools.ts";

@@ -3,7 +3,7 @@
  * count, and what it has counted.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { eventually } from "../eventually.ts";
 import { javaCommand } from "../nodes.ts";
 import { removeFolder } from "../paths.ts";

@@ -1,5 +1,6 @@
 /** The records that every writer writes: the same from the same seed, of every kind that matters. */
-import { type Random, SeededRandom } from "../../../lib/random.ts";
+import type { Random } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import type { Bytes, CompatRecord } from "./lines.ts";
 
 export interface GeneratorOptions {

@@ -5,7 +5,7 @@ import {
   FileSystemError,
   MemoryFiles,
 } from "../../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import type { Broker } from "../../../server/broker.ts";
 import { startBroker } from "../../../server/start_broker.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";

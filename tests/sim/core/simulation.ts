@@ -1,6 +1,7 @@
 /** What everything in a simulation shares: time, chance, what was counted, and what happened last. */
-import { inLaterTurn, ManualClock } from "../../../lib/async/clock.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { inLaterTurn } from "../../../lib/async/clock.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 
 /** How often each thing happened. */
 export type Counts = Map<string, number>;

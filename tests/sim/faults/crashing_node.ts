@@ -3,7 +3,7 @@
  * midst of its work, and sometimes stopped in order; then it starts again on what it has left.
  */
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import type { Broker } from "../../../server/broker.ts";
 import { startBroker } from "../../../server/start_broker.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";

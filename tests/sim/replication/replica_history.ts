@@ -4,7 +4,7 @@
  */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { valuesIn } from "../../../storage/testing/test_log.ts";
 import { ReplicaChecker } from "./replica_checker.ts";
 import { ReplicaCluster } from "../../support/replica_cluster.ts";

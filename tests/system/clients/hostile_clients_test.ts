@@ -7,7 +7,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { fetchRecords } from "../../../client/consumer/reader.ts";
 import { assertEquals, assertLess, assertMatch } from "../../../lib/testing/assert.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";

@@ -2,7 +2,7 @@
 import { WireClient } from "../../support/wire_client.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";

@@ -1,6 +1,6 @@
 /** `kill -9` while schemas are registered: what was answered is there, and no id stands for two schemas. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
 

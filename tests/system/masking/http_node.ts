@@ -5,7 +5,7 @@ import { Producer } from "../../../client/producer/producer.ts";
 import { apiKeyConfig, ROLES } from "../../../config/api_keys.ts";
 import { CONSOLE } from "../../../services/console/mount.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { PROXY } from "../../../services/proxy/mount.ts";

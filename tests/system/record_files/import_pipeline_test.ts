@@ -1,6 +1,7 @@
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
-import { ManualClock, systemClock } from "../../../lib/async/clock.ts";
+import { systemClock } from "../../../lib/async/clock.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { ErrorCode, type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { Produce } from "../../../protocol/messages/00_produce.ts";

@@ -4,7 +4,7 @@ import { readStoredImage } from "../../../cluster/metadata/stored_image.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
 import { listSnapshots } from "../../../raft/log/snapshot.ts";

@@ -6,7 +6,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { assert, assertEquals, assertLess } from "../../../lib/testing/assert.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { Compression } from "../../../protocol/records/compression/compression.ts";
 import { NodeProcess } from "../../support/node_process.ts";

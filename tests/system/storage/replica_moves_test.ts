@@ -8,7 +8,7 @@ import { requireNoError } from "../../../client/cluster.ts";
 import { ClientConnection, ConnectionError } from "../../../peers/connection.ts";
 import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { SeededRandom } from "../../../lib/random.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";

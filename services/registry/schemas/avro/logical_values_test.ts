@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
-import { SeededRandom } from "../../../../lib/random.ts";
+import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { SchemaDataError } from "../parsed_schema.ts";
 import { parseAvroSchema } from "./avro_schema.ts";
 

@@ -4,7 +4,7 @@
  */
 import { BROKER_CONFIGS } from "../../../../config/broker/mod.ts";
 import { KAFKA_TOPIC_CONFIGS } from "../../../../config/topic/topic_configs.ts";
-import { SeededRandom } from "../../../../lib/random.ts";
+import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { IncrementalAlterConfigs } from "../../../../protocol/messages/44_incremental_alter_configs.ts";
 import { ConfigSource } from "../../../../config/broker_config.ts";
 import { ALL_NODES, NODE, untilSource } from "../dynamic_configs.ts";

@@ -7,7 +7,7 @@
  * asked of brokers that depends on what was just decided.
  */
 import { apiEntry } from "../../../../broker/dispatch/api_table.ts";
-import { SeededRandom } from "../../../../lib/random.ts";
+import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { EncodeError } from "../../../../protocol/codec/writer.ts";
 import type { Api, Field, Fields } from "../../../../protocol/schema/schema.ts";
 import { hasVersion, parseVersions } from "../../../../protocol/schema/versions.ts";

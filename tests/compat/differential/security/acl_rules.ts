@@ -2,7 +2,7 @@
  * What ACLs mean together: random ones on a few resources, by literal name, prefix and wildcard, for one user,
  * others and all, from here and elsewhere, allowed and denied. Brokers tell of each resource what the asker may.
  */
-import { SeededRandom } from "../../../../lib/random.ts";
+import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";

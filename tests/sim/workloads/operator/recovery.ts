@@ -1,6 +1,6 @@
 /** Two of three controllers lose their disks, and the operator follows docs/disaster-recovery.md. */
 import { recoverMetadata } from "../../../../cluster/metadata/metadata_recovery.ts";
-import { SeededRandom } from "../../../../lib/random.ts";
+import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { Produce } from "../../../../protocol/messages/00_produce.ts";
 import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
 import { batchOf, NAMED_VERSION } from "../../../support/wire_records.ts";
