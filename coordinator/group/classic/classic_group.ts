@@ -1,9 +1,10 @@
 /**
- * A group of the classic protocol: its state, its members, who of them waits for an answer, and who
- * is still expected. It only keeps this; what follows from it is decided next door.
+ * A group that uses the classic protocol: its state, its members, their pending requests, and the
+ * members it is still waiting for. This class only holds state; the sibling files implement the
+ * protocol.
  *
- * Empty groups and assignments that were handed out are kept as records; everything in between lives
- * in memory only, and a coordinator that is loaded anew goes back to the generation before.
+ * Only empty groups and completed assignments are persisted. Intermediate states exist only in
+ * memory, so a reloaded coordinator reverts to the last persisted generation.
  */
 import { ErrorCode, type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -28,7 +29,9 @@ import { chooseProtocol, ProtocolSupport } from "./protocol_support.ts";
 import { CONSUMER_PROTOCOL_TYPE, subscribedTopics } from "./subscription.ts";
 import { type Answer, WaitingAnswers } from "./waiting_answers.ts";
 
-/** Kafka's names (`ClassicGroupState`). A group is Dead once its coordinator is given up. */
+/**
+ * The states of Kafka's `ClassicGroupState`. A group becomes Dead when its coordinator is unloaded.
+ */
 export type ClassicGroupState =
   | "Empty"
   | "PreparingRebalance"
@@ -36,8 +39,8 @@ export type ClassicGroupState =
   | "Stable"
   | "Dead";
 
-/** The states that each one may follow. */
-const AFTER: Readonly<Record<ClassicGroupState, readonly ClassicGroupState[]>> = {
+/** The valid previous states of each state. */
+const VALID_PREVIOUS_STATES: Readonly<Record<ClassicGroupState, readonly ClassicGroupState[]>> = {
   Empty: ["PreparingRebalance"],
   PreparingRebalance: ["Stable", "CompletingRebalance", "Empty"],
   CompletingRebalance: ["PreparingRebalance"],
@@ -48,14 +51,14 @@ const AFTER: Readonly<Record<ClassicGroupState, readonly ClassicGroupState[]>> =
 export type JoinAnswer = Answer<JoinGroupResponse>;
 export type SyncAnswer = Answer<SyncGroupResponse>;
 
-/** What a group begins with. */
+/** The initial state of a group. */
 export interface GroupBeginning {
   readonly state?: "Empty" | "Stable";
   readonly generation?: number;
   readonly protocolType?: string | null;
   readonly protocolName?: string | null;
   readonly leaderId?: string | null;
-  /** In milliseconds since 1970; null where it is not known. */
+  /** Unix time in milliseconds, or null if unknown. */
   readonly stateSinceMs: number | null;
 }
 
@@ -63,46 +66,49 @@ export class ClassicGroup implements Group {
   readonly kind = "classic";
   private current: ClassicGroupState;
   private previous: ClassicGroupState = "Dead";
-  /** When the present state began, in milliseconds since 1970; null where a record does not say. */
+  /**
+   * When the current state was entered (Unix time in milliseconds), or null if the record has no
+   * timestamp.
+   */
   stateSinceMs: number | null;
-  /** Goes up with every rebalance that is completed. */
+  /** Incremented each time the join phase of a rebalance completes. */
   generation: number;
   protocolType: string | null;
   protocolName: string | null;
   leaderId: string | null;
-  /** Topics that the members are subscribed to; null where that is not known. */
+  /** The topics that the members subscribe to, or null if unknown. */
   private topics: ReadonlySet<string> | null = null;
   private readonly membersById = new Map<string, ClassicMember>();
   private readonly memberIdsByInstance = new Map<string, string>();
   private readonly support = new ProtocolSupport();
-  /** Members that have joined the rebalance that is being prepared. */
+  /** Pending JoinGroup requests of the members that have joined the current rebalance. */
   readonly joins = new WaitingAnswers<JoinGroupResponse>((memberId, errorCode) => ({
     memberId,
     errorCode,
   }));
-  /** Members that wait for the leader's assignment. */
+  /** Pending SyncGroup requests of the members that are waiting for the leader's assignment. */
   readonly syncs = new WaitingAnswers<SyncGroupResponse>((_, errorCode) => ({ errorCode }));
-  /** Ids that were given out (KIP-394) to clients that have not joined with them yet. */
+  /** Member IDs issued to clients that have not yet rejoined with them (KIP-394). */
   readonly pendingMembers = new Set<string>();
-  /** Members that have not asked for their assignment in this generation. */
+  /** Members that have not sent SyncGroup in this generation. */
   readonly pendingSyncs = new Set<string>();
-  /** Whether a member came while the first rebalance was already being waited for. */
+  /** Whether a member joined during the initial rebalance delay. */
   newMemberAdded = false;
-  /** The generation whose assignment is on its way into the log, or was. */
+  /** The last generation whose assignment was submitted to the log. */
   assignedGeneration = -1;
 
-  constructor(readonly groupId: string, beginning: GroupBeginning) {
-    this.current = beginning.state ?? "Empty";
-    this.generation = beginning.generation ?? 0;
-    this.protocolType = beginning.protocolType ?? null;
-    this.protocolName = beginning.protocolName ?? null;
-    this.leaderId = beginning.leaderId ?? null;
-    this.stateSinceMs = beginning.stateSinceMs;
+  constructor(readonly groupId: string, initial: GroupBeginning) {
+    this.current = initial.state ?? "Empty";
+    this.generation = initial.generation ?? 0;
+    this.protocolType = initial.protocolType ?? null;
+    this.protocolName = initial.protocolName ?? null;
+    this.leaderId = initial.leaderId ?? null;
+    this.stateSinceMs = initial.stateSinceMs;
   }
 
   /**
-   * A stable group of these members, as a group of another protocol becomes one. The first member
-   * leads. `protocolName` is chosen here; assignments may be set afterwards.
+   * Creates a stable group from the members of a group that used another protocol. The first member
+   * is the leader. Selects `protocolName`; the caller may set assignments afterward.
    */
   static ofMembers(
     groupId: string,
@@ -126,26 +132,28 @@ export class ClassicGroup implements Group {
     return this.current;
   }
 
-  /** Whether the rebalance that is being prepared is the first since the group was empty. */
+  /** Whether the group is preparing its first rebalance since it was empty. */
   get isInitialRebalance(): boolean {
     return this.current === "PreparingRebalance" && this.previous === "Empty";
   }
 
   get canRebalance(): boolean {
-    return AFTER.PreparingRebalance.includes(this.current);
+    return VALID_PREVIOUS_STATES.PreparingRebalance.includes(this.current);
   }
 
-  /** Throws where the present state may not be followed by this one. */
+  /** Throws if the transition is invalid. */
   transitionTo(state: ClassicGroupState, nowMs: number): void {
-    if (!AFTER[state].includes(this.current)) {
-      throw new Error(`Group ${this.groupId} may not go from ${this.current} to ${state}`);
+    if (!VALID_PREVIOUS_STATES[state].includes(this.current)) {
+      throw new Error(`Group ${this.groupId} cannot transition from ${this.current} to ${state}`);
     }
     this.previous = this.current;
     this.current = state;
     this.stateSinceMs = nowMs;
   }
 
-  /** Begins the next generation: with the members there are, or empty. */
+  /**
+   * Starts the next generation with the current members. The group becomes Empty if it has none.
+   */
   beginGeneration(nowMs: number): void {
     this.generation++;
     const isEmpty = this.membersById.size === 0;
@@ -169,7 +177,7 @@ export class ClassicGroup implements Group {
     return this.current === "Empty";
   }
 
-  /** Whether the group only holds offsets, of consumers that share no work. */
+  /** Whether the group only stores offsets for consumers that assign partitions manually. */
   get isSimple(): boolean {
     return this.protocolType === null && this.isEmpty && this.pendingMembers.size === 0;
   }
@@ -178,38 +186,38 @@ export class ClassicGroup implements Group {
     return this.membersById.has(memberId);
   }
 
-  /** The member that uses an instance id (KIP-345). */
+  /** Returns the static member with this instance ID (KIP-345). */
   staticMember(instanceId: string): ClassicMember | undefined {
     const memberId = this.memberIdsByInstance.get(instanceId);
     return memberId === undefined ? undefined : this.membersById.get(memberId);
   }
 
-  /** Throws UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID where another member has the instance id. */
+  /** Throws UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if another member has the instance ID. */
   requireMember(memberId: string, instanceId: string | null): ClassicMember {
     if (instanceId !== null) {
-      const holder = this.memberIdsByInstance.get(instanceId);
-      if (holder === undefined) throw new KafkaError("UNKNOWN_MEMBER_ID");
-      if (holder !== memberId) throw new KafkaError("FENCED_INSTANCE_ID");
+      const currentMemberId = this.memberIdsByInstance.get(instanceId);
+      if (currentMemberId === undefined) throw new KafkaError("UNKNOWN_MEMBER_ID");
+      if (currentMemberId !== memberId) throw new KafkaError("FENCED_INSTANCE_ID");
     }
     const member = this.membersById.get(memberId);
     if (member === undefined) throw new KafkaError("UNKNOWN_MEMBER_ID");
     return member;
   }
 
-  add(member: ClassicMember, protocolType: string, answer: JoinAnswer | null = null): void {
+  add(member: ClassicMember, protocolType: string, respond: JoinAnswer | null = null): void {
     const { memberId, instanceId } = member;
     if (this.membersById.size === 0) this.protocolType = protocolType;
     this.leaderId ??= memberId;
     this.membersById.set(memberId, member);
     if (instanceId !== null) this.memberIdsByInstance.set(instanceId, memberId);
     this.support.add(member.protocols);
-    if (answer !== null) this.joins.wait(memberId, answer);
+    if (respond !== null) this.joins.wait(memberId, respond);
     this.pendingMembers.delete(memberId);
   }
 
   /**
-   * Removes a member, or an id that was given out. Where the member waits it is told that it is
-   * unknown, so that it joins as a new one if it still lives.
+   * Removes a member or pending member. Its pending requests fail with UNKNOWN_MEMBER_ID, so a live
+   * client rejoins as a new member.
    */
   remove(memberId: string): void {
     const member = this.membersById.get(memberId);
@@ -228,7 +236,7 @@ export class ClassicGroup implements Group {
     }
   }
 
-  /** What a member says when it joins again. */
+  /** Updates the settings of a member that rejoins. */
   update(member: ClassicMember, settings: MemberSettings): void {
     this.support.remove(member.protocols);
     member.settings = settings;
@@ -236,8 +244,8 @@ export class ClassicGroup implements Group {
   }
 
   /**
-   * Gives a static member another id (KIP-345). Whoever waits under the old one is told that it is
-   * fenced.
+   * Gives a static member a new ID (KIP-345). Pending requests under the old ID fail with
+   * FENCED_INSTANCE_ID.
    */
   replaceStatic(old: ClassicMember, newId: string): ClassicMember {
     const { memberId } = old;
@@ -251,7 +259,7 @@ export class ClassicGroup implements Group {
     return member;
   }
 
-  /** How long the slowest member may take to join again, in milliseconds. */
+  /** The longest rebalance timeout of any member. */
   get rebalanceTimeoutMs(): number {
     let longest = 0;
     for (const { rebalanceTimeoutMs } of this.membersById.values()) {
@@ -260,13 +268,13 @@ export class ClassicGroup implements Group {
     return longest;
   }
 
-  // The leader, and the protocol the members agree on.
+  // Leader election and protocol selection.
 
   isLeader(memberId: string): boolean {
     return this.leaderId === memberId;
   }
 
-  /** Makes somebody who has joined the leader. Returns false where nobody has. */
+  /** Ensures that the leader is a member that has rejoined. Returns false if no member has. */
   electJoinedLeader(): boolean {
     if (this.leaderId === null) return false;
     if (this.joins.has(this.leaderId)) return true;
@@ -278,14 +286,14 @@ export class ClassicGroup implements Group {
     return false;
   }
 
-  /** Whether a member that knows these protocols could work with all the others. */
+  /** Whether a member with these protocols is compatible with all current members. */
   supports(protocolType: string, protocols: readonly MemberProtocol[]): boolean {
     if (this.isEmpty) return protocolType !== "" && protocols.length > 0;
     return this.protocolType === protocolType &&
       protocols.some(({ name }) => this.support.count(name) === this.membersById.size);
   }
 
-  /** The protocol that the members choose by vote. */
+  /** Returns the protocol that wins the members' vote. */
   chosenProtocol(): string {
     const isCommon = (name: string) => this.support.count(name) === this.membersById.size;
     return chooseProtocol(this.membersById.values(), isCommon);
@@ -315,25 +323,25 @@ export class ClassicGroup implements Group {
     }
   }
 
-  // Those who wait.
+  // Pending requests.
 
-  /** Whether everybody who is expected has joined. */
+  /** Whether all members have rejoined and no pending members remain. */
   get hasAllJoined(): boolean {
     return this.joins.size === this.membersById.size && this.pendingMembers.size === 0;
   }
 
-  /** Whether the member is known to live without heartbeats, since it waits for us. */
+  /** Whether the member counts as alive without heartbeats because it is waiting for a response. */
   isWaitingOnUs({ memberId, isNew }: ClassicMember): boolean {
     return !isNew && (this.joins.has(memberId) || this.syncs.has(memberId));
   }
 
-  /** Tells everybody who waits of an error. */
+  /** Fails all pending JoinGroup and SyncGroup requests. */
   refuseAll(error: ErrorName): void {
     this.joins.refuseAll(error);
     this.syncs.refuseAll(error);
   }
 
-  // What offsets and the admin APIs ask.
+  // Offset management and admin APIs.
 
   asListed(): ListedGroup {
     return {
@@ -349,7 +357,7 @@ export class ClassicGroup implements Group {
   }
 
   checkOffsetFetch(): void {
-    // Offsets of a classic group are read by whoever may see the group.
+    // Classic groups do not validate membership on offset fetches.
   }
 
   checkOffsetDelete(): void {
@@ -370,6 +378,7 @@ export class ClassicGroup implements Group {
   }
 
   cancelTimers(): void {
-    // They end when the tombstone is replayed: it may be refused, and then sessions must still end.
+    // Timers are canceled when the tombstone is replayed. If the append fails, sessions must still
+    // expire.
   }
 }

@@ -1,10 +1,11 @@
 /**
- * The classic protocol of consumer groups: JoinGroup, SyncGroup, Heartbeat, LeaveGroup and
- * DescribeGroups, for the groups of one shard.
+ * Implements the classic group protocol for one shard: JoinGroup, SyncGroup, Heartbeat, LeaveGroup
+ * and DescribeGroups.
  *
- * KIP-62 (session and rebalance timeouts), KIP-134 (initial delay), KIP-345 (static members), KIP-389
- * (maximum size), KIP-394 (member id required), KIP-559 (protocol named), KIP-800 (reasons), KIP-814
- * (skipping the assignment). Cooperative rebalancing (KIP-429) is the clients' affair.
+ * Covers KIP-62 (session and rebalance timeouts), KIP-134 (initial rebalance delay), KIP-345
+ * (static membership), KIP-389 (maximum group size), KIP-394 (member ID required), KIP-559
+ * (protocol type and name), KIP-800 (reasons) and KIP-814 (skip assignment). Cooperative
+ * rebalancing (KIP-429) is implemented entirely by clients.
  */
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -39,33 +40,33 @@ import { Syncs } from "./syncs.ts";
 export type HeartbeatResult = CoordinatorResult<GroupRecord, HeartbeatResponse>;
 
 /**
- * What happens to requests of the classic protocol whose group is another one and has members.
- * Requests are given as if their version could carry every field, and responses are taken so.
+ * Handles classic protocol requests for non-empty consumer groups. Requests and responses are
+ * normalized to the latest version.
  */
 export interface ClassicMembersOfConsumerGroups {
   join(
     group: Group,
     origin: RequestOrigin,
     request: JoinGroupRequest,
-    answer: JoinAnswer,
+    respond: JoinAnswer,
   ): Result;
   sync(
     group: Group,
     origin: RequestOrigin,
     request: SyncGroupRequest,
-    answer: SyncAnswer,
+    respond: SyncAnswer,
   ): Result;
   heartbeat(group: Group, origin: RequestOrigin, request: HeartbeatRequest): HeartbeatResult;
   leave(group: Group, origin: RequestOrigin, request: LeaveGroupRequest): LeaveResult;
 }
 
-/** The same request with what its version has no field for. */
+/** Version 0 has no rebalance timeout, so the session timeout is used. */
 function withRebalanceTimeout(request: JoinGroupRequest, version: number): JoinGroupRequest {
   return version === 0 ? { ...request, rebalanceTimeoutMs: request.sessionTimeoutMs } : request;
 }
 
 export class ClassicGroups {
-  /** Unset: groups of the other protocol are closed to classic members. */
+  /** If null, classic members cannot join consumer groups. */
   consumerGroups: ClassicMembersOfConsumerGroups | null = null;
   private readonly records = new LiveRecords();
   private readonly rebalances: Rebalances;
@@ -82,69 +83,77 @@ export class ClassicGroups {
   }
 
   /**
-   * JoinGroup (11). `answer` is called once: at once, when the rebalance is complete, when the records
-   * are committed or refused, or when the shard is unloaded; not where this throws: UNKNOWN_SERVER_ERROR
-   * for a client that turns static after it was given its id, as Kafka does.
+   * Handles JoinGroup (11). `respond` is called exactly once: immediately, when the join phase
+   * completes, when the records are committed or rejected, or when the shard is unloaded.
+   *
+   * The exception is a client that becomes static after receiving its member ID. As in Kafka, this
+   * throws UNKNOWN_SERVER_ERROR, and `respond` is not called.
    */
-  join(origin: RequestOrigin, request: JoinGroupRequest, answer: JoinAnswer): Result {
+  join(origin: RequestOrigin, request: JoinGroupRequest, respond: JoinAnswer): Result {
     const { version } = origin;
-    const asked = withRebalanceTimeout(request, version);
-    const reply: JoinAnswer = (response) => answer(joinResponseOfVersion(response, version));
+    const normalized = withRebalanceTimeout(request, version);
+    const respondInVersion: JoinAnswer = (response) =>
+      respond(joinResponseOfVersion(response, version));
     const { groupId, memberId } = request;
     const found = this.environment.groups.find(groupId);
     if (found instanceof ClassicGroup) {
-      return this.joins.join({ origin, request: asked, group: found, answer: reply });
+      return this.joins.join({
+        origin,
+        request: normalized,
+        group: found,
+        answer: respondInVersion,
+      });
     }
     if (found !== undefined && !found.isEmpty) {
       if (this.consumerGroups !== null) {
-        return this.consumerGroups.join(found, origin, asked, reply);
+        return this.consumerGroups.join(found, origin, normalized, respondInVersion);
       }
-      reply({ errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL });
+      respondInVersion({ errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL });
       return NOTHING;
     }
     if (memberId !== "") {
-      reply({ memberId, errorCode: ErrorCode.UNKNOWN_MEMBER_ID });
+      respondInVersion({ memberId, errorCode: ErrorCode.UNKNOWN_MEMBER_ID });
       return NOTHING;
     }
-    return this.joinNewGroup(found, origin, asked, reply);
+    return this.joinNewGroup(found, origin, normalized, respondInVersion);
   }
 
-  /** Whatever comes of the request, the group is made; one of the other kind gives way to it. */
+  /** Creates the group even if the join fails. It replaces an empty group of another type. */
   private joinNewGroup(
-    before: Group | undefined,
+    replaced: Group | undefined,
     origin: RequestOrigin,
     request: JoinGroupRequest,
-    answer: JoinAnswer,
+    respond: JoinAnswer,
   ): Result {
     const { context } = this.environment;
     const group = new ClassicGroup(request.groupId, { stateSinceMs: context.now() });
     const record = this.records.ofNew(group);
-    this.joins.join({ origin, request, group, answer });
-    before?.cancelTimers(context.timers);
+    this.joins.join({ origin, request, group, answer: respond });
+    replaced?.cancelTimers(context.timers);
     return {
-      records: [...before?.tombstones() ?? [], record],
+      records: [...replaced?.tombstones() ?? [], record],
       response: undefined,
       onCommitted: (error) => {
         if (error === null) return;
-        group.joins.answerRequest(answer, { errorCode: toldAs(error).code });
+        group.joins.answerRequest(respond, { errorCode: toldAs(error).code });
       },
     };
   }
 
-  /** SyncGroup (14). `answer` is called once, as for `join`. */
-  sync(origin: RequestOrigin, request: SyncGroupRequest, answer: SyncAnswer): Result {
+  /** Handles SyncGroup (14). `respond` is called exactly once, as in `join`. */
+  sync(origin: RequestOrigin, request: SyncGroupRequest, respond: SyncAnswer): Result {
     const found = this.environment.groups.find(request.groupId);
     if (found !== undefined && !found.isEmpty) {
-      if (found instanceof ClassicGroup) return this.syncs.sync(found, request, answer);
+      if (found instanceof ClassicGroup) return this.syncs.sync(found, request, respond);
       if (this.consumerGroups !== null) {
-        return this.consumerGroups.sync(found, origin, request, answer);
+        return this.consumerGroups.sync(found, origin, request, respond);
       }
     }
-    answer({ errorCode: ErrorCode.UNKNOWN_MEMBER_ID });
+    respond({ errorCode: ErrorCode.UNKNOWN_MEMBER_ID });
     return NOTHING;
   }
 
-  /** Heartbeat (12). Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION. */
+  /** Handles Heartbeat (12). Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID or ILLEGAL_GENERATION. */
   heartbeat(origin: RequestOrigin, request: HeartbeatRequest): HeartbeatResult {
     const { groupId, memberId, groupInstanceId, generationId } = request;
     const found = this.environment.groups.find(groupId);
@@ -152,8 +161,8 @@ export class ClassicGroups {
       const member = found.requireMember(memberId, groupInstanceId);
       if (generationId !== found.generation) throw new KafkaError("ILLEGAL_GENERATION");
       this.rebalances.keepAlive(found, member);
-      const isAskedToJoin = found.state === "PreparingRebalance";
-      const errorCode = isAskedToJoin ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE;
+      const mustRejoin = found.state === "PreparingRebalance";
+      const errorCode = mustRejoin ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE;
       return { records: [], response: { errorCode }, fleeting: true };
     }
     if (found !== undefined && this.consumerGroups !== null) {
@@ -162,10 +171,10 @@ export class ClassicGroups {
     throw new KafkaError("UNKNOWN_MEMBER_ID", `Group ${groupId} not found.`);
   }
 
-  /** LeaveGroup (13). Members have their errors in the response. */
+  /** Handles LeaveGroup (13). Errors are reported per member in the response. */
   leave(origin: RequestOrigin, request: LeaveGroupRequest): LeaveResult {
-    const asked = withMembers(request, origin.version);
-    const result = this.leaveGroup(origin, asked);
+    const normalized = withMembers(request, origin.version);
+    const result = this.leaveGroup(origin, normalized);
     return { ...result, response: leaveResponseOfVersion(result.response, origin.version) };
   }
 
@@ -182,14 +191,14 @@ export class ClassicGroups {
     return { records: [], response };
   }
 
-  /** DescribeGroups (15) for one group. */
+  /** Handles DescribeGroups (15) for one group. */
   describe(groupId: string, version: number): DescribedGroup {
     return describeGroup(groupId, this.environment.groups.find(groupId), version);
   }
 
   /**
-   * The group, made where there is none: offsets committed from outside belong to an empty one.
-   * Throws GROUP_ID_NOT_FOUND where it is of another kind.
+   * Returns the group, creating an empty one if needed to hold offsets committed by non-members.
+   * Throws GROUP_ID_NOT_FOUND if the group is of another type.
    */
   getOrCreate(groupId: string): ClassicGroup {
     const { groups, context } = this.environment;
@@ -203,7 +212,7 @@ export class ClassicGroups {
     return group;
   }
 
-  /** A member has committed offsets and so shows that it lives. */
+  /** An offset commit counts as a heartbeat. */
   onOffsetCommitted(group: Group, memberId: string): void {
     if (!(group instanceof ClassicGroup) || group.state === "CompletingRebalance") return;
     const member = group.members.get(memberId);
@@ -211,15 +220,16 @@ export class ClassicGroups {
   }
 
   /**
-   * The record of a group that was made from members of another protocol. Once it is replayed the
-   * group stands in place of that one, and its members' sessions count. See `rebalance`.
+   * Starts the sessions of a group converted from another protocol and returns its record.
+   * Replaying the record replaces the old group; the session timers have no effect until then. See
+   * `rebalance`.
    */
   adopt(group: ClassicGroup): GroupMetadataRecord {
     for (const member of group.members.values()) this.rebalances.keepAlive(group, member);
     return this.records.of(group);
   }
 
-  /** Asks the members of a group to join anew. `reason` is for the log. */
+  /** Triggers a rebalance. `reason` is logged. */
   rebalance(group: ClassicGroup, reason: string): Result {
     return this.rebalances.begin(group, reason);
   }
@@ -236,19 +246,22 @@ export class ClassicGroups {
     groups.set(this.records.writerOf(record) ?? groupFromRecord(groupId, value));
   }
 
-  /** Sessions begin anew. Groups that have become too large are asked to join, and shrink. */
+  /** Restarts all sessions, and rebalances groups that exceed the maximum size to shrink them. */
   onLoaded(): void {
     const { groups, settings } = this.environment;
     for (const group of groups.all) {
       if (!(group instanceof ClassicGroup)) continue;
       for (const member of group.members.values()) this.rebalances.keepAlive(group, member);
       if (group.memberCount > settings.classicSizeMax) {
-        this.rebalances.begin(group, `more members than ${settings.classicSizeMax}`);
+        this.rebalances.begin(
+          group,
+          `group exceeds the maximum size of ${settings.classicSizeMax}`,
+        );
       }
     }
   }
 
-  /** Everybody who waits is told of the error, and looks for the coordinator anew. */
+  /** Fails all pending requests, so that their clients rediscover the coordinator. */
   onUnloaded(error: KafkaError): void {
     const { context, groups } = this.environment;
     for (const group of groups.all) {

@@ -23,8 +23,8 @@ function lastRecord(test: TestClassicGroups): GroupMetadataRecord {
   return test.runtime.records.at(-1) as GroupMetadataRecord;
 }
 
-/** Groups without members or tombstones of their own: what only their interface is asked for. */
-function otherKind(isEmpty: boolean): Group & { cancelled: boolean } {
+/** Returns a stub consumer group with only the members that classic groups use. */
+function consumerGroupStub(isEmpty: boolean): Group & { cancelled: boolean } {
   const group = {
     kind: "consumer",
     groupId: GROUP,
@@ -38,7 +38,7 @@ function otherKind(isEmpty: boolean): Group & { cancelled: boolean } {
   return group as unknown as Group & { cancelled: boolean };
 }
 
-Deno.test("a group is kept as Kafka 4.3 keeps it: GroupMetadata in version 3", () => {
+Deno.test("classic group: is persisted as GroupMetadata version 3, as in Kafka 4.3", () => {
   const test = new TestClassicGroups();
   const [a, b] = test.stable({ clientId: "app" }, { instanceId: "two" });
   const { key, value, valueVersion } = lastRecord(test);
@@ -59,7 +59,7 @@ Deno.test("a group is kept as Kafka 4.3 keeps it: GroupMetadata in version 3", (
   assertEquals(currentStateTimestamp, NOW + 2 * INITIAL_DELAY_MS);
 });
 
-Deno.test("a group that is made is kept as one that nobody has joined", () => {
+Deno.test("classic group: a new group is persisted without members", () => {
   const test = new TestClassicGroups();
   test.join({ instanceId: "a" });
   const { protocolType, generation, protocol, leader, currentStateTimestamp, members } = lastRecord(
@@ -69,7 +69,7 @@ Deno.test("a group that is made is kept as one that nobody has joined", () => {
   assertEquals([currentStateTimestamp, members], [NOW, []]);
 });
 
-Deno.test("what is loaded is the generation whose assignment was recorded last", () => {
+Deno.test("classic group: loading restores the last generation with a persisted assignment", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, { instanceId: "b" });
   test.join({ memberId: leader });
@@ -83,7 +83,7 @@ Deno.test("what is loaded is the generation whose assignment was recorded last",
   assertEquals(text(assignment), `to ${follower}`);
 });
 
-Deno.test("what is loaded knows of a member's protocols only the one that was chosen", () => {
+Deno.test("classic group: loading restores only the selected protocol of each member", () => {
   const test = new TestClassicGroups();
   const protocols = [["range", "r"], ["sticky", "s"]] as const;
   const [, follower] = test.stable({ protocols }, { protocols });
@@ -91,7 +91,7 @@ Deno.test("what is loaded knows of a member's protocols only the one that was ch
   assert(test.join({ memberId: follower, protocols }).isWaiting);
 });
 
-Deno.test("sessions begin anew when a group is loaded", () => {
+Deno.test("classic group: loading restarts the session timeouts", () => {
   const test = new TestClassicGroups();
   const [leader] = test.stable({}, {});
   test.advance(SESSION_MS - 1);
@@ -102,7 +102,7 @@ Deno.test("sessions begin anew when a group is loaded", () => {
   assertEquals(test.group().memberCount, 1);
 });
 
-Deno.test("a group that is loaded with more members than group.max.size is asked to join, and shrinks", () => {
+Deno.test("classic group: a loaded group that exceeds group.max.size rebalances and shrinks", () => {
   const config = { "group.max.size": "3" };
   const test = new TestClassicGroups(config);
   const ids = test.stable({}, {}, {});
@@ -114,13 +114,13 @@ Deno.test("a group that is loaded with more members than group.max.size is asked
   assertEquals(smaller.group().state, "PreparingRebalance");
   const [a, b, c] = ids.map((memberId) => smaller.join({ memberId }));
   assertEquals(c.response.errorCode, ErrorCode.GROUP_MAX_SIZE_REACHED);
-  // As in Kafka, whoever is turned away does not end the waiting.
+  // As in Kafka, rejecting a member does not complete the join phase.
   assert(a.isWaiting && b.isWaiting);
   smaller.advance(REBALANCE_MS);
   assertEquals([a.response.generationId, b.response.generationId], [2, 2]);
 });
 
-Deno.test("records of older versions have no rebalance timeout and no time", () => {
+Deno.test("classic group: older record versions have no rebalance timeout or timestamp", () => {
   const test = new TestClassicGroups();
   const member = {
     memberId: "m",
@@ -139,7 +139,7 @@ Deno.test("records of older versions have no rebalance timeout and no time", () 
   assertEquals([test.group().rebalanceTimeoutMs, test.group().stateSinceMs], [7000, null]);
 });
 
-Deno.test("a record whose leader is no member leaves the lead to its first member", () => {
+Deno.test("classic group: the first member becomes leader if the persisted leader is not a member", () => {
   const test = new TestClassicGroups();
   const [a] = test.stable({}, {});
   const { key, value } = lastRecord(test);
@@ -148,7 +148,7 @@ Deno.test("a record whose leader is no member leaves the lead to its first membe
   assertEquals(test.group().leaderId, a);
 });
 
-Deno.test("a record with members and no protocol is taken, since it is in the log to stay", () => {
+Deno.test("classic group: replay accepts a record with members but no protocol", () => {
   const test = new TestClassicGroups();
   test.stable({}, {});
   const { key, value } = lastRecord(test);
@@ -158,7 +158,7 @@ Deno.test("a record with members and no protocol is taken, since it is in the lo
   assertEquals(test.classic.describe(GROUP, 6).members!.length, 2);
 });
 
-Deno.test("a tombstone takes the group back, and leaves a group of another kind alone", () => {
+Deno.test("classic group: a tombstone deletes the group but not a group of another type", () => {
   const test = new TestClassicGroups();
   const [member] = test.stable({});
   test.leave([[member]]);
@@ -166,12 +166,12 @@ Deno.test("a tombstone takes the group back, and leaves a group of another kind 
   const tombstones = { records: test.group().tombstones(), response: undefined };
   test.runtime.run(tombstones);
   assertEquals([test.groups.size, test.runtime.context.timers.size], [0, 0]);
-  test.groups.set(otherKind(false));
+  test.groups.set(consumerGroupStub(false));
   test.runtime.run(tombstones);
   assertEquals(test.groups.size, 1);
 });
 
-Deno.test("a group whose tombstone is refused is as it was, with its timers", () => {
+Deno.test("classic group: keeps its state and timers if its tombstone is rejected", () => {
   const test = new TestClassicGroups();
   test.newId();
   const group = test.group();
@@ -182,7 +182,7 @@ Deno.test("a group whose tombstone is refused is as it was, with its timers", ()
   assertEquals([test.group(), group.pendingMembers.size], [group, 0]);
 });
 
-Deno.test("a group whose first record is refused does not exist, and its member is told", () => {
+Deno.test("classic group: is not created, and the join fails, if its first record is rejected", () => {
   const test = new TestClassicGroups();
   test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
   const { errorCode } = test.joinRefused({ instanceId: "a" }).response;
@@ -191,25 +191,25 @@ Deno.test("a group whose first record is refused does not exist, and its member 
   assertEquals(test.groups.size, 0);
 });
 
-Deno.test("a group whose first record is committed too late exists, and its member is told to ask again", () => {
+Deno.test("classic group: is created, and the join fails with a retriable error, if its first commit times out", () => {
   const test = new TestClassicGroups();
   test.runtime.holdCommits = true;
-  const asked = test.join({ instanceId: "a" });
+  const joinCall = test.join({ instanceId: "a" });
   test.runtime.commitLate();
-  assertEquals(asked.response.errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE);
-  const again = test.join({ instanceId: "a" });
+  assertEquals(joinCall.response.errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE);
+  const retry = test.join({ instanceId: "a" });
   test.advance(2 * INITIAL_DELAY_MS);
-  assertEquals([again.response.errorCode, test.group().memberCount], [0, 1]);
+  assertEquals([retry.response.errorCode, test.group().memberCount], [0, 1]);
 });
 
-Deno.test("when the coordinator moves everybody who waits is told", () => {
+Deno.test("classic group: pending requests fail when the coordinator moves", () => {
   const test = new TestClassicGroups();
   const [leader] = test.stable({}, {});
   const joining = test.join({ memberId: leader });
   const other = { groupId: "other", version: 3 };
-  const asked = [test.join(other), test.join(other)];
+  const joinCall = [test.join(other), test.join(other)];
   test.advance(2 * INITIAL_DELAY_MS);
-  const [{ response: { memberId, generationId } }] = asked.toReversed();
+  const [{ response: { memberId, generationId } }] = joinCall.toReversed();
   const syncing = test.sync({ groupId: "other", memberId: memberId!, generation: generationId! });
   assert(joining.isWaiting && syncing.isWaiting);
   test.move(new KafkaError("NOT_COORDINATOR"));
@@ -217,14 +217,14 @@ Deno.test("when the coordinator moves everybody who waits is told", () => {
   assertEquals(syncing.response.errorCode, ErrorCode.NOT_COORDINATOR);
 });
 
-Deno.test("when an append fails everybody who waits is told what clients understand", () => {
+Deno.test("classic group: a storage error fails pending requests with NOT_COORDINATOR", () => {
   const test = new TestClassicGroups();
-  const asked = test.join({ instanceId: "a" });
+  const joinCall = test.join({ instanceId: "a" });
   test.move(new KafkaError("KAFKA_STORAGE_ERROR"));
-  assertEquals(asked.response.errorCode, ErrorCode.NOT_COORDINATOR);
+  assertEquals(joinCall.response.errorCode, ErrorCode.NOT_COORDINATOR);
 });
 
-Deno.test("DescribeGroups: metadata is only told of a stable group, assignments always", () => {
+Deno.test("DescribeGroups: returns assignments in any state but metadata only for a stable group", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, { instanceId: "b", clientId: "app" });
   const stable = test.classic.describe(GROUP, 5);
@@ -250,7 +250,7 @@ Deno.test("DescribeGroups: metadata is only told of a stable group, assignments 
   ]);
 });
 
-Deno.test("DescribeGroups: groups that do not exist, or are of another kind, are Dead; version 6 says why", () => {
+Deno.test("DescribeGroups: unknown and non-classic groups are Dead, with an error from version 6", () => {
   const test = new TestClassicGroups();
   assertEquals(test.classic.describe("x", 5), { groupId: "x", groupState: "Dead", errorCode: 0 });
   const unknown = test.classic.describe("x", 6);
@@ -259,7 +259,7 @@ Deno.test("DescribeGroups: groups that do not exist, or are of another kind, are
     ErrorCode.GROUP_ID_NOT_FOUND,
     "Group x not found.",
   ]);
-  test.groups.set(otherKind(false));
+  test.groups.set(consumerGroupStub(false));
   assertEquals(
     test.classic.describe(GROUP, 6).errorMessage,
     `Group ${GROUP} is not a classic group.`,
@@ -278,7 +278,7 @@ Deno.test("ListGroups: a group keeps its protocol type when it becomes empty", (
   });
 });
 
-Deno.test("offsets committed from outside make an empty group, which members may join", () => {
+Deno.test("classic group: a commit by a non-member creates an empty group that members can join", () => {
   const test = new TestClassicGroups();
   const group = test.classic.getOrCreate(GROUP);
   assertEquals([group.state, group.isSimple, test.classic.getOrCreate(GROUP)], [
@@ -294,39 +294,39 @@ Deno.test("offsets committed from outside make an empty group, which members may
   assertEquals(test.group().state, "CompletingRebalance");
 });
 
-Deno.test("a group of another kind with members is closed to classic ones, unless somebody takes them", () => {
+Deno.test("classic group: requests for a non-empty consumer group are rejected unless a handler is set", () => {
   const test = new TestClassicGroups();
-  const other = otherKind(false);
+  const other = consumerGroupStub(false);
   test.groups.set(other);
   assertEquals(test.join().response.errorCode, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
   assertEquals(
     test.sync({ memberId: "m", generation: 1 }).response.errorCode,
     ErrorCode.UNKNOWN_MEMBER_ID,
   );
-  const refused = assertThrows(() => test.heartbeat("m", 1), KafkaError);
-  assertEquals(refused.errorName, "UNKNOWN_MEMBER_ID");
+  const error = assertThrows(() => test.heartbeat("m", 1), KafkaError);
+  assertEquals(error.errorName, "UNKNOWN_MEMBER_ID");
   assertEquals(test.leave([["m"]], 2).errorCode, ErrorCode.UNKNOWN_MEMBER_ID);
   const notClassic = assertThrows(() => test.classic.getOrCreate(GROUP), KafkaError);
   assertEquals(notClassic.errorName, "GROUP_ID_NOT_FOUND");
 
-  const taken: unknown[] = [];
+  const calls: unknown[] = [];
   test.classic.consumerGroups = {
     join(group, _origin, { rebalanceTimeoutMs }, answer) {
-      taken.push(["join", group === other, rebalanceTimeoutMs]);
+      calls.push(["join", group === other, rebalanceTimeoutMs]);
       answer({ errorCode: 0 });
       return NOTHING;
     },
     sync(_group, _origin, _request, answer) {
-      taken.push("sync");
+      calls.push("sync");
       answer({ errorCode: 0 });
       return NOTHING;
     },
     heartbeat() {
-      taken.push("heartbeat");
+      calls.push("heartbeat");
       return { records: [], response: { errorCode: 0 } };
     },
     leave(_group, _origin, { members }) {
-      taken.push(["leave", members.length]);
+      calls.push(["leave", members.length]);
       const [{ memberId }] = members;
       return { records: [], response: { members: [{ memberId, errorCode: 25 }] } };
     },
@@ -335,12 +335,12 @@ Deno.test("a group of another kind with members is closed to classic ones, unles
   test.sync({ memberId: "m", generation: 1 });
   test.heartbeat("m", 1);
   assertEquals(test.leave([["m"]], 2), { errorCode: 25 });
-  assertEquals(taken, [["join", true, 7000], "sync", "heartbeat", ["leave", 1]]);
+  assertEquals(calls, [["join", true, 7000], "sync", "heartbeat", ["leave", 1]]);
 });
 
-Deno.test("an empty group of another kind gives way to the classic members that join", () => {
+Deno.test("classic group: a join replaces an empty consumer group", () => {
   const test = new TestClassicGroups();
-  const other = otherKind(true);
+  const other = consumerGroupStub(true);
   test.groups.set(other);
   const unknown = test.join({ memberId: "m" }).response;
   assertEquals(unknown.errorCode, ErrorCode.UNKNOWN_MEMBER_ID);
@@ -351,9 +351,9 @@ Deno.test("an empty group of another kind gives way to the classic members that 
   assertEquals([test.group().state, other.cancelled], ["Empty", true]);
 });
 
-Deno.test("a group may be made of members of another protocol; its record puts it in place", () => {
+Deno.test("classic group: a converted group replaces the original when its record is replayed", () => {
   const test = new TestClassicGroups();
-  test.groups.set(otherKind(false));
+  test.groups.set(consumerGroupStub(false));
   const members = ["m", "n"].map((memberId) =>
     new ClassicMember({
       memberId,

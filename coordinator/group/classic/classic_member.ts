@@ -1,13 +1,15 @@
-/** A member of a classic group: what it said when it joined, and what it was assigned. */
+/** A member of a classic group: its JoinGroup settings and its assignment. */
 import { sameBytes } from "../../../lib/bytes.ts";
 
-/** A way of sharing the work that a member knows (for consumers, an assignor), with what it says to it. */
+/**
+ * A protocol that a member supports (an assignor, for consumers) and the member's metadata for it.
+ */
 export interface MemberProtocol {
   readonly name: string;
   readonly metadata: Uint8Array;
 }
 
-/** What a member may say anew whenever it joins. */
+/** The settings that a member can change each time it joins. */
 export interface MemberSettings {
   readonly rebalanceTimeoutMs: number;
   readonly sessionTimeoutMs: number;
@@ -32,9 +34,9 @@ export class ClassicMember {
   readonly clientId: string;
   readonly clientHost: string;
   settings: MemberSettings;
-  /** Empty while there is none. */
+  /** Empty until the member is assigned something. */
   assignment: Uint8Array;
-  /** Whether the member is in its first rebalance, and so has no heartbeats to send yet. */
+  /** Whether the member is in its first rebalance, during which it sends no heartbeats. */
   isNew = false;
 
   constructor(description: MemberDescription) {
@@ -63,7 +65,7 @@ export class ClassicMember {
     return this.settings.protocols;
   }
 
-  /** The same member under another id. */
+  /** Returns a copy with a different member ID. */
   withId(memberId: string): ClassicMember {
     const { instanceId, clientId, clientHost, settings, assignment } = this;
     return new ClassicMember({
@@ -76,14 +78,14 @@ export class ClassicMember {
     });
   }
 
-  /** What the member says to a protocol. Throws where it does not know it. */
+  /** Returns the member's metadata for a protocol. Throws if the member does not support it. */
   metadataOf(protocolName: string | null): Uint8Array {
     const protocol = this.protocols.find(({ name }) => name === protocolName);
     if (protocol !== undefined) return protocol.metadata;
     throw new Error(`Member ${this.memberId} does not support protocol ${protocolName}`);
   }
 
-  /** Whether the member says just this already, in the same order. */
+  /** Whether the member already has exactly these protocols and metadata, in the same order. */
   says(protocols: readonly MemberProtocol[]): boolean {
     return protocols.length === this.protocols.length &&
       protocols.every(({ name, metadata }, i) =>

@@ -1,4 +1,4 @@
-/** Classic groups at random work, and the proof that it shows their faults. */
+/** Model-based tests of classic groups, and checks that the model detects injected bugs. */
 import { assert } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { holds } from "./testing/arbitrary_steps.ts";
@@ -6,17 +6,17 @@ import { PLANTED_FAULTS } from "./testing/planted_faults.ts";
 
 const RUNS = { numRuns: 300, seed: 1 };
 
-Deno.test("a classic group at random work keeps its promises, and comes to rest", () => {
+Deno.test("classic group model: invariants hold under random operations and the group converges", () => {
   const counts = new Map<string, number>();
   fc.assert(holds(counts), RUNS);
   console.log(Object.fromEntries([...counts].sort(([a], [b]) => a < b ? -1 : 1)));
 });
 
-for (const [fault, planted] of Object.entries(PLANTED_FAULTS)) {
-  Deno.test(`a classic group at random work shows a fault: ${fault}`, () => {
-    planted(() => {
+for (const [bug, withBug] of Object.entries(PLANTED_FAULTS)) {
+  Deno.test(`classic group model: detects an injected bug: ${bug}`, () => {
+    withBug(() => {
       const { failed } = fc.check(holds(), { ...RUNS, endOnFailure: true });
-      assert(failed, "the fault was not noticed");
+      assert(failed, "the injected bug was not detected");
     });
   });
 }

@@ -1,4 +1,4 @@
-/** The record that a classic group is kept as: GroupMetadata. */
+/** Builds the GroupMetadata records that persist classic groups. */
 import { type GroupRecordOf, groupRecords } from "../../../protocol/group_records/mod.ts";
 import type { ClassicGroup } from "./classic_group.ts";
 import { NO_ASSIGNMENT } from "./classic_member.ts";
@@ -6,7 +6,7 @@ import { NO_ASSIGNMENT } from "./classic_member.ts";
 export type GroupMetadataRecord = GroupRecordOf<"GroupMetadata">;
 type GroupMetadataValue = NonNullable<GroupMetadataRecord["value"]>;
 
-/** What Kafka 4.3 writes; version 4, with tagged fields, is only read. */
+/** The version that Kafka 4.3 writes. Version 4, which adds tagged fields, is only read. */
 const VALUE_VERSION = 3;
 
 const NO_TIMESTAMP = -1;
@@ -20,7 +20,10 @@ function record(groupId: string, value: Partial<GroupMetadataValue>): GroupMetad
   ) as GroupMetadataRecord;
 }
 
-/** The group with these assignments, by member id; nothing is assigned to members left out. */
+/**
+ * Builds a record with the given assignments, by member ID. Omitted members get an empty
+ * assignment.
+ */
 export function groupRecord(
   group: ClassicGroup,
   assignments: ReadonlyMap<string, Uint8Array>,
@@ -45,13 +48,13 @@ export function groupRecord(
   });
 }
 
-/** The group with what is assigned to its members now. */
+/** Builds a record with the members' current assignments. */
 export function groupRecordAsIs(group: ClassicGroup): GroupMetadataRecord {
   const assigned = Array.from(group.members.values(), (m) => [m.memberId, m.assignment] as const);
   return groupRecord(group, new Map(assigned));
 }
 
-/** A group that nobody has joined yet, whoever is about to. */
+/** Builds the record of a new group. It has no members, even if one is joining. */
 export function newGroupRecord(group: ClassicGroup): GroupMetadataRecord {
   return record(group.groupId, {
     protocol: null,

@@ -1,4 +1,4 @@
-/** JoinGroup (11): members enter a group or a rebalance of it. */
+/** Handles JoinGroup (11), with which members join a group or rejoin during a rebalance. */
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { JoinGroupRequest } from "../../../protocol/messages/11_join_group.ts";
 import { hyphenatedUuid, randomUuidBytes } from "../../../lib/uuid.ts";
@@ -10,13 +10,15 @@ import { NOTHING, type Rebalances, type Result } from "./rebalances.ts";
 import { joinedResponse } from "./responses.ts";
 import type { StaticReturns } from "./static_returns.ts";
 
-/** From it on a dynamic member gets its id first and then joins with it (KIP-394). */
+/**
+ * From this version on, a dynamic member first receives its ID and then rejoins with it (KIP-394).
+ */
 export const MEMBER_ID_REQUIRED_VERSION = 4;
 
-/** How long a new member may wait for its first rebalance, in milliseconds. */
+/** How long a new member can wait for its first rebalance to complete. */
 const NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60_000;
 
-/** One request to join a group. */
+/** A JoinGroup request and its context. */
 export interface Joining {
   readonly origin: RequestOrigin;
   readonly request: JoinGroupRequest;
@@ -24,7 +26,7 @@ export interface Joining {
   readonly answer: JoinAnswer;
 }
 
-/** What the client says of why it joins (KIP-800), for the log. */
+/** Returns the client's reason for joining (KIP-800), for logging. */
 function reasonOf({ reason }: JoinGroupRequest): string {
   return reason || "not provided";
 }
@@ -42,24 +44,27 @@ export class Joins {
     private readonly staticReturns: StaticReturns,
   ) {}
 
-  /** Throws UNKNOWN_SERVER_ERROR for a client that turns static after it got an id, as Kafka does. */
-  join(joining: Joining): Result {
-    const { group, request: { memberId, protocolType, protocols }, answer } = joining;
+  /**
+   * As in Kafka, throws UNKNOWN_SERVER_ERROR if a client becomes static after receiving its member
+   * ID.
+   */
+  join(join: Joining): Result {
+    const { group, request: { memberId, protocolType, protocols }, answer: respond } = join;
     if (!this.hasRoomFor(group, memberId)) {
       group.remove(memberId);
-      answer({ errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED });
+      respond({ errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED });
       return NOTHING;
     }
     if (!group.supports(protocolType, protocols)) {
-      answer({ memberId, errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL });
+      respond({ memberId, errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL });
       return NOTHING;
     }
-    return memberId === "" ? this.joinNew(joining) : this.joinKnown(joining);
+    return memberId === "" ? this.joinNew(join) : this.joinKnown(join);
   }
 
   /**
-   * Whether the group takes one more (`group.max.size`). While a rebalance is prepared those count
-   * who have joined it, so that a group that is too large loses the members that come last.
+   * Whether `group.max.size` allows the member to join. In PreparingRebalance only members that
+   * have rejoined count, so an oversized group drops the members that rejoin last.
    */
   private hasRoomFor(group: ClassicGroup, memberId: string): boolean {
     const { classicSizeMax } = this.environment.settings;
@@ -74,25 +79,33 @@ export class Joins {
     }
   }
 
-  private joinNew(joining: Joining): Result {
-    const { group, origin, request: { groupInstanceId, sessionTimeoutMs }, answer } = joining;
+  private joinNew(join: Joining): Result {
+    const { group, origin, request: { groupInstanceId, sessionTimeoutMs }, answer: respond } = join;
     const uuid = hyphenatedUuid(randomUuidBytes(this.environment.context.random));
     const newId = `${groupInstanceId ?? origin.clientId}-${uuid}`;
     if (groupInstanceId !== null) {
       const holder = group.staticMember(groupInstanceId);
-      if (holder === undefined) return this.add(joining, newId);
-      const settings = settingsOf(joining.request);
-      const reason = `static member ${groupInstanceId} came back: ${reasonOf(joining.request)}`;
-      return this.staticReturns.replace({ origin, group, holder, newId, settings, answer, reason });
+      if (holder === undefined) return this.add(join, newId);
+      const settings = settingsOf(join.request);
+      const reason = `static member ${groupInstanceId} rejoined: ${reasonOf(join.request)}`;
+      return this.staticReturns.replace({
+        origin,
+        group,
+        holder,
+        newId,
+        settings,
+        answer: respond,
+        reason,
+      });
     }
-    if (origin.version < MEMBER_ID_REQUIRED_VERSION) return this.add(joining, newId);
+    if (origin.version < MEMBER_ID_REQUIRED_VERSION) return this.add(join, newId);
     group.pendingMembers.add(newId);
     this.rebalances.beginSession(group, newId, sessionTimeoutMs);
-    answer({ memberId: newId, errorCode: ErrorCode.MEMBER_ID_REQUIRED });
+    respond({ memberId: newId, errorCode: ErrorCode.MEMBER_ID_REQUIRED });
     return NOTHING;
   }
 
-  private add({ group, origin, request, answer }: Joining, memberId: string): Result {
+  private add({ group, origin, request, answer: respond }: Joining, memberId: string): Result {
     const member = new ClassicMember({
       memberId,
       instanceId: request.groupInstanceId,
@@ -102,63 +115,68 @@ export class Joins {
     });
     member.isNew = true;
     if (group.isInitialRebalance) group.newMemberAdded = true;
-    group.add(member, request.protocolType, answer);
-    // It sends no heartbeats before it is answered. A client that gave up joins again as another
-    // member, so those who wait must not stay for ever.
+    group.add(member, request.protocolType, respond);
+    // A new member sends no heartbeats until it gets a response. A client that times out retries as
+    // another new member, so abandoned members must expire.
     this.rebalances.keepAlive(group, member, NEW_MEMBER_JOIN_TIMEOUT_MS);
     return this.rebalances.beginOrGoOn(
       group,
-      `member ${memberId} is new: ${reasonOf(request)}`,
+      `new member ${memberId} joined: ${reasonOf(request)}`,
     );
   }
 
-  private joinKnown(joining: Joining): Result {
-    const { group, request, answer } = joining;
+  private joinKnown(join: Joining): Result {
+    const { group, request, answer: respond } = join;
     const { memberId, groupInstanceId, protocols } = request;
     if (group.pendingMembers.has(memberId)) {
       if (groupInstanceId !== null) {
         throw new KafkaError(
           "UNKNOWN_SERVER_ERROR",
-          `Member ${memberId} was given its id as a dynamic member and names an instance id.`,
+          `Member ${memberId} received its ID as a dynamic member and cannot rejoin with a ` +
+            "group instance ID.",
         );
       }
-      return this.add(joining, memberId);
+      return this.add(join, memberId);
     }
     let member: ClassicMember;
     try {
       member = group.requireMember(memberId, groupInstanceId);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      answer({ memberId, errorCode: error.code });
+      respond({ memberId, errorCode: error.code });
       return NOTHING;
     }
-    const saysTheSame = member.says(protocols);
+    const isUnchanged = member.says(protocols);
     switch (group.state) {
       case "CompletingRebalance":
-        // It may not have received the answer to its first request.
-        if (saysTheSame) return this.answerAtOnce(joining, member);
-        return this.rejoin(joining, member, "has other metadata");
+        // The member may have missed the response to its first request.
+        if (isUnchanged) return this.answerAtOnce(join, member);
+        return this.rejoin(join, member, "changed its metadata");
       case "Stable":
-        // The leader joins when something changed that its metadata does not show.
-        if (group.isLeader(memberId)) return this.rejoin(joining, member, "leads");
-        if (saysTheSame) return this.answerAtOnce(joining, member);
-        return this.rejoin(joining, member, "has other metadata");
+        // The leader can force a rebalance for changes that its metadata does not reflect.
+        if (group.isLeader(memberId)) return this.rejoin(join, member, "leads");
+        if (isUnchanged) return this.answerAtOnce(join, member);
+        return this.rejoin(join, member, "changed its metadata");
       default:
-        return this.rejoin(joining, member, "joins again");
+        return this.rejoin(join, member, "rejoined");
     }
   }
 
-  private answerAtOnce({ group, answer }: Joining, { memberId }: ClassicMember): Result {
-    answer(joinedResponse(group, memberId));
+  private answerAtOnce({ group, answer: respond }: Joining, { memberId }: ClassicMember): Result {
+    respond(joinedResponse(group, memberId));
     return NOTHING;
   }
 
-  private rejoin({ group, request, answer }: Joining, member: ClassicMember, why: string): Result {
+  private rejoin(
+    { group, request, answer: respond }: Joining,
+    member: ClassicMember,
+    cause: string,
+  ): Result {
     group.update(member, settingsOf(request));
-    group.joins.wait(member.memberId, answer);
+    group.joins.wait(member.memberId, respond);
     return this.rebalances.beginOrGoOn(
       group,
-      `member ${member.memberId} ${why}: ${reasonOf(request)}`,
+      `member ${member.memberId} ${cause}: ${reasonOf(request)}`,
     );
   }
 }

@@ -6,39 +6,39 @@ const SECOND = 1000;
 const MINUTE = 60 * SECOND;
 const UUID = "[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}";
 
-Deno.test("JoinGroup before version 4: a new member is in the group at once, and answered after the initial delay", () => {
+Deno.test("JoinGroup before version 4: adds a new member immediately and responds after the initial delay", () => {
   const test = new TestClassicGroups();
-  const asked = test.join({ version: 3, clientId: "app" });
+  const joinCall = test.join({ version: 3, clientId: "app" });
   assertEquals([test.group().state, test.group().memberCount], ["PreparingRebalance", 1]);
   test.advance(INITIAL_DELAY_MS - 1);
-  assert(asked.isWaiting);
+  assert(joinCall.isWaiting);
   test.advance(1);
-  const { memberId, leader, generationId, members, protocolName, errorCode } = asked.response;
+  const { memberId, leader, generationId, members, protocolName, errorCode } = joinCall.response;
   assertMatch(memberId!, new RegExp(`^app-${UUID}$`));
   assertEquals([leader, generationId, protocolName, errorCode], [memberId, 1, "range", 0]);
   assertEquals(members!.map((each) => [each.memberId, text(each.metadata)]), [[memberId, "r"]]);
   assertEquals(test.group().state, "CompletingRebalance");
 });
 
-Deno.test("JoinGroup from version 4: a dynamic member is told its id first, and joins with it (KIP-394)", () => {
+Deno.test("JoinGroup from version 4: a dynamic member receives its ID and then rejoins with it (KIP-394)", () => {
   const test = new TestClassicGroups();
-  const told = test.join({ version: 4 }).response;
-  assertEquals(told.errorCode, ErrorCode.MEMBER_ID_REQUIRED);
+  const returned = test.join({ version: 4 }).response;
+  assertEquals(returned.errorCode, ErrorCode.MEMBER_ID_REQUIRED);
   assertEquals([test.group().state, test.group().memberCount], ["Empty", 0]);
-  const asked = test.join({ version: 4, memberId: told.memberId });
+  const joinCall = test.join({ version: 4, memberId: returned.memberId });
   assertEquals(test.group().state, "PreparingRebalance");
   test.advance(INITIAL_DELAY_MS);
-  assertEquals([asked.response.memberId, asked.response.errorCode], [told.memberId, 0]);
+  assertEquals([joinCall.response.memberId, joinCall.response.errorCode], [returned.memberId, 0]);
 });
 
-Deno.test("JoinGroup: the id is told before the record that makes the group is committed", () => {
+Deno.test("JoinGroup: returns the member ID before the new group's record is committed", () => {
   const test = new TestClassicGroups();
   test.runtime.holdCommits = true;
   assertEquals(test.join().response.errorCode, ErrorCode.MEMBER_ID_REQUIRED);
   assertEquals(test.runtime.isHolding, true);
 });
 
-Deno.test("JoinGroup: an id that nobody joins with is forgotten after the session timeout", () => {
+Deno.test("JoinGroup: a pending member expires after the session timeout", () => {
   const test = new TestClassicGroups();
   const memberId = test.newId({ sessionTimeoutMs: 7000 });
   test.advance(6999);
@@ -49,48 +49,48 @@ Deno.test("JoinGroup: an id that nobody joins with is forgotten after the sessio
   assertEquals([late.errorCode, late.memberId], [ErrorCode.UNKNOWN_MEMBER_ID, memberId]);
 });
 
-Deno.test("JoinGroup: a static member needs no id first; its id begins with its instance id", () => {
+Deno.test("JoinGroup: a static member joins in one step, with an ID prefixed by its instance ID", () => {
   const test = new TestClassicGroups();
-  const asked = test.join({ instanceId: "one" });
+  const joinCall = test.join({ instanceId: "one" });
   test.advance(INITIAL_DELAY_MS);
-  assertMatch(asked.response.memberId!, new RegExp(`^one-${UUID}$`));
+  assertMatch(joinCall.response.memberId!, new RegExp(`^one-${UUID}$`));
 });
 
-Deno.test("JoinGroup: a client that turns static after it was given an id fails as in Kafka", () => {
+Deno.test("JoinGroup: a pending dynamic member that rejoins as static fails as in Kafka", () => {
   const test = new TestClassicGroups();
   const memberId = test.newId();
   const error = assertThrows(() => test.join({ memberId, instanceId: "one" }), KafkaError);
   assertEquals(error.errorName, "UNKNOWN_SERVER_ERROR");
 });
 
-Deno.test("JoinGroup: a group that does not exist knows no member, whatever its protocols", () => {
+Deno.test("JoinGroup: a member ID for an unknown group fails with UNKNOWN_MEMBER_ID regardless of protocols", () => {
   const test = new TestClassicGroups();
   const { errorCode, memberId } = test.join({ memberId: "m", protocols: [] }).response;
   assertEquals([errorCode, memberId], [ErrorCode.UNKNOWN_MEMBER_ID, "m"]);
   assertEquals([test.groups.size, test.runtime.records.length], [0, 0]);
 });
 
-Deno.test("JoinGroup: a group is made, and recorded, also where its first member is refused", () => {
+Deno.test("JoinGroup: creates and persists the group even if its first member is rejected", () => {
   const test = new TestClassicGroups();
   const { errorCode, memberId } = test.join({ protocols: [] }).response;
   assertEquals([errorCode, memberId], [ErrorCode.INCONSISTENT_GROUP_PROTOCOL, ""]);
   assertEquals([test.group().state, test.runtime.records.length], ["Empty", 1]);
 });
 
-Deno.test("JoinGroup: protocols are looked at before the member id", () => {
+Deno.test("JoinGroup: validates protocols before the member ID", () => {
   const test = new TestClassicGroups();
   test.stable({});
   const inconsistent = [["roundrobin", ""]] as const;
-  const refused = test.join({ memberId: "nobody", protocols: inconsistent }).response;
-  assertEquals(refused.errorCode, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
-  assertEquals(refused.memberId, "nobody");
+  const rejected = test.join({ memberId: "nobody", protocols: inconsistent }).response;
+  assertEquals(rejected.errorCode, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
+  assertEquals(rejected.memberId, "nobody");
   assertEquals(
     test.join({ memberId: "nobody" }).response.errorCode,
     ErrorCode.UNKNOWN_MEMBER_ID,
   );
 });
 
-Deno.test("JoinGroup: another protocol type is refused while there are members, and taken by an empty group", () => {
+Deno.test("JoinGroup: a different protocol type is accepted only if the group is empty", () => {
   const test = new TestClassicGroups();
   const [member] = test.stable({});
   const connect = { protocolType: "connect" };
@@ -101,79 +101,79 @@ Deno.test("JoinGroup: another protocol type is refused while there are members, 
   test.leave([[member]]);
   assertEquals([test.group().state, test.group().protocolType], ["Empty", "consumer"]);
   const memberId = test.newId(connect);
-  const asked = test.join({ ...connect, memberId });
+  const joinCall = test.join({ ...connect, memberId });
   test.advance(INITIAL_DELAY_MS);
-  assertEquals([asked.response.errorCode, test.group().protocolType], [0, "connect"]);
+  assertEquals([joinCall.response.errorCode, test.group().protocolType], [0, "connect"]);
 });
 
-Deno.test("JoinGroup: without protocol type or protocols no group begins", () => {
-  for (const draft of [{ protocolType: "" }, { protocols: [] }]) {
-    const { errorCode } = new TestClassicGroups().join(draft).response;
+Deno.test("JoinGroup: rejects an empty protocol type or protocol list", () => {
+  for (const options of [{ protocolType: "" }, { protocols: [] }]) {
+    const { errorCode } = new TestClassicGroups().join(options).response;
     assertEquals(errorCode, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
   }
 });
 
-Deno.test("JoinGroup: in version 0 the session timeout is the rebalance timeout", () => {
+Deno.test("JoinGroup: version 0 uses the session timeout as the rebalance timeout", () => {
   const test = new TestClassicGroups();
   test.join({ version: 0, sessionTimeoutMs: 8000, rebalanceTimeoutMs: -1 });
   assertEquals(test.group().rebalanceTimeoutMs, 8000);
 });
 
 Deno.test("JoinGroup: a missing protocol name is empty before version 7 and null from then on", () => {
-  const refused = (version: number) =>
+  const rejected = (version: number) =>
     new TestClassicGroups().join({ version, memberId: "nobody" }).response.protocolName;
-  assertEquals([refused(6), refused(7)], ["", null]);
+  assertEquals([rejected(6), rejected(7)], ["", null]);
 });
 
-Deno.test("JoinGroup: a follower that joins a stable group with the same metadata stays in its generation", () => {
+Deno.test("JoinGroup: a follower that rejoins a stable group with unchanged metadata keeps its generation", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, {});
-  const { errorCode, generationId, members, leader: told } = test.join({ memberId: follower })
+  const { errorCode, generationId, members, leader: returned } = test.join({ memberId: follower })
     .response;
-  assertEquals([errorCode, generationId, told, members], [0, 1, leader, []]);
+  assertEquals([errorCode, generationId, returned, members], [0, 1, leader, []]);
   assertEquals(test.group().state, "Stable");
 });
 
-Deno.test("JoinGroup: a follower with other metadata begins a rebalance", () => {
+Deno.test("JoinGroup: a follower with changed metadata triggers a rebalance", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, {});
-  const asked = test.join({ memberId: follower, protocols: [["range", "other"]] });
-  assert(asked.isWaiting);
+  const joinCall = test.join({ memberId: follower, protocols: [["range", "other"]] });
+  assert(joinCall.isWaiting);
   assertEquals(test.heartbeat(leader, 1), ErrorCode.REBALANCE_IN_PROGRESS);
-  const led = test.join({ memberId: leader });
-  assertEquals([asked.response.generationId, led.response.generationId], [2, 2]);
-  const metadata = led.response.members!.map((each) => text(each.metadata));
+  const leaderJoin = test.join({ memberId: leader });
+  assertEquals([joinCall.response.generationId, leaderJoin.response.generationId], [2, 2]);
+  const metadata = leaderJoin.response.members!.map((each) => text(each.metadata));
   assertEquals(metadata.sort(), ["other", "r"]);
 });
 
-Deno.test("JoinGroup: protocols in another order are other metadata", () => {
+Deno.test("JoinGroup: reordering protocols counts as a metadata change", () => {
   const test = new TestClassicGroups();
   const both = [["range", "r"], ["sticky", "s"]] as const;
   const [, follower] = test.stable({ protocols: both }, { protocols: both });
   assert(test.join({ memberId: follower, protocols: both.toReversed() }).isWaiting);
 });
 
-Deno.test("JoinGroup: the leader begins a rebalance of a stable group whatever it says", () => {
+Deno.test("JoinGroup: the leader triggers a rebalance of a stable group even with unchanged metadata", () => {
   const test = new TestClassicGroups();
   const [leader] = test.stable({}, {});
   assert(test.join({ memberId: leader }).isWaiting);
   assertEquals(test.group().state, "PreparingRebalance");
 });
 
-Deno.test("JoinGroup: who asks again before the assignment is told the generation again", () => {
+Deno.test("JoinGroup: a retry in CompletingRebalance returns the current generation", () => {
   const test = new TestClassicGroups();
   const ids = [test.newId(), test.newId()];
   ids.forEach((memberId) => test.join({ memberId }));
   test.advance(2 * INITIAL_DELAY_MS);
   const { generation } = test.group();
   const waiting = test.sync({ memberId: ids[1], generation });
-  const [led, followed] = ids.map((memberId) => test.join({ memberId }).response);
-  assertEquals([led.generationId, led.members!.length], [1, 2]);
-  assertEquals([followed.generationId, followed.members], [1, []]);
+  const [leaderJoin, followerJoin] = ids.map((memberId) => test.join({ memberId }).response);
+  assertEquals([leaderJoin.generationId, leaderJoin.members!.length], [1, 2]);
+  assertEquals([followerJoin.generationId, followerJoin.members], [1, []]);
   assertEquals([test.group().state, waiting.isWaiting], ["CompletingRebalance", true]);
 });
 
-Deno.test("JoinGroup: other metadata before the assignment begins anew, and those who wait for it are told", () => {
+Deno.test("JoinGroup: changed metadata in CompletingRebalance restarts the rebalance and fails pending syncs", () => {
   const test = new TestClassicGroups();
   const ids = test.stable({}, {});
   ids.forEach((memberId) => test.join({ memberId, protocols: [["range", "2"]] }));
@@ -185,7 +185,7 @@ Deno.test("JoinGroup: other metadata before the assignment begins anew, and thos
   assertEquals([...test.group().members.values()].map((m) => m.assignment.length), [0, 0]);
 });
 
-Deno.test("JoinGroup: a request that the client repeats takes the place of the first one", () => {
+Deno.test("JoinGroup: a retried request replaces the pending one", () => {
   const test = new TestClassicGroups();
   const memberId = test.newId();
   const [first, second] = [test.join({ memberId }), test.join({ memberId })];
@@ -195,17 +195,17 @@ Deno.test("JoinGroup: a request that the client repeats takes the place of the f
   assertEquals(test.group().memberCount, 1);
 });
 
-Deno.test("JoinGroup: a member that names a protocol twice has it once", () => {
+Deno.test("JoinGroup: a protocol that is listed twice counts once", () => {
   const test = new TestClassicGroups();
   const protocols = [["range", "a"], ["range", "b"]] as const;
-  const asked = test.join({ version: 3, protocols });
+  const joinCall = test.join({ version: 3, protocols });
   const other = test.join({ version: 3 });
   test.advance(2 * INITIAL_DELAY_MS);
-  assertEquals([asked.response.protocolName, other.response.errorCode], ["range", 0]);
-  assertEquals(text(asked.response.members![0].metadata), "a");
+  assertEquals([joinCall.response.protocolName, other.response.errorCode], ["range", 0]);
+  assertEquals(text(joinCall.response.members![0].metadata), "a");
 });
 
-Deno.test("JoinGroup: a group has no more members than group.max.size; dynamic ones hear it before they get an id", () => {
+Deno.test("JoinGroup: a full group rejects a dynamic member before issuing an ID", () => {
   const test = new TestClassicGroups({ "group.max.size": "2" });
   const [leader] = test.stable({}, {});
   const { errorCode, memberId } = test.join().response;
@@ -214,18 +214,18 @@ Deno.test("JoinGroup: a group has no more members than group.max.size; dynamic o
   assertEquals(test.group().state, "PreparingRebalance");
 });
 
-Deno.test("JoinGroup: while a rebalance is prepared those count against group.max.size who have joined it", () => {
+Deno.test("JoinGroup: in PreparingRebalance only rejoined members count toward group.max.size", () => {
   const test = new TestClassicGroups({ "group.max.size": "2" });
   const [leader, follower] = test.stable({}, {});
   test.join({ memberId: leader });
   const newcomer = test.newId();
   assert(test.join({ memberId: newcomer }).isWaiting);
-  const refused = test.join({ memberId: follower }).response;
-  assertEquals(refused.errorCode, ErrorCode.GROUP_MAX_SIZE_REACHED);
+  const rejected = test.join({ memberId: follower }).response;
+  assertEquals(rejected.errorCode, ErrorCode.GROUP_MAX_SIZE_REACHED);
   assertEquals([...test.group().members.keys()].sort(), [leader, newcomer].sort());
 });
 
-Deno.test("JoinGroup: ids that were given out may be more than group.max.size, members may not", () => {
+Deno.test("JoinGroup: pending members do not count toward group.max.size", () => {
   const test = new TestClassicGroups({ "group.max.size": "1" });
   const ids = [test.newId(), test.newId()];
   const [first, second] = ids.map((memberId) => test.join({ memberId }));
@@ -234,15 +234,15 @@ Deno.test("JoinGroup: ids that were given out may be more than group.max.size, m
   assertEquals([first.response.errorCode, test.group().memberCount], [0, 1]);
 });
 
-Deno.test("JoinGroup: a new member that waits for its first rebalance is given up after five minutes", () => {
+Deno.test("JoinGroup: a new member expires if its first rebalance takes five minutes", () => {
   const test = new TestClassicGroups();
   const [leader] = test.stable({ rebalanceTimeoutMs: 10 * MINUTE });
-  const asked = test.join({ memberId: test.newId() });
+  const joinCall = test.join({ memberId: test.newId() });
   for (let i = 0; i < 60; i++) {
     test.heartbeat(leader, 1);
-    assert(asked.isWaiting);
+    assert(joinCall.isWaiting);
     test.advance(5 * SECOND);
   }
-  assertEquals(asked.response.errorCode, ErrorCode.UNKNOWN_MEMBER_ID);
+  assertEquals(joinCall.response.errorCode, ErrorCode.UNKNOWN_MEMBER_ID);
   assertEquals([...test.group().members.keys()], [leader]);
 });

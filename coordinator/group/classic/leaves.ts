@@ -1,4 +1,4 @@
-/** LeaveGroup (13): members leave, or are made to by their instance ids (KIP-345). */
+/** Handles LeaveGroup (13). Members leave on their own or are removed by instance ID (KIP-345). */
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type {
   LeaveGroupRequest,
@@ -12,10 +12,10 @@ import type { Rebalances } from "./rebalances.ts";
 export type LeavingMember = LeaveGroupRequest["members"][number];
 export type LeaveResult = CoordinatorResult<GroupRecord, LeaveGroupResponse>;
 
-/** From it on a request names several members, with instance ids. */
+/** From this version on, a request has a list of members with instance IDs. */
 const MEMBERS_VERSION = 3;
 
-/** The request as if its version could name several members. */
+/** Normalizes a single-member request to the batched form. */
 export function withMembers(request: LeaveGroupRequest, version: number): LeaveGroupRequest {
   const { memberId } = request;
   return version >= MEMBERS_VERSION
@@ -23,7 +23,10 @@ export function withMembers(request: LeaveGroupRequest, version: number): LeaveG
     : { ...request, members: [{ memberId, groupInstanceId: null, reason: null }] };
 }
 
-/** The response as its version can carry it: before version 3 the one member's error is the response's. */
+/**
+ * Converts a response to the given version. Before version 3, the member's error is the top-level
+ * error.
+ */
 export function leaveResponseOfVersion(
   response: LeaveGroupResponse,
   version: number,
@@ -32,7 +35,7 @@ export function leaveResponseOfVersion(
   return { errorCode: response.errorCode || response.members?.[0]?.errorCode };
 }
 
-/** The response to members, each with its error. */
+/** Calls `leave` for each member and builds a response with the per-member errors. */
 export function leaveResponse(
   members: readonly LeavingMember[],
   leave: (member: LeavingMember) => void,
@@ -67,7 +70,7 @@ export class Leaves {
     return { ...result, response };
   }
 
-  /** The id of who is to leave. Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID. */
+  /** Resolves the ID of the leaving member. Throws UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID. */
   private memberIdOf(
     group: ClassicGroup,
     { memberId, groupInstanceId }: LeavingMember,

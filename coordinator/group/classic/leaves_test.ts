@@ -2,7 +2,7 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { SESSION_MS, TestClassicGroups } from "./testing/test_classic_groups.ts";
 
-Deno.test("LeaveGroup: the others are asked to join without the member that left", () => {
+Deno.test("LeaveGroup: triggers a rebalance of the remaining members", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, {});
   const { errorCode, members } = test.leave([[leader]]);
@@ -11,20 +11,20 @@ Deno.test("LeaveGroup: the others are asked to join without the member that left
     [{ memberId: leader, groupInstanceId: null, errorCode: 0 }],
   ]);
   assertEquals(test.heartbeat(follower, 1), ErrorCode.REBALANCE_IN_PROGRESS);
-  const { members: left, leader: told } = test.join({ memberId: follower }).response;
-  assertEquals([told, left!.length], [follower, 1]);
+  const { members: left, leader: newLeader } = test.join({ memberId: follower }).response;
+  assertEquals([newLeader, left!.length], [follower, 1]);
 });
 
-Deno.test("LeaveGroup: the last one leaves an empty group, one generation on, which is recorded", () => {
+Deno.test("LeaveGroup: removing the last member bumps the generation and persists an empty group", () => {
   const test = new TestClassicGroups();
   const ids = test.stable({}, {});
   test.leave(ids.map((id) => [id]));
   assertEquals([test.group().state, test.group().generation], ["Empty", 2]);
-  const [kept] = test.replayed().all;
-  assertEquals([kept.stateName, kept.isEmpty], ["Empty", true]);
+  const [replayed] = test.replayed().all;
+  assertEquals([replayed.stateName, replayed.isEmpty], ["Empty", true]);
 });
 
-Deno.test("LeaveGroup: several members, each with its own error, from version 3", () => {
+Deno.test("LeaveGroup: reports an error per member from version 3", () => {
   const test = new TestClassicGroups();
   const [a, b] = test.stable({ instanceId: "a" }, { instanceId: "b" }, {});
   const { errorCode, members } = test.leave([["", "a"], [a, "b"], ["", "c"], ["nobody"], [""]]);
@@ -39,14 +39,14 @@ Deno.test("LeaveGroup: several members, each with its own error, from version 3"
   assertEquals([test.group().hasMember(a), test.group().hasMember(b)], [false, true]);
 });
 
-Deno.test("LeaveGroup: a static member may leave by its member id alone", () => {
+Deno.test("LeaveGroup: a static member can leave with only its member ID", () => {
   const test = new TestClassicGroups();
   const [a] = test.stable({ instanceId: "a" }, { instanceId: "b" });
   assertEquals(test.leave([[a]]).members![0].errorCode, 0);
   assertEquals(test.group().staticMember("a"), undefined);
 });
 
-Deno.test("LeaveGroup: before version 3 the member's error is the response's", () => {
+Deno.test("LeaveGroup: the member's error is the top-level error before version 3", () => {
   const test = new TestClassicGroups();
   assertEquals(test.leave([["m"]], 2), { errorCode: ErrorCode.UNKNOWN_MEMBER_ID });
   const [member] = test.stable({});
@@ -54,7 +54,7 @@ Deno.test("LeaveGroup: before version 3 the member's error is the response's", (
   assertEquals(test.leave([[member]], 1), { errorCode: 0 });
 });
 
-Deno.test("LeaveGroup: a group that does not exist knows none of the members", () => {
+Deno.test("LeaveGroup: returns UNKNOWN_MEMBER_ID for every member of an unknown group", () => {
   const { errorCode, members } = new TestClassicGroups().leave([["m", "i"], ["n"]]);
   assertEquals([errorCode, members], [0, [
     { memberId: "m", groupInstanceId: "i", errorCode: ErrorCode.UNKNOWN_MEMBER_ID },
@@ -62,17 +62,17 @@ Deno.test("LeaveGroup: a group that does not exist knows none of the members", (
   ]]);
 });
 
-Deno.test("LeaveGroup: an id that was given out may leave; a rebalance waits for it no longer", () => {
+Deno.test("LeaveGroup: a pending member can leave, which unblocks the rebalance", () => {
   const test = new TestClassicGroups();
   const [leader] = test.stable({});
   const memberId = test.newId();
-  const led = test.join({ memberId: leader });
-  assert(led.isWaiting);
+  const leaderJoin = test.join({ memberId: leader });
+  assert(leaderJoin.isWaiting);
   assertEquals(test.leave([[memberId]]).members![0].errorCode, 0);
-  assertEquals(led.response.errorCode, 0);
+  assertEquals(leaderJoin.response.errorCode, 0);
 });
 
-Deno.test("LeaveGroup: whoever waits under the id of a member that leaves is told that it is unknown", () => {
+Deno.test("LeaveGroup: fails the member's pending requests with UNKNOWN_MEMBER_ID", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, {});
   const joining = test.join({ memberId: leader });
@@ -89,7 +89,7 @@ Deno.test("LeaveGroup: whoever waits under the id of a member that leaves is tol
   assertEquals(syncing.response.errorCode, ErrorCode.UNKNOWN_MEMBER_ID);
 });
 
-Deno.test("LeaveGroup: members that leave take their timers along", () => {
+Deno.test("LeaveGroup: cancels the member's timers", () => {
   const test = new TestClassicGroups();
   const [member] = test.stable({});
   test.leave([[member], [test.newId()]]);

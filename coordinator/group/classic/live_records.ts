@@ -1,10 +1,10 @@
 /**
- * Which group wrote a record.
+ * Tracks which in-memory group produced each record.
  *
- * A classic group has changed by the time it is recorded, and is more than its record says: members
- * wait, timers run. So replaying the record that a group wrote puts this very group where it belongs;
- * only while a log is loaded are groups made from records. A record that is refused leaves the store
- * as it was.
+ * A classic group changes before its record is written, and has state that the record lacks:
+ * pending requests and timers. Replaying a record that a live group produced therefore stores that
+ * same object. Groups are rebuilt from records only during loading. A rejected record leaves the
+ * store unchanged.
  */
 import type { ClassicGroup } from "./classic_group.ts";
 import {
@@ -17,7 +17,7 @@ import {
 export class LiveRecords {
   private readonly writers = new WeakMap<GroupMetadataRecord, ClassicGroup>();
 
-  /** The group with these assignments; with those it has where none are given. */
+  /** Builds the group's record with the given assignments (default: the current ones). */
   of(group: ClassicGroup, assignments?: ReadonlyMap<string, Uint8Array>): GroupMetadataRecord {
     return this.writtenBy(
       group,
@@ -25,7 +25,7 @@ export class LiveRecords {
     );
   }
 
-  /** A group that is only just being made. */
+  /** Builds the record of a newly created group. */
   ofNew(group: ClassicGroup): GroupMetadataRecord {
     return this.writtenBy(group, newGroupRecord(group));
   }
@@ -35,7 +35,9 @@ export class LiveRecords {
     return record;
   }
 
-  /** The group that wrote the record; undefined for one that was read. */
+  /**
+   * Returns the group that produced the record, or undefined if the record was read from the log.
+   */
   writerOf(record: GroupMetadataRecord): ClassicGroup | undefined {
     return this.writers.get(record);
   }

@@ -1,18 +1,18 @@
-/** What a classic group says to committed offsets: who may commit and delete, and what expires. */
+/** Offset rules of classic groups: commit validation, deletion and expiration. */
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { CommitOrigin, CommitPartitionCheck, OffsetExpiry } from "../group.ts";
 import type { ClassicGroup } from "./classic_group.ts";
 
-const EVERY_PARTITION: CommitPartitionCheck = () => {};
+const ALLOW_ALL_PARTITIONS: CommitPartitionCheck = () => {};
 
 /**
- * Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, or REBALANCE_IN_PROGRESS between
- * joining and the assignment. Commits from outside are taken while the group is empty, transactional
- * ones that name no member always.
+ * Validates an offset commit. Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, or
+ * REBALANCE_IN_PROGRESS in CompletingRebalance. Non-members can commit if the group is empty.
+ * Transactional commits without member information are always accepted.
  */
 export function checkCommit(group: ClassicGroup, origin: CommitOrigin): CommitPartitionCheck {
   const { memberId, instanceId, generationOrEpoch, isTransactional } = origin;
-  if (generationOrEpoch < 0 && group.isEmpty) return EVERY_PARTITION;
+  if (generationOrEpoch < 0 && group.isEmpty) return ALLOW_ALL_PARTITIONS;
   if (generationOrEpoch >= 0 || memberId !== "" || instanceId !== null) {
     group.requireMember(memberId, instanceId);
     if (generationOrEpoch !== group.generation) throw new KafkaError("ILLEGAL_GENERATION");
@@ -22,20 +22,20 @@ export function checkCommit(group: ClassicGroup, origin: CommitOrigin): CommitPa
   if (!isTransactional && group.state === "CompletingRebalance") {
     throw new KafkaError("REBALANCE_IN_PROGRESS");
   }
-  return EVERY_PARTITION;
+  return ALLOW_ALL_PARTITIONS;
 }
 
 /**
- * Single offsets may go while there are members only where it is known what these are subscribed to.
- * Throws NON_EMPTY_GROUP.
+ * Offsets of a non-empty group can be deleted only if it uses the consumer protocol type, because
+ * other subscriptions are opaque. Throws NON_EMPTY_GROUP.
  */
 export function checkOffsetDeletion(group: ClassicGroup): void {
   if (!group.isEmpty && !group.isOfConsumers) throw new KafkaError("NON_EMPTY_GROUP");
 }
 
 /**
- * Offsets are kept for the retention from the time the group became empty; from the commit where
- * nobody ever joined, or for topics that a stable group is not subscribed to (KIP-211).
+ * Retention starts when the group becomes empty. It starts at the commit instead if the group never
+ * had members, or if a stable group does not subscribe to the topic (KIP-211).
  */
 export function offsetExpiry(group: ClassicGroup): OffsetExpiry | null {
   const sinceCommit = (commitTimeMs: number) => commitTimeMs;

@@ -19,7 +19,7 @@ function check(test: TestClassicGroups, origin: CommitOrigin): string {
   }
 }
 
-/** A subscription as clients write it: its version, then its fields. */
+/** Serializes a subscription as clients do: the version, then the fields. */
 function subscription(version: number, topics: string[]): Uint8Array {
   const fields = encodeBytes(ConsumerProtocolSubscription, version, { topics, rackId: "r" });
   return Uint8Array.of(0, version, ...fields);
@@ -40,7 +40,7 @@ function groupOf(protocolType: string, ...metadata: Uint8Array[]): ClassicGroup 
   return ClassicGroup.ofMembers(GROUP, protocolType, 1, members, NOW);
 }
 
-Deno.test("offset commit: an empty group takes commits from outside, whatever ids they name", () => {
+Deno.test("offset commit: an empty group accepts non-member commits with any member or instance ID", () => {
   const test = new TestClassicGroups();
   const [member] = test.stable({});
   test.leave([[member]]);
@@ -49,7 +49,7 @@ Deno.test("offset commit: an empty group takes commits from outside, whatever id
   assertEquals(check(test, commit("", 2)), "UNKNOWN_MEMBER_ID");
 });
 
-Deno.test("offset commit: with members, only those of the generation commit", () => {
+Deno.test("offset commit: a non-empty group accepts only members of the current generation", () => {
   const test = new TestClassicGroups();
   const [a, b] = test.stable({ instanceId: "a" }, {});
   assertEquals(check(test, commit(a, 1, { instanceId: "a" })), "taken");
@@ -62,7 +62,7 @@ Deno.test("offset commit: with members, only those of the generation commit", ()
   assertEquals(check(test, commit("", -1)), "UNKNOWN_MEMBER_ID");
 });
 
-Deno.test("offset commit: members still commit while a rebalance is prepared, not until the assignment", () => {
+Deno.test("offset commit: is accepted in PreparingRebalance but rejected in CompletingRebalance", () => {
   const test = new TestClassicGroups();
   const ids = test.stable({}, {});
   test.join({ memberId: ids[0] });
@@ -75,13 +75,13 @@ Deno.test("offset commit: members still commit while a rebalance is prepared, no
   assertEquals(check(test, commit(ids[1], 2)), "taken");
 });
 
-Deno.test("offset commit: transactions that name no member commit whatever the state", () => {
+Deno.test("offset commit: a transactional commit without member information is accepted in any state", () => {
   const test = new TestClassicGroups();
   test.stable({});
   assertEquals(check(test, commit("", -1, { isTransactional: true })), "taken");
 });
 
-Deno.test("offset deletion and deleting the group: only consumers may have members meanwhile", () => {
+Deno.test("deletion: a non-empty group cannot be deleted, and its offsets only with the consumer protocol type", () => {
   const name = (run: () => void) => assertThrows(run, KafkaError).errorName;
   const test = new TestClassicGroups();
   const [member] = test.stable({ protocolType: "connect" });
@@ -95,7 +95,7 @@ Deno.test("offset deletion and deleting the group: only consumers may have membe
   assertEquals(name(() => consumers.checkDelete()), "NON_EMPTY_GROUP");
 });
 
-Deno.test("subscriptions of any version are read", () => {
+Deno.test("subscription: any version can be parsed", () => {
   const group = groupOf("consumer", subscription(0, ["a"]), subscription(3, ["b", "c"]));
   assertEquals(["a", "b", "c", "d"].map((topic) => group.isSubscribedTo(topic)), [
     true,
@@ -105,19 +105,19 @@ Deno.test("subscriptions of any version are read", () => {
   ]);
 });
 
-Deno.test("a subscription that cannot be read counts as one to every topic", () => {
+Deno.test("subscription: malformed metadata counts as subscribing to every topic", () => {
   const group = groupOf("consumer", subscription(0, ["a"]), Uint8Array.of(0));
   assertEquals([group.isSubscribedTo("d"), group.offsetExpiry()], [true, null]);
   assertEquals(groupOf("connect", Uint8Array.of(0)).isSubscribedTo("d"), false);
 });
 
-Deno.test("offset expiry: a group that nobody ever joined counts from the commit", () => {
+Deno.test("offset expiration: retention starts at the commit if the group never had members", () => {
   const group = new ClassicGroup(GROUP, { stateSinceMs: NOW });
   const { baseMs, keeps } = group.offsetExpiry()!;
   assertEquals([baseMs(7), keeps("t")], [7, false]);
 });
 
-Deno.test("offset expiry: an empty group counts from the time it became so, or from the commit", () => {
+Deno.test("offset expiration: retention starts when the group became empty, or at the commit if that is unknown", () => {
   const test = new TestClassicGroups();
   const [member] = test.stable({});
   test.advance(5000);
@@ -129,12 +129,12 @@ Deno.test("offset expiry: an empty group counts from the time it became so, or f
   assertEquals(old.offsetExpiry()!.baseMs(7), 7);
 });
 
-Deno.test("offset expiry: a stable group of consumers keeps the topics that it is subscribed to", () => {
+Deno.test("offset expiration: a stable group retains the offsets of subscribed topics", () => {
   const { baseMs, keeps } = groupOf("consumer", subscription(1, ["a"])).offsetExpiry()!;
   assertEquals([baseMs(7), keeps("a"), keeps("b")], [7, true, false]);
 });
 
-Deno.test("offset expiry: nothing expires during a rebalance, or of groups that are no consumers", () => {
+Deno.test("offset expiration: nothing expires during a rebalance or in an active non-consumer group", () => {
   const group = groupOf("consumer", subscription(1, ["a"]));
   group.transitionTo("PreparingRebalance", NOW);
   assertEquals(group.offsetExpiry(), null);

@@ -1,13 +1,13 @@
-/** Which protocols the members of a group know, and which one they choose. */
+/** Tracks the protocols that members support and selects the group's protocol. */
 import { javaHash } from "../../../lib/crypto/java_hash.ts";
 import type { ClassicMember, MemberProtocol } from "./classic_member.ts";
 
-/** A protocol that a member names twice counts once. */
+/** A protocol that a member lists twice counts once. */
 function names(protocols: readonly MemberProtocol[]): Set<string> {
   return new Set(protocols.map(({ name }) => name));
 }
 
-/** How many members know each protocol. */
+/** Counts the members that support each protocol. */
 export class ProtocolSupport {
   private readonly counts = new Map<string, number>();
 
@@ -31,9 +31,9 @@ export class ProtocolSupport {
 const BUCKETS_MIN = 16;
 
 /**
- * Where Java's `HashMap` of `size` keys has `key`. Kafka walks over such a map and takes the first
- * protocol with the most votes, so that this decides between `range` and `roundrobin` where the
- * members are divided.
+ * Returns the bucket of `key` in a Java `HashMap` with `size` keys. Kafka iterates over such a map
+ * and picks the first protocol with the most votes, so bucket order breaks ties, for example
+ * between `range` and `roundrobin`.
  */
 function javaBucket(key: string, size: number): number {
   let buckets = BUCKETS_MIN;
@@ -43,8 +43,8 @@ function javaBucket(key: string, size: number): number {
 }
 
 /**
- * The protocol that most members prefer among those that all of them know. Throws where there is
- * none; joining is refused to members that would bring this about.
+ * Returns the protocol that most members prefer among those that all support. Throws if there is no
+ * common protocol, which JoinGroup validation prevents.
  */
 export function chooseProtocol(
   members: Iterable<ClassicMember>,
@@ -62,6 +62,6 @@ export function chooseProtocol(
   const [chosen] = [...votes].sort(([a, votesOfA], [b, votesOfB]) =>
     votesOfB - votesOfA || bucket(a) - bucket(b)
   );
-  if (chosen === undefined) throw new Error("A group without members chooses no protocol");
+  if (chosen === undefined) throw new Error("Cannot select a protocol for a group without members");
   return chosen[0];
 }

@@ -5,7 +5,7 @@ import { chooseProtocol, ProtocolSupport } from "./protocol_support.ts";
 const protocolsOf = (names: readonly string[]) =>
   names.map((name) => ({ name, metadata: new Uint8Array(0) }));
 
-/** What members with these preferences choose. */
+/** Returns the protocol selected for members with these preferences. */
 function chosen(...preferences: string[][]): string {
   const support = new ProtocolSupport();
   const members = preferences.map((names, i) => {
@@ -23,29 +23,29 @@ function chosen(...preferences: string[][]): string {
   return chooseProtocol(members, (name) => support.count(name) === members.length);
 }
 
-Deno.test("protocols: each member votes for the first one of its own that all know", () => {
+Deno.test("chooseProtocol: each member votes for its first protocol that all members support", () => {
   assertEquals(chosen(["x", "b", "a"], ["a", "b"], ["b", "a", "y"]), "b");
 });
 
-Deno.test("protocols: the one that all know is chosen, however few like it", () => {
+Deno.test("chooseProtocol: selects the only common protocol even if no member prefers it", () => {
   assertEquals(chosen(["a", "b", "c"], ["a", "c"], ["b", "c"]), "c");
 });
 
-Deno.test("protocols: where votes are equal the order of Java's hash table decides", () => {
-  const divided = (...names: string[]) => chosen(names, names.toReversed());
-  assertEquals(divided("range", "roundrobin"), "range");
-  assertEquals(divided("roundrobin", "range"), "range");
-  assertEquals(divided("cooperative-sticky", "range"), "range");
-  assertEquals(divided("range", "sticky"), "sticky");
-  assertEquals(divided("RoundRobinAssigner", "range"), "range");
+Deno.test("chooseProtocol: breaks ties in Java HashMap order", () => {
+  const tie = (...names: string[]) => chosen(names, names.toReversed());
+  assertEquals(tie("range", "roundrobin"), "range");
+  assertEquals(tie("roundrobin", "range"), "range");
+  assertEquals(tie("cooperative-sticky", "range"), "range");
+  assertEquals(tie("range", "sticky"), "sticky");
+  assertEquals(tie("RoundRobinAssigner", "range"), "range");
 });
 
-Deno.test("protocols: members without a common one choose none", () => {
+Deno.test("chooseProtocol: throws if there is no common protocol", () => {
   assertThrows(() => chosen(["a"], ["b"]), Error, "supports no protocol");
   assertThrows(() => chosen(), Error, "without members");
 });
 
-Deno.test("protocols: support goes with the member that knew it", () => {
+Deno.test("ProtocolSupport: removing a member decrements the counts of its protocols", () => {
   const support = new ProtocolSupport();
   support.add(protocolsOf(["a", "a", "b"]));
   support.add(protocolsOf(["a"]));

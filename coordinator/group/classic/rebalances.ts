@@ -1,9 +1,9 @@
 /**
- * The rebalances of classic groups: members are asked to join, a generation begins with those who
- * did, and they get their assignments.
+ * Drives classic group rebalances: members rejoin, a new generation starts with those that did, and
+ * they receive their assignments.
  *
- * What is decided here changes the group at once. Only two moments are recorded: that a group became
- * empty, here, and that its assignment is known (`syncs.ts`).
+ * Changes apply to the in-memory group immediately. Only two events are persisted: the group
+ * becoming empty (here) and the leader's assignment (`syncs.ts`).
  */
 import type { ErrorName } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -27,7 +27,7 @@ export class Rebalances {
 
   // Sessions.
 
-  /** The member lives: its session ends `timeoutMs` from now, or after its session timeout. */
+  /** Resets the member's session to expire in `timeoutMs` (default: its session timeout). */
   keepAlive(
     group: ClassicGroup,
     member: ClassicMember,
@@ -36,7 +36,7 @@ export class Rebalances {
     this.beginSession(group, member.memberId, timeoutMs);
   }
 
-  /** The same for an id that was given out and that nobody has joined with yet. */
+  /** Like `keepAlive`, but also works for a pending member. */
   beginSession(group: ClassicGroup, memberId: string, timeoutMs: number): void {
     this.after(
       group,
@@ -50,7 +50,7 @@ export class Rebalances {
     this.environment.context.timers.cancel(sessionKey(group.groupId, memberId));
   }
 
-  /** The group is no more. */
+  /** Cancels all timers of a deleted group. */
   forget({ groupId, members, pendingMembers }: ClassicGroup): void {
     const { timers } = this.environment.context;
     timers.cancel(joinKey(groupId));
@@ -60,7 +60,7 @@ export class Rebalances {
     }
   }
 
-  /** Does something later, unless the group is gone by then. */
+  /** Schedules `run`, which is skipped if the group has been deleted or replaced by then. */
   private after(group: ClassicGroup, key: string, delayMs: number, run: () => Result): void {
     const { context: { timers }, groups } = this.environment;
     timers.schedule(
@@ -74,11 +74,11 @@ export class Rebalances {
     const member = group.members.get(memberId);
     if (member === undefined) return this.expirePending(group, memberId);
     if (group.isWaitingOnUs(member)) return NOTHING;
-    this.note("member of a group shows no sign of life", group, { memberId });
+    this.note("group member session expired", group, { memberId });
     group.remove(memberId);
     return group.state === "PreparingRebalance"
       ? this.completeIfAllJoined(group)
-      : this.begin(group, `session of member ${memberId} ended`);
+      : this.begin(group, `session of member ${memberId} expired`);
   }
 
   private expirePending(group: ClassicGroup, memberId: string): Result {
@@ -91,20 +91,23 @@ export class Rebalances {
     return group.hasAllJoined ? this.complete(group) : NOTHING;
   }
 
-  // Joining.
+  // Join phase.
 
-  /** Begins a rebalance, or sees whether the one that is being prepared may go on. */
+  /** Starts a rebalance, or tries to complete the join phase of the current one. */
   beginOrGoOn(group: ClassicGroup, reason: string): Result {
     return group.canRebalance ? this.begin(group, reason) : this.goOn(group);
   }
 
-  /** Goes on once everybody has joined. The first rebalance of a group waits its delay all the same. */
+  /**
+   * Completes the join phase if all members have rejoined. The initial rebalance always waits for
+   * its delay.
+   */
   goOn(group: ClassicGroup): Result {
     if (group.state !== "PreparingRebalance" || group.isInitialRebalance) return NOTHING;
     return this.completeIfAllJoined(group);
   }
 
-  /** Asks all members to join anew. Whoever waits for an assignment is told so. */
+  /** Moves the group to PreparingRebalance and fails pending SyncGroup requests. */
   begin(group: ClassicGroup, reason: string): Result {
     const { context, settings } = this.environment;
     if (group.state === "CompletingRebalance") this.refuseSyncs(group, "REBALANCE_IN_PROGRESS");
@@ -112,7 +115,7 @@ export class Rebalances {
     context.timers.cancel(syncKey(group.groupId));
     const isInitial = group.isEmpty;
     group.transitionTo("PreparingRebalance", context.now());
-    this.note("rebalance of a group begins", group, { reason });
+    this.note("preparing to rebalance group", group, { reason });
     if (isInitial) {
       const delayMs = settings.initialRebalanceDelayMs;
       this.delayInitial(group, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0));
@@ -124,35 +127,36 @@ export class Rebalances {
   }
 
   private completeLater(group: ClassicGroup): void {
-    const complete = () => this.complete(group);
-    this.after(group, joinKey(group.groupId), group.rebalanceTimeoutMs, complete);
+    const completeJoin = () => this.complete(group);
+    this.after(group, joinKey(group.groupId), group.rebalanceTimeoutMs, completeJoin);
   }
 
   /**
-   * The first rebalance waits for `group.initial.rebalance.delay.ms`, and again as long as members
-   * keep coming, up to the rebalance timeout (KIP-134). `leftMs`: how much of this there is after the
-   * present delay, in milliseconds.
+   * Delays the initial rebalance by `group.initial.rebalance.delay.ms`, and extends the delay while
+   * new members keep joining, up to the rebalance timeout (KIP-134). `remainingMs` is the part of
+   * the timeout left after this delay.
    */
-  private delayInitial(group: ClassicGroup, delayMs: number, leftMs: number): void {
+  private delayInitial(group: ClassicGroup, delayMs: number, remainingMs: number): void {
     this.after(group, joinKey(group.groupId), delayMs, () => {
-      if (!group.newMemberAdded || leftMs === 0) return this.complete(group);
+      if (!group.newMemberAdded || remainingMs === 0) return this.complete(group);
       group.newMemberAdded = false;
-      const nextMs = Math.min(this.environment.settings.initialRebalanceDelayMs, leftMs);
-      this.delayInitial(group, nextMs, Math.max(leftMs - delayMs, 0));
+      const nextMs = Math.min(this.environment.settings.initialRebalanceDelayMs, remainingMs);
+      this.delayInitial(group, nextMs, Math.max(remainingMs - delayMs, 0));
       return NOTHING;
     });
   }
 
   /**
-   * Begins the next generation with those who have joined. Dynamic members that did not are removed;
-   * static ones stay until their session ends (KIP-345). Where nobody joined, this is tried again.
+   * Starts the next generation. Dynamic members that did not rejoin are removed; static members
+   * stay until their session expires (KIP-345). If only absent static members remain, retries
+   * later.
    */
   complete(group: ClassicGroup): Result {
     const { context } = this.environment;
     context.timers.cancel(joinKey(group.groupId));
     for (const { memberId, isStatic } of [...group.members.values()]) {
       if (isStatic || group.joins.has(memberId)) continue;
-      this.note("member of a group did not join in time", group, { memberId });
+      this.note("removing group member that did not rejoin in time", group, { memberId });
       group.remove(memberId);
       this.endSession(group, memberId);
     }
@@ -161,7 +165,7 @@ export class Rebalances {
       return NOTHING;
     }
     group.beginGeneration(context.now());
-    this.note("generation of a group begins", group, { members: group.memberCount });
+    this.note("started new group generation", group, { members: group.memberCount });
     if (group.isEmpty) return { records: [this.records.of(group)], response: undefined };
     for (const member of group.members.values()) {
       group.joins.answer(member.memberId, joinedResponse(group, member.memberId));
@@ -179,9 +183,9 @@ export class Rebalances {
     return NOTHING;
   }
 
-  // Assignments.
+  // Sync phase.
 
-  /** A member has asked for its assignment, or need not any more. */
+  /** Stops waiting for a member's SyncGroup request. */
   synced(group: ClassicGroup, memberId: string): void {
     group.pendingSyncs.delete(memberId);
     if (group.pendingSyncs.size === 0) {
@@ -189,11 +193,11 @@ export class Rebalances {
     }
   }
 
-  /** The assignments are kept: everybody who waits gets its own. */
+  /** Applies the committed assignments and responds to pending SyncGroup requests. */
   assign(group: ClassicGroup, assignments: ReadonlyMap<string, Uint8Array>): void {
     group.setAssignments(assignments);
     for (const member of group.members.values()) {
-      // No session ended while the member waited; it begins anew.
+      // The session could not expire while the member was waiting, so restart it.
       if (group.syncs.answer(member.memberId, syncedResponse(group, member))) {
         this.keepAlive(group, member);
       }
@@ -201,7 +205,7 @@ export class Rebalances {
     group.transitionTo("Stable", this.environment.context.now());
   }
 
-  /** There will be no assignment in this generation: everybody who waits for it is told why. */
+  /** Clears this generation's assignments and fails pending SyncGroup requests. */
   refuseSyncs(group: ClassicGroup, error: ErrorName): void {
     group.setAssignments(new Map());
     for (const member of group.members.values()) {
@@ -209,7 +213,7 @@ export class Rebalances {
     }
   }
 
-  /** Removes the members that did not ask for their assignment within the rebalance timeout. */
+  /** Removes members that did not send SyncGroup within the rebalance timeout. */
   private expireSyncs(group: ClassicGroup, generation: number): Result {
     const isAwaited = group.state === "CompletingRebalance" || group.state === "Stable";
     if (group.generation !== generation || !isAwaited || group.pendingSyncs.size === 0) {
@@ -220,7 +224,7 @@ export class Rebalances {
       group.remove(memberId);
       this.endSession(group, memberId);
     }
-    return this.begin(group, `members ${late.join(", ")} did not ask for their assignment`);
+    return this.begin(group, `members ${late.join(", ")} did not send SyncGroup in time`);
   }
 
   private note(message: string, group: ClassicGroup, fields: Record<string, unknown>): void {

@@ -8,11 +8,11 @@ import {
   TestClassicGroups,
 } from "./testing/test_classic_groups.ts";
 
-function refusal(run: () => unknown): string {
+function thrownError(run: () => unknown): string {
   return assertThrows(run, KafkaError).errorName;
 }
 
-Deno.test("initial delay: it begins again as long as members come, up to the rebalance timeout (KIP-134)", () => {
+Deno.test("initial delay: is extended while members keep joining, up to the rebalance timeout (KIP-134)", () => {
   const test = new TestClassicGroups();
   const timeout = { rebalanceTimeoutMs: 8000, version: 3 };
   const first = test.join(timeout);
@@ -28,14 +28,14 @@ Deno.test("initial delay: it begins again as long as members come, up to the reb
   assertEquals([first.response.generationId, test.group().memberCount], [1, 4]);
 });
 
-Deno.test("initial delay: without newcomers the group begins after one", () => {
+Deno.test("initial delay: is not extended if no other member joins", () => {
   const test = new TestClassicGroups();
   const first = test.join({ version: 3 });
   test.advance(INITIAL_DELAY_MS);
   assertEquals(first.response.errorCode, 0);
 });
 
-Deno.test("initial delay: with none, the group begins as soon as timers run", () => {
+Deno.test("initial delay: a delay of 0 completes the join as soon as timers run", () => {
   const test = new TestClassicGroups({ "group.initial.rebalance.delay.ms": "0" });
   const first = test.join({ version: 3 });
   assert(first.isWaiting);
@@ -43,12 +43,12 @@ Deno.test("initial delay: with none, the group begins as soon as timers run", ()
   assertEquals(first.response.generationId, 1);
 });
 
-Deno.test("initial delay: members that leave within it leave an empty group, one generation on", () => {
+Deno.test("initial delay: the group becomes empty in the next generation if all members leave during it", () => {
   const test = new TestClassicGroups();
   const memberId = test.newId();
-  const asked = test.join({ memberId });
+  const joinCall = test.join({ memberId });
   test.leave([[memberId]]);
-  assertEquals(asked.response, {
+  assertEquals(joinCall.response, {
     errorCode: ErrorCode.UNKNOWN_MEMBER_ID,
     protocolName: null,
   });
@@ -57,75 +57,75 @@ Deno.test("initial delay: members that leave within it leave an empty group, one
   assertEquals([test.group().state, test.group().generation], ["Empty", 1]);
 });
 
-Deno.test("a rebalance is complete as soon as all members have joined", () => {
+Deno.test("rebalance: the join phase completes as soon as all members have rejoined", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, {});
-  const led = test.join({ memberId: leader });
-  assert(led.isWaiting);
-  const followed = test.join({ memberId: follower });
-  assertEquals([led.response.generationId, followed.response.generationId], [2, 2]);
+  const leaderJoin = test.join({ memberId: leader });
+  assert(leaderJoin.isWaiting);
+  const followerJoin = test.join({ memberId: follower });
+  assertEquals([leaderJoin.response.generationId, followerJoin.response.generationId], [2, 2]);
 });
 
-Deno.test("a rebalance waits for ids that were given out", () => {
+Deno.test("rebalance: waits for pending members", () => {
   const test = new TestClassicGroups();
   const [leader] = test.stable({});
   const newcomer = test.newId();
-  const led = test.join({ memberId: leader });
-  assert(led.isWaiting);
+  const leaderJoin = test.join({ memberId: leader });
+  assert(leaderJoin.isWaiting);
   test.join({ memberId: newcomer });
-  assertEquals(led.response.members!.length, 2);
+  assertEquals(leaderJoin.response.members!.length, 2);
 });
 
-Deno.test("a rebalance goes on when an id that was given out is forgotten", () => {
+Deno.test("rebalance: continues when a pending member expires", () => {
   const test = new TestClassicGroups();
   const [leader] = test.stable({});
   test.newId();
-  const led = test.join({ memberId: leader });
+  const leaderJoin = test.join({ memberId: leader });
   test.advance(SESSION_MS);
-  assertEquals(led.response.members!.length, 1);
+  assertEquals(leaderJoin.response.members!.length, 1);
 });
 
-Deno.test("dynamic members that do not join within the rebalance timeout are removed", () => {
+Deno.test("rebalance: removes dynamic members that do not rejoin within the rebalance timeout", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, { rebalanceTimeoutMs: 90_000 });
-  const led = test.join({ memberId: leader });
+  const leaderJoin = test.join({ memberId: leader });
   for (let waited = 0; waited < 90_000; waited += 5000) {
     assertEquals(test.heartbeat(follower, 1), ErrorCode.REBALANCE_IN_PROGRESS);
-    assert(led.isWaiting);
+    assert(leaderJoin.isWaiting);
     test.advance(5000);
   }
-  assertEquals(led.response.members!.map(({ memberId }) => memberId), [leader]);
-  assertEquals(refusal(() => test.heartbeat(follower, 2)), "UNKNOWN_MEMBER_ID");
+  assertEquals(leaderJoin.response.members!.map(({ memberId }) => memberId), [leader]);
+  assertEquals(thrownError(() => test.heartbeat(follower, 2)), "UNKNOWN_MEMBER_ID");
 });
 
-Deno.test("static members that do not join in time stay in the group, and keep nothing that they have", () => {
+Deno.test("rebalance: static members that do not rejoin in time stay but lose their assignment", () => {
   const test = new TestClassicGroups();
   const [leader, absent] = test.stable(
     { instanceId: "a", rebalanceTimeoutMs: 9000 },
     { instanceId: "b", rebalanceTimeoutMs: 9000 },
   );
-  const led = test.join({ memberId: leader, instanceId: "a", rebalanceTimeoutMs: 9000 });
+  const leaderJoin = test.join({ memberId: leader, instanceId: "a", rebalanceTimeoutMs: 9000 });
   test.advance(9000);
-  assertEquals(led.response.members!.map(({ memberId }) => memberId), [leader, absent]);
+  assertEquals(leaderJoin.response.members!.map(({ memberId }) => memberId), [leader, absent]);
   const { generation } = test.group();
   test.sync({ memberId: leader, generation, assignments: { [leader]: "all" } });
   assertEquals(test.group().members.get(absent)!.assignment.length, 0);
 });
 
-Deno.test("a leader that does not join in time is replaced by one that did", () => {
+Deno.test("rebalance: a leader that does not rejoin in time is replaced by a member that did", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable(
     { instanceId: "a", rebalanceTimeoutMs: 9000 },
     { rebalanceTimeoutMs: 9000 },
   );
   const protocols = [["range", "other"]] as const;
-  const asked = test.join({ memberId: follower, protocols, rebalanceTimeoutMs: 9000 });
+  const joinCall = test.join({ memberId: follower, protocols, rebalanceTimeoutMs: 9000 });
   test.advance(9000);
-  assertEquals([asked.response.leader, asked.response.members!.length], [follower, 2]);
+  assertEquals([joinCall.response.leader, joinCall.response.members!.length], [follower, 2]);
   assert(test.group().hasMember(leader));
 });
 
-Deno.test("where nobody joins in time the rebalance waits on, until the sessions end", () => {
+Deno.test("rebalance: waits until the sessions expire if no member rejoins in time", () => {
   const test = new TestClassicGroups();
   const [a, b] = test.stable(
     { instanceId: "a", rebalanceTimeoutMs: 2000 },
@@ -140,7 +140,7 @@ Deno.test("where nobody joins in time the rebalance waits on, until the sessions
   assertEquals([test.group().state, test.group().memberCount], ["Empty", 0]);
 });
 
-Deno.test("a member that shows no sign of life for its session timeout is removed", () => {
+Deno.test("session: a member is removed after its session timeout passes without a heartbeat", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, {});
   test.advance(SESSION_MS - 1);
@@ -151,7 +151,7 @@ Deno.test("a member that shows no sign of life for its session timeout is remove
   assertEquals(test.heartbeat(leader, 1), ErrorCode.REBALANCE_IN_PROGRESS);
 });
 
-Deno.test("the last member that dies leaves an empty group, one generation on", () => {
+Deno.test("session: the group becomes empty in the next generation when its last member expires", () => {
   const test = new TestClassicGroups();
   test.stable({});
   test.advance(SESSION_MS);
@@ -168,18 +168,18 @@ Deno.test("the last member that dies leaves an empty group, one generation on", 
   assertEquals(test.group().generation, 3);
 });
 
-Deno.test("who waits for a rebalance needs no heartbeats", () => {
+Deno.test("session: a member with a pending JoinGroup needs no heartbeats", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({ sessionTimeoutMs: 6000 }, { sessionTimeoutMs: 30_000 });
-  const led = test.join({ memberId: leader, sessionTimeoutMs: 6000 });
+  const leaderJoin = test.join({ memberId: leader, sessionTimeoutMs: 6000 });
   test.advance(25_000);
-  assert(led.isWaiting);
+  assert(leaderJoin.isWaiting);
   test.join({ memberId: follower, sessionTimeoutMs: 30_000 });
-  assertEquals(led.response.errorCode, 0);
+  assertEquals(leaderJoin.response.errorCode, 0);
   assert(test.group().hasMember(leader));
 });
 
-Deno.test("sessions begin anew when a generation begins, and when the assignment is known", () => {
+Deno.test("session: restarts when a generation starts and when the assignment arrives", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, {});
   test.join({ memberId: leader });
@@ -195,7 +195,7 @@ Deno.test("sessions begin anew when a generation begins, and when the assignment
   assertEquals(test.group().memberCount, 0);
 });
 
-Deno.test("committing offsets keeps a member alive, but not between joining and the assignment", () => {
+Deno.test("session: an offset commit keeps a member alive, except in CompletingRebalance", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, {});
   test.advance(SESSION_MS - 1);
@@ -211,7 +211,7 @@ Deno.test("committing offsets keeps a member alive, but not between joining and 
   assertEquals(test.group().memberCount, 0);
 });
 
-Deno.test("members that do not ask for their assignment within the rebalance timeout are removed", () => {
+Deno.test("rebalance: removes members that do not send SyncGroup within the rebalance timeout", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, {});
   [leader, follower].forEach((memberId) => test.join({ memberId }));
@@ -226,7 +226,7 @@ Deno.test("members that do not ask for their assignment within the rebalance tim
   assertEquals([...test.group().members.keys()], [leader]);
 });
 
-Deno.test("the time for asking ends with the generation", () => {
+Deno.test("rebalance: the sync timeout does not carry over to the next generation", () => {
   const test = new TestClassicGroups();
   const [leader] = test.stable({}, {});
   const ids = [...test.group().members.keys()];
@@ -240,27 +240,27 @@ Deno.test("the time for asking ends with the generation", () => {
   assertEquals([test.group().state, test.group().hasMember(leader)], ["Stable", true]);
 });
 
-Deno.test("Heartbeat: instance id, member id and generation are checked in this order, then the state", () => {
+Deno.test("Heartbeat: validates the instance ID, member ID, generation and state in that order", () => {
   const test = new TestClassicGroups();
-  assertEquals(refusal(() => test.heartbeat("m", 1)), "UNKNOWN_MEMBER_ID");
+  assertEquals(thrownError(() => test.heartbeat("m", 1)), "UNKNOWN_MEMBER_ID");
   const [a, b] = test.stable({ instanceId: "a" }, { instanceId: "b" });
-  assertEquals(refusal(() => test.heartbeat(a, 7, "c")), "UNKNOWN_MEMBER_ID");
-  assertEquals(refusal(() => test.heartbeat("m", 7, "a")), "FENCED_INSTANCE_ID");
-  assertEquals(refusal(() => test.heartbeat("m", 7)), "UNKNOWN_MEMBER_ID");
-  assertEquals(refusal(() => test.heartbeat(a, 7, "a")), "ILLEGAL_GENERATION");
+  assertEquals(thrownError(() => test.heartbeat(a, 7, "c")), "UNKNOWN_MEMBER_ID");
+  assertEquals(thrownError(() => test.heartbeat("m", 7, "a")), "FENCED_INSTANCE_ID");
+  assertEquals(thrownError(() => test.heartbeat("m", 7)), "UNKNOWN_MEMBER_ID");
+  assertEquals(thrownError(() => test.heartbeat(a, 7, "a")), "ILLEGAL_GENERATION");
   assertEquals(test.heartbeat(a, 1), 0);
   test.join({ memberId: a, instanceId: "a" });
   assertEquals(test.heartbeat(b, 1, "b"), ErrorCode.REBALANCE_IN_PROGRESS);
-  assertEquals(refusal(() => test.heartbeat(b, 2, "b")), "ILLEGAL_GENERATION");
+  assertEquals(thrownError(() => test.heartbeat(b, 2, "b")), "ILLEGAL_GENERATION");
 });
 
-Deno.test("Heartbeat: an id that was only given out is no member's", () => {
+Deno.test("Heartbeat: returns UNKNOWN_MEMBER_ID for a pending member", () => {
   const test = new TestClassicGroups();
   const memberId = test.newId();
-  assertEquals(refusal(() => test.heartbeat(memberId, 0)), "UNKNOWN_MEMBER_ID");
+  assertEquals(thrownError(() => test.heartbeat(memberId, 0)), "UNKNOWN_MEMBER_ID");
 });
 
-Deno.test("cooperative members join twice; between their generations they keep what they have (KIP-429)", () => {
+Deno.test("rebalance: cooperative members rejoin twice and keep their partitions in between (KIP-429)", () => {
   const test = new TestClassicGroups();
   const owns = (partitions: string) => [["cooperative-sticky", partitions]] as const;
   const [leader] = test.stable({ protocols: owns("0,1") });
@@ -272,7 +272,7 @@ Deno.test("cooperative members join twice; between their generations they keep w
   test.join({ memberId: leader, protocols: owns("0,1") });
   test.sync({ memberId: newcomer.memberId, generation: 2 });
   test.sync({ memberId: leader, generation: 2, assignments: { [leader]: "0" } });
-  const again = test.join({ memberId: leader, protocols: owns("0") });
+  const secondJoin = test.join({ memberId: leader, protocols: owns("0") });
   const joined = test.join(newcomer);
-  assertEquals([again.response.generationId, joined.response.generationId], [3, 3]);
+  assertEquals([secondJoin.response.generationId, joined.response.generationId], [3, 3]);
 });

@@ -1,14 +1,14 @@
-/** Classic groups as their records have them. */
+/** Rebuilds classic groups from their records. */
 import { ClassicGroup } from "./classic_group.ts";
 import { ClassicMember } from "./classic_member.ts";
 import type { GroupMetadataRecord } from "./group_record.ts";
 
 type GroupMetadataValue = NonNullable<GroupMetadataRecord["value"]>;
 
-/** What a record has for times and timeouts that its version does not know. */
+/** The default for timestamps and timeouts that older record versions lack. */
 const UNKNOWN = -1;
 
-/** A group that was kept: empty, or stable with its members and what was assigned to them. */
+/** Restores a persisted group, which is either empty or stable with members and assignments. */
 export function groupFromRecord(groupId: string, value: GroupMetadataValue): ClassicGroup {
   const { protocolType, protocol, leader, members, generation, currentStateTimestamp } = value;
   const hasMembers = members.length > 0;
@@ -30,7 +30,7 @@ export function groupFromRecord(groupId: string, value: GroupMetadataValue): Cla
       clientHost: member.clientHost,
       sessionTimeoutMs,
       rebalanceTimeoutMs: rebalanceTimeout === UNKNOWN ? sessionTimeoutMs : rebalanceTimeout,
-      // Of the protocols that the member knows, only the one that was chosen is kept.
+      // Only the group's selected protocol is persisted for each member.
       protocols: [{ name: chosen, metadata: subscription }],
       assignment: member.assignment,
     });

@@ -1,4 +1,4 @@
-/** What members and admin clients are told of a classic group. */
+/** Builds JoinGroup, SyncGroup and DescribeGroups responses for classic groups. */
 import { ErrorCode } from "../../../protocol/errors.ts";
 import type { JoinGroupResponse } from "../../../protocol/messages/11_join_group.ts";
 import type { SyncGroupResponse } from "../../../protocol/messages/14_sync_group.ts";
@@ -10,13 +10,15 @@ import type { ClassicMember } from "./classic_member.ts";
 export type DescribedGroup = NonNullable<DescribeGroupsResponse["groups"]>[number];
 type JoinedMember = NonNullable<JoinGroupResponse["members"]>[number];
 
-/** From it on a missing protocol name is null in JoinGroup, before it is empty (KIP-559). */
+/** From this JoinGroup version on, a missing protocol name is null instead of empty (KIP-559). */
 const NULLABLE_PROTOCOL_VERSION = 7;
 
-/** From it on DescribeGroups tells that a group does not exist (KIP-1043). */
+/**
+ * From this version on, DescribeGroups returns GROUP_ID_NOT_FOUND for an unknown group (KIP-1043).
+ */
 const GROUP_NOT_FOUND_VERSION = 6;
 
-/** A JoinGroup response as its version can carry it. */
+/** Converts a JoinGroup response to the given version. */
 export function joinResponseOfVersion(
   response: JoinGroupResponse,
   version: number,
@@ -34,7 +36,7 @@ function joinedMembers(group: ClassicGroup): JoinedMember[] {
   }));
 }
 
-/** The generation as a member sees it; the leader sees the members. */
+/** Builds a successful JoinGroup response. Only the leader receives the member list. */
 export function joinedResponse(group: ClassicGroup, memberId: string): JoinGroupResponse {
   return {
     ...followerResponse(group, memberId),
@@ -42,7 +44,7 @@ export function joinedResponse(group: ClassicGroup, memberId: string): JoinGroup
   };
 }
 
-/** The generation as somebody sees it who has no assignment to make. */
+/** Builds a JoinGroup response for a member that does not compute the assignment. */
 export function followerResponse(
   { generation, protocolType, protocolName, leaderId }: ClassicGroup,
   memberId: string,
@@ -64,7 +66,7 @@ export function syncedResponse(
   return { errorCode: ErrorCode.NONE, protocolType, protocolName, assignment };
 }
 
-/** DescribeGroups (15): what members say to the protocol is only told of a stable group. */
+/** Handles DescribeGroups (15). Member metadata is included only if the group is stable. */
 export function describeGroup(
   groupId: string,
   group: Group | undefined,

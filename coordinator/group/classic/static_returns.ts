@@ -1,6 +1,6 @@
 /**
- * A static member that comes back without its member id, as after a restart (KIP-345): it takes the
- * place of the one that had its instance id, in a stable group without a rebalance.
+ * Handles a static member that rejoins without a member ID, typically after a restart (KIP-345). It
+ * replaces the member with the same instance ID, without a rebalance if the group is stable.
  */
 import type { KafkaError } from "../../../protocol/errors.ts";
 import type { JoinGroupResponse } from "../../../protocol/messages/11_join_group.ts";
@@ -12,19 +12,19 @@ import type { LiveRecords } from "./live_records.ts";
 import type { Rebalances, Result } from "./rebalances.ts";
 import { followerResponse, joinedResponse } from "./responses.ts";
 
-/** From it on a leader is told to keep the assignment there is (KIP-814). */
+/** From this version on, a leader can be instructed to skip the assignment (KIP-814). */
 const SKIP_ASSIGNMENT_VERSION = 9;
 
-/** A static member on its way back. */
+/** The JoinGroup request of a rejoining static member. */
 export interface StaticReturn {
   readonly origin: RequestOrigin;
   readonly group: ClassicGroup;
-  /** The member that has the instance id now. */
+  /** The member that currently has the instance ID. */
   readonly holder: ClassicMember;
   readonly newId: string;
   readonly settings: MemberSettings;
   readonly answer: JoinAnswer;
-  /** For the log. */
+  /** Logged if the rejoin triggers a rebalance. */
   readonly reason: string;
 }
 
@@ -34,82 +34,83 @@ export class StaticReturns {
     private readonly records: LiveRecords,
   ) {}
 
-  replace(returning: StaticReturn): Result {
-    const { group, holder, newId, settings, answer, reason } = returning;
-    const leaderBefore = group.leaderId;
-    const member = group.replaceStatic(holder, newId);
-    this.rebalances.endSession(group, holder.memberId);
+  replace(rejoin: StaticReturn): Result {
+    const { group, holder: oldMember, newId, settings, answer: respond, reason } = rejoin;
+    const previousLeaderId = group.leaderId;
+    const member = group.replaceStatic(oldMember, newId);
+    this.rebalances.endSession(group, oldMember.memberId);
     this.rebalances.keepAlive(group, member);
     group.update(member, settings);
-    group.joins.wait(newId, answer);
+    group.joins.wait(newId, respond);
     switch (group.state) {
       case "Stable":
         if (group.chosenProtocol() !== group.protocolName) {
           return this.rebalances.begin(group, reason);
         }
-        return this.keepGeneration(returning, member, leaderBefore);
+        return this.keepGeneration(rejoin, member, previousLeaderId);
       case "CompletingRebalance":
-        // The leader may be about to assign something to the old id.
+        // The leader may be computing an assignment for the old member ID.
         return this.rebalances.begin(group, reason);
       default:
         return this.rebalances.goOn(group);
     }
   }
 
-  /** The group stays stable; the member's new id is recorded before it is told. */
+  /** Keeps the group stable, and responds once the new member ID is committed. */
   private keepGeneration(
-    returning: StaticReturn,
+    rejoin: StaticReturn,
     member: ClassicMember,
-    leaderBefore: string | null,
+    previousLeaderId: string | null,
   ): Result {
-    const { origin, group } = returning;
+    const { origin, group } = rejoin;
     return {
       records: [this.records.of(group)],
       response: undefined,
       onCommitted: (error) => {
-        if (error !== null) return this.takeBack(returning, member, leaderBefore, error);
-        // Where a rebalance has begun meanwhile, the member has joined it and waits for its end.
+        if (error !== null) return this.takeBack(rejoin, member, previousLeaderId, error);
+        // If a rebalance started in the meantime, the member gets its response when the join phase
+        // ends.
         if (group.state !== "Stable") return;
         group.joins.answer(
           member.memberId,
-          this.response(group, member, leaderBefore, origin.version),
+          this.response(group, member, previousLeaderId, origin.version),
         );
       },
     };
   }
 
   /**
-   * Before version 9 the leader is told the id that it had, so that it does not take itself for the
-   * leader and hands in nothing.
+   * Before version 9, a rejoining leader receives its old ID as the leader ID, so it acts as a
+   * follower and computes no assignment.
    */
   private response(
     group: ClassicGroup,
     { memberId }: ClassicMember,
-    leaderBefore: string | null,
+    previousLeaderId: string | null,
     version: number,
   ): JoinGroupResponse {
     if (version >= SKIP_ASSIGNMENT_VERSION) {
       return { ...joinedResponse(group, memberId), skipAssignment: group.isLeader(memberId) };
     }
-    return { ...followerResponse(group, memberId), leader: leaderBefore ?? "" };
+    return { ...followerResponse(group, memberId), leader: previousLeaderId ?? "" };
   }
 
-  /** The new id could not be recorded: the old member is there again, and the client asks again. */
+  /** Restores the old member after the new ID failed to persist. The client will retry. */
   private takeBack(
-    { group, holder, answer }: StaticReturn,
+    { group, holder: oldMember, answer: respond }: StaticReturn,
     member: ClassicMember,
-    leaderBefore: string | null,
+    previousLeaderId: string | null,
     error: KafkaError,
   ): void {
     const { memberId } = member;
-    group.joins.answerRequest(answer, {
+    group.joins.answerRequest(respond, {
       ...followerResponse(group, ""),
-      leader: leaderBefore ?? "",
+      leader: previousLeaderId ?? "",
       errorCode: toldAs(error).code,
     });
     if (group.state === "Dead" || group.members.get(memberId) !== member) return;
-    group.update(member, holder.settings);
-    const restored = group.replaceStatic(member, holder.memberId);
+    group.update(member, oldMember.settings);
+    const restored = group.replaceStatic(member, oldMember.memberId);
     this.rebalances.endSession(group, memberId);
     this.rebalances.keepAlive(group, restored);
   }

@@ -10,19 +10,20 @@ import {
 
 const BOTH = [["range", "r"], ["sticky", "s"]] as const;
 
-Deno.test("a static member that comes back to a stable group gets a new id and no rebalance (KIP-345)", () => {
+Deno.test("static rejoin: a member of a stable group gets a new ID without a rebalance (KIP-345)", () => {
   const test = new TestClassicGroups();
   const [leader, old] = test.stable({ instanceId: "a" }, { instanceId: "b" });
-  const { errorCode, generationId, memberId, leader: told, members, skipAssignment } = test
-    .join({ instanceId: "b" }).response;
-  assertEquals([errorCode, generationId, told, members], [0, 1, leader, []]);
+  const { errorCode, generationId, memberId, leader: returnedLeader, members, skipAssignment } =
+    test
+      .join({ instanceId: "b" }).response;
+  assertEquals([errorCode, generationId, returnedLeader, members], [0, 1, leader, []]);
   assertNotEquals(memberId, old);
   assert(!skipAssignment);
   assertEquals([test.group().state, test.group().generation], ["Stable", 1]);
   assertEquals(test.heartbeat(leader, 1), 0);
 });
 
-Deno.test("a static member that came back has the assignment of the one before, and its session", () => {
+Deno.test("static rejoin: the member inherits the old assignment and has a session timeout", () => {
   const test = new TestClassicGroups();
   const [, old] = test.stable({ instanceId: "a" }, { instanceId: "b" });
   const memberId = test.join({ instanceId: "b" }).response.memberId!;
@@ -32,14 +33,14 @@ Deno.test("a static member that came back has the assignment of the one before, 
   assertEquals(test.group().memberCount, 0);
 });
 
-Deno.test("a static leader that comes back is told to skip the assignment, from version 9 (KIP-814)", () => {
+Deno.test("static rejoin: the leader gets skipAssignment from version 9 (KIP-814)", () => {
   const test = new TestClassicGroups();
   test.stable({ instanceId: "a" }, { instanceId: "b" });
   const { leader, memberId, skipAssignment, members } = test.join({ instanceId: "a" }).response;
   assertEquals([leader, skipAssignment, members!.length], [memberId, true, 2]);
 });
 
-Deno.test("a static leader that comes back is told its old id as the leader's, before version 9", () => {
+Deno.test("static rejoin: the leader gets its old ID as the leader ID before version 9", () => {
   const test = new TestClassicGroups();
   const [old] = test.stable({ instanceId: "a" }, { instanceId: "b" });
   const { leader, memberId, skipAssignment, members } = test
@@ -48,7 +49,7 @@ Deno.test("a static leader that comes back is told its old id as the leader's, b
   assertEquals(test.group().leaderId, memberId);
 });
 
-Deno.test("the old id of a static member that came back is fenced", () => {
+Deno.test("static rejoin: fences the old member ID", () => {
   const test = new TestClassicGroups();
   const [old] = test.stable({ instanceId: "a" }, { instanceId: "b" });
   test.join({ instanceId: "a" });
@@ -65,7 +66,7 @@ Deno.test("the old id of a static member that came back is fenced", () => {
   );
 });
 
-Deno.test("a static member that waits is fenced by one that comes with its instance id", () => {
+Deno.test("static rejoin: fences a pending join with the same instance ID", () => {
   const test = new TestClassicGroups();
   const first = test.join({ instanceId: "a" });
   const firstId = [...test.group().members.keys()][0];
@@ -76,78 +77,78 @@ Deno.test("a static member that waits is fenced by one that comes with its insta
   assertEquals([second.response.errorCode, test.group().memberCount], [0, 1]);
 });
 
-Deno.test("a static member that comes back before the assignment begins the rebalance anew", () => {
+Deno.test("static rejoin: restarts the rebalance in CompletingRebalance", () => {
   const test = new TestClassicGroups();
   const [a, b] = test.stable({ instanceId: "a" }, { instanceId: "b" });
   test.join({ memberId: a, instanceId: "a" });
   test.join({ memberId: b, instanceId: "b" });
   const waiting = test.sync({ memberId: b, generation: 2 });
-  const back = test.join({ instanceId: "b" });
+  const rejoin = test.join({ instanceId: "b" });
   assertEquals(waiting.response.errorCode, ErrorCode.FENCED_INSTANCE_ID);
-  assertEquals([test.group().state, back.isWaiting], ["PreparingRebalance", true]);
-  const led = test.join({ memberId: a, instanceId: "a" });
-  assertEquals([led.response.generationId, back.response.generationId], [3, 3]);
+  assertEquals([test.group().state, rejoin.isWaiting], ["PreparingRebalance", true]);
+  const leaderJoin = test.join({ memberId: a, instanceId: "a" });
+  assertEquals([leaderJoin.response.generationId, rejoin.response.generationId], [3, 3]);
 });
 
-Deno.test("a static member that comes back during a rebalance has joined it", () => {
+Deno.test("static rejoin: counts as joining a rebalance in progress", () => {
   const test = new TestClassicGroups();
   const [a] = test.stable({ instanceId: "a" }, { instanceId: "b" });
-  const led = test.join({ memberId: a, instanceId: "a" });
-  assert(led.isWaiting);
-  const back = test.join({ instanceId: "b" });
-  assertEquals([led.response.generationId, back.response.generationId], [2, 2]);
+  const leaderJoin = test.join({ memberId: a, instanceId: "a" });
+  assert(leaderJoin.isWaiting);
+  const rejoin = test.join({ instanceId: "b" });
+  assertEquals([leaderJoin.response.generationId, rejoin.response.generationId], [2, 2]);
 });
 
-Deno.test("a static member that comes back with another choice of protocols begins a rebalance", () => {
+Deno.test("static rejoin: triggers a rebalance if the selected protocol changes", () => {
   const test = new TestClassicGroups();
   test.stable({ instanceId: "a", protocols: BOTH }, { instanceId: "b", protocols: BOTH });
   assertEquals(test.group().protocolName, "range");
-  const back = test.join({ instanceId: "b", protocols: [["sticky", "s"]] });
-  assertEquals([test.group().state, back.isWaiting], ["PreparingRebalance", true]);
+  const rejoin = test.join({ instanceId: "b", protocols: [["sticky", "s"]] });
+  assertEquals([test.group().state, rejoin.isWaiting], ["PreparingRebalance", true]);
 });
 
-Deno.test("a static member that comes back with other metadata keeps the group stable, and is recorded", () => {
+Deno.test("static rejoin: changed metadata is persisted and the group stays stable", () => {
   const test = new TestClassicGroups();
   test.stable({ instanceId: "a" }, { instanceId: "b" });
   const memberId = test.join({ instanceId: "b", protocols: [["range", "new"]] }).response.memberId!;
   assertEquals(test.group().state, "Stable");
-  const kept = test.replayed().find(GROUP)!;
-  assert(kept.hasMember(memberId));
+  const replayed = test.replayed().find(GROUP)!;
+  assert(replayed.hasMember(memberId));
   assertEquals(test.classic.describe(GROUP, 6).members!.map((m) => text(m.memberMetadata)), [
     "r",
     "new",
   ]);
 });
 
-Deno.test("a static member's new id is recorded before it is told", () => {
+Deno.test("static rejoin: responds only after the new member ID is committed", () => {
   const test = new TestClassicGroups();
   test.stable({ instanceId: "a" }, { instanceId: "b" });
   test.runtime.holdCommits = true;
-  const back = test.join({ instanceId: "b" });
-  assert(back.isWaiting);
+  const rejoin = test.join({ instanceId: "b" });
+  assert(rejoin.isWaiting);
   test.runtime.commit();
-  assertEquals([back.response.errorCode, test.group().state], [0, "Stable"]);
+  assertEquals([rejoin.response.errorCode, test.group().state], [0, "Stable"]);
 });
 
-Deno.test("a static member whose new id waits to be committed has joined a rebalance that begins meanwhile", () => {
+Deno.test("static rejoin: joins a rebalance that starts before the new member ID is committed", () => {
   const test = new TestClassicGroups();
   const [a] = test.stable({ instanceId: "a" }, { instanceId: "b" }, { instanceId: "c" });
   test.runtime.holdCommits = true;
-  const back = test.join({ instanceId: "b" });
+  const rejoin = test.join({ instanceId: "b" });
   test.join({ memberId: a, instanceId: "a" });
   test.runtime.commit();
-  assert(back.isWaiting);
+  assert(rejoin.isWaiting);
   test.join({ instanceId: "c" });
-  assertEquals(back.response.generationId, 2);
+  assertEquals(rejoin.response.generationId, 2);
 });
 
-Deno.test("a static member whose new id cannot be recorded is the old member again", () => {
+Deno.test("static rejoin: restores the old member if the new member ID cannot be persisted", () => {
   const test = new TestClassicGroups();
   const [leader, old] = test.stable({ instanceId: "a" }, { instanceId: "b" });
   test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
-  const asked = test.joinRefused({ instanceId: "a", protocols: [["range", "new"]] });
-  const { errorCode, memberId, generationId, leader: told } = asked.response;
-  assertEquals([errorCode, memberId, generationId, told], [
+  const joinCall = test.joinRefused({ instanceId: "a", protocols: [["range", "new"]] });
+  const { errorCode, memberId, generationId, leader: returnedLeader } = joinCall.response;
+  assertEquals([errorCode, memberId, generationId, returnedLeader], [
     ErrorCode.UNKNOWN_SERVER_ERROR,
     "",
     1,

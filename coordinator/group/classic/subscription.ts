@@ -1,22 +1,21 @@
-/** What the members of a classic group are subscribed to, where the group is one of consumers. */
+/** Parses the subscriptions of a classic group that uses the consumer protocol type. */
 import { decode } from "../../../protocol/codec/codec.ts";
 import { DecodeError, Reader } from "../../../protocol/codec/reader.ts";
 import { ConsumerProtocolSubscription } from "../../../protocol/data/consumer_protocol_subscription.ts";
 import type { ClassicMember } from "./classic_member.ts";
 
-/** The protocol type of consumers. */
 export const CONSUMER_PROTOCOL_TYPE = "consumer";
 
-/** Every version of the subscription begins with the fields of this one. */
+/** Every subscription version starts with the fields of this version. */
 const COMMON_VERSION = 0;
 
 function topicsOf(metadata: Uint8Array): string[] {
   const reader = new Reader(metadata);
-  reader.int16(); // The version it is written in.
+  reader.int16(); // Skip the version.
   return decode(ConsumerProtocolSubscription, COMMON_VERSION, reader).topics;
 }
 
-/** The topics of all members, or null where a subscription cannot be read. */
+/** Returns the topics that any member subscribes to, or null if a subscription is malformed. */
 export function subscribedTopics(
   members: Iterable<ClassicMember>,
   protocolName: string | null,
@@ -27,7 +26,7 @@ export function subscribedTopics(
       for (const topic of topicsOf(member.metadataOf(protocolName))) topics.add(topic);
     }
   } catch (error) {
-    // Whatever a client sends under the consumers' name.
+    // Clients can send arbitrary metadata under the consumer protocol type.
     if (error instanceof DecodeError) return null;
     throw error;
   }

@@ -1,4 +1,4 @@
-/** SyncGroup (14): the leader hands in the assignment, and every member gets its own part. */
+/** Handles SyncGroup (14): the leader submits the assignment, and each member receives its part. */
 import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { SyncGroupRequest } from "../../../protocol/messages/14_sync_group.ts";
 import { toldAs } from "../../runtime/told_error.ts";
@@ -8,9 +8,11 @@ import type { LiveRecords } from "./live_records.ts";
 import { NOTHING, type Rebalances, type Result } from "./rebalances.ts";
 import { syncedResponse } from "./responses.ts";
 
-/** Whether a member that says what it believes in believes in something else (KIP-559). */
-function differs(believed: string | null, actual: string | null): boolean {
-  return believed !== null && actual !== null && believed !== actual;
+/**
+ * Whether the request specifies a protocol type or name that differs from the group's (KIP-559).
+ */
+function differs(requested: string | null, actual: string | null): boolean {
+  return requested !== null && actual !== null && requested !== actual;
 }
 
 export class Syncs {
@@ -19,25 +21,25 @@ export class Syncs {
     private readonly records: LiveRecords,
   ) {}
 
-  /** A group that is not empty. */
-  sync(group: ClassicGroup, request: SyncGroupRequest, answer: SyncAnswer): Result {
+  /** The group must not be empty. */
+  sync(group: ClassicGroup, request: SyncGroupRequest, respond: SyncAnswer): Result {
     let member: ClassicMember;
     try {
       member = this.check(group, request);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      answer({ errorCode: codeOf(error) });
+      respond({ errorCode: codeOf(error) });
       return NOTHING;
     }
     switch (group.state) {
       case "CompletingRebalance":
-        return this.wait(group, member, request, answer);
+        return this.wait(group, member, request, respond);
       case "Stable":
         this.rebalances.synced(group, member.memberId);
-        answer(syncedResponse(group, member));
+        respond(syncedResponse(group, member));
         return NOTHING;
       default:
-        answer({ errorCode: ErrorCode.REBALANCE_IN_PROGRESS });
+        respond({ errorCode: ErrorCode.REBALANCE_IN_PROGRESS });
         return NOTHING;
     }
   }
@@ -58,12 +60,12 @@ export class Syncs {
     group: ClassicGroup,
     { memberId }: ClassicMember,
     { assignments }: SyncGroupRequest,
-    answer: SyncAnswer,
+    respond: SyncAnswer,
   ): Result {
-    group.syncs.wait(memberId, answer);
+    group.syncs.wait(memberId, respond);
     this.rebalances.synced(group, memberId);
     const { generation } = group;
-    // What the leader hands in first counts, also where it asks again before that is committed.
+    // The leader's first assignment wins, even if the leader retries before it is committed.
     if (!group.isLeader(memberId) || group.assignedGeneration === generation) return NOTHING;
     group.assignedGeneration = generation;
     const assigned = new Map(assignments.map((each) => [each.memberId, each.assignment]));
@@ -71,12 +73,12 @@ export class Syncs {
       records: [this.records.of(group, assigned)],
       response: undefined,
       onCommitted: (error) => {
-        // Another rebalance may have begun meanwhile.
+        // Another rebalance may have started in the meantime.
         if (group.state !== "CompletingRebalance" || group.generation !== generation) return;
         if (error === null) return this.rebalances.assign(group, assigned);
         const { errorName } = toldAs(error);
         this.rebalances.refuseSyncs(group, errorName);
-        this.rebalances.begin(group, `assignment could not be recorded: ${errorName}`);
+        this.rebalances.begin(group, `failed to store the group assignment: ${errorName}`);
       },
     };
   }

@@ -2,21 +2,21 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { INITIAL_DELAY_MS, TestClassicGroups, text } from "./testing/test_classic_groups.ts";
 
-/** A group of three that has joined and waits for the leader's assignment. */
+/** Creates a group of three members in CompletingRebalance and returns their IDs. */
 function joined(test: TestClassicGroups): string[] {
-  const asked = [1, 2, 3].map(() => test.join({ version: 3 }));
+  const joinCalls = [1, 2, 3].map(() => test.join({ version: 3 }));
   test.advance(2 * INITIAL_DELAY_MS);
-  return asked.map(({ response }) => response.memberId!);
+  return joinCalls.map(({ response }) => response.memberId!);
 }
 
-Deno.test("SyncGroup: followers wait for the leader, and each member gets its own part", () => {
+Deno.test("SyncGroup: followers wait for the leader, and each member gets its own assignment", () => {
   const test = new TestClassicGroups();
   const [leader, a, b] = joined(test);
   const [first, second] = [a, b].map((memberId) => test.sync({ memberId, generation: 1 }));
   assert(first.isWaiting && second.isWaiting);
   const assignments = { [leader]: "L", [a]: "A", [b]: "B" };
-  const led = test.sync({ memberId: leader, generation: 1, assignments });
-  assertEquals([led, first, second].map(({ response }) => text(response.assignment)), [
+  const leaderSync = test.sync({ memberId: leader, generation: 1, assignments });
+  assertEquals([leaderSync, first, second].map(({ response }) => text(response.assignment)), [
     "L",
     "A",
     "B",
@@ -26,34 +26,37 @@ Deno.test("SyncGroup: followers wait for the leader, and each member gets its ow
   assertEquals(test.group().state, "Stable");
 });
 
-Deno.test("SyncGroup: nobody is told an assignment before it is committed", () => {
+Deno.test("SyncGroup: no member receives an assignment before it is committed", () => {
   const test = new TestClassicGroups();
   const [leader, a, b] = joined(test);
   test.runtime.holdCommits = true;
   const assignments = { [leader]: "L", [a]: "A", [b]: "B" };
-  const led = test.sync({ memberId: leader, generation: 1, assignments });
-  const followed = test.sync({ memberId: a, generation: 1 });
-  assert(led.isWaiting && followed.isWaiting);
+  const leaderSync = test.sync({ memberId: leader, generation: 1, assignments });
+  const followerSync = test.sync({ memberId: a, generation: 1 });
+  assert(leaderSync.isWaiting && followerSync.isWaiting);
   assertEquals(test.group().state, "CompletingRebalance");
   test.runtime.commit();
-  assertEquals([led, followed].map(({ response }) => text(response.assignment)), ["L", "A"]);
+  assertEquals([leaderSync, followerSync].map(({ response }) => text(response.assignment)), [
+    "L",
+    "A",
+  ]);
   const late = test.sync({ memberId: b, generation: 1 });
   assertEquals(text(late.response.assignment), "B");
 });
 
-Deno.test("SyncGroup: an assignment that is committed when the next rebalance has begun is nobody's", () => {
+Deno.test("SyncGroup: an assignment committed after the next rebalance starts is discarded", () => {
   const test = new TestClassicGroups();
   const [leader, a] = joined(test);
   test.runtime.holdCommits = true;
-  const led = test.sync({ memberId: leader, generation: 1, assignments: { [a]: "A" } });
+  const leaderSync = test.sync({ memberId: leader, generation: 1, assignments: { [a]: "A" } });
   test.join({ memberId: a, version: 3, protocols: [["range", "other"]] });
-  assertEquals(led.response.errorCode, ErrorCode.REBALANCE_IN_PROGRESS);
+  assertEquals(leaderSync.response.errorCode, ErrorCode.REBALANCE_IN_PROGRESS);
   test.runtime.commit();
   assertEquals(test.group().state, "PreparingRebalance");
   assertEquals(test.group().members.get(a)!.assignment.length, 0);
 });
 
-Deno.test("SyncGroup: members that the leader leaves out get an empty assignment, members that it invents nothing", () => {
+Deno.test("SyncGroup: omitted members get an empty assignment, and unknown members are ignored", () => {
   const test = new TestClassicGroups();
   const [leader, a] = joined(test);
   test.sync({ memberId: leader, generation: 1, assignments: { nobody: "N" } });
@@ -61,24 +64,24 @@ Deno.test("SyncGroup: members that the leader leaves out get an empty assignment
   assertEquals([errorCode, assignment!.length, test.group().memberCount], [0, 0, 3]);
 });
 
-Deno.test("SyncGroup: a stable group tells the assignment that it has, also to a leader with another one", () => {
+Deno.test("SyncGroup: a stable group returns the current assignment even if the leader sends a new one", () => {
   const test = new TestClassicGroups();
   const [leader, follower] = test.stable({}, {});
   const records = test.runtime.records.length;
-  const again = test.sync({ memberId: leader, generation: 1, assignments: { [leader]: "new" } });
-  assertEquals(text(again.response.assignment), `to ${leader}`);
-  const followed = test.sync({ memberId: follower, generation: 1 });
-  assertEquals(text(followed.response.assignment), `to ${follower}`);
+  const retry = test.sync({ memberId: leader, generation: 1, assignments: { [leader]: "new" } });
+  assertEquals(text(retry.response.assignment), `to ${leader}`);
+  const followerSync = test.sync({ memberId: follower, generation: 1 });
+  assertEquals(text(followerSync.response.assignment), `to ${follower}`);
   assertEquals(test.runtime.records.length, records);
 });
 
-Deno.test("SyncGroup: what the leader hands in first counts, also while it is not committed", () => {
+Deno.test("SyncGroup: the leader's first assignment wins even before it is committed", () => {
   const test = new TestClassicGroups();
   const [leader] = joined(test);
   test.runtime.holdCommits = true;
   const records = test.runtime.records.length;
-  const assign = (what: string) =>
-    test.sync({ memberId: leader, generation: 1, assignments: { [leader]: what } });
+  const assign = (assignment: string) =>
+    test.sync({ memberId: leader, generation: 1, assignments: { [leader]: assignment } });
   const [first, second] = [assign("1"), assign("2")];
   assertEquals(test.runtime.records.length, records + 1);
   test.runtime.commit();
@@ -86,33 +89,33 @@ Deno.test("SyncGroup: what the leader hands in first counts, also while it is no
   assertEquals(text(second.response.assignment), "1");
 });
 
-Deno.test("SyncGroup: an assignment that cannot be recorded fails for everybody, and members join anew", () => {
+Deno.test("SyncGroup: a rejected assignment record fails all pending syncs and triggers a rebalance", () => {
   const test = new TestClassicGroups();
   const [leader, a] = joined(test);
-  const followed = test.sync({ memberId: a, generation: 1 });
+  const followerSync = test.sync({ memberId: a, generation: 1 });
   test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
-  const led = test.syncRefused({ memberId: leader, generation: 1 });
-  assertEquals([led.response.errorCode, followed.response.errorCode], [
+  const leaderSync = test.syncRefused({ memberId: leader, generation: 1 });
+  assertEquals([leaderSync.response.errorCode, followerSync.response.errorCode], [
     ErrorCode.UNKNOWN_SERVER_ERROR,
     ErrorCode.UNKNOWN_SERVER_ERROR,
   ]);
   assertEquals(test.heartbeat(leader, 1), ErrorCode.REBALANCE_IN_PROGRESS);
 });
 
-Deno.test("SyncGroup: an assignment that is committed too late is nobody's, and members join anew", () => {
+Deno.test("SyncGroup: a commit timeout discards the assignment and triggers a rebalance", () => {
   const test = new TestClassicGroups();
   const [leader] = joined(test);
   test.runtime.holdCommits = true;
-  const led = test.sync({ memberId: leader, generation: 1 });
+  const leaderSync = test.sync({ memberId: leader, generation: 1 });
   test.runtime.commitLate();
-  assertEquals(led.response.errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE);
+  assertEquals(leaderSync.response.errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE);
   assertEquals(test.heartbeat(leader, 1), ErrorCode.REBALANCE_IN_PROGRESS);
 });
 
-Deno.test("SyncGroup: instance id, member id, generation and protocol are checked in this order, then the state", () => {
+Deno.test("SyncGroup: validates the instance ID, member ID, generation, protocol and state in that order", () => {
   const test = new TestClassicGroups();
-  const error = (draft: Parameters<TestClassicGroups["sync"]>[0]) =>
-    test.sync(draft).response.errorCode;
+  const error = (options: Parameters<TestClassicGroups["sync"]>[0]) =>
+    test.sync(options).response.errorCode;
   const m = { memberId: "m", generation: 9 };
   assertEquals(error(m), ErrorCode.UNKNOWN_MEMBER_ID);
   const [a] = test.stable({ instanceId: "a" }, { instanceId: "b" });
@@ -132,7 +135,7 @@ Deno.test("SyncGroup: instance id, member id, generation and protocol are checke
   assertEquals(error(named), ErrorCode.REBALANCE_IN_PROGRESS);
 });
 
-Deno.test("SyncGroup: an empty group knows no member", () => {
+Deno.test("SyncGroup: returns UNKNOWN_MEMBER_ID for an empty group", () => {
   const test = new TestClassicGroups();
   const memberId = test.newId();
   const { errorCode } = test.sync({ memberId, generation: 0 }).response;

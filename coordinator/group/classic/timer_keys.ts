@@ -1,16 +1,16 @@
-/** Under which keys a group's timers are set. Whatever ids are made of, no two share a key. */
+/** Timer keys of classic groups. Keys never collide, whichever characters the IDs contain. */
 
-/** A member shows no sign of life. */
+/** The key of a member's session timeout. */
 export function sessionKey(groupId: string, memberId: string): string {
   return `classic-session ${groupId.length} ${groupId} ${memberId}`;
 }
 
-/** The time for joining a rebalance is over. */
+/** The key of the join phase timeout. */
 export function joinKey(groupId: string): string {
   return `classic-join ${groupId}`;
 }
 
-/** The time for asking for the assignment is over. */
+/** The key of the sync phase timeout. */
 export function syncKey(groupId: string): string {
   return `classic-sync ${groupId}`;
 }

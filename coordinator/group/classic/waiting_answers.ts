@@ -1,13 +1,13 @@
-/** Requests of members that are answered later: who waits, and for what. */
+/** Holds member requests whose responses are deferred. */
 import { ErrorCode, type ErrorName } from "../../../protocol/errors.ts";
 
 export type Answer<R> = (response: R) => void;
 
-/** One waiting request for each member, at most. */
+/** Holds at most one pending request per member. */
 export class WaitingAnswers<R> {
   private readonly answers = new Map<string, Answer<R>>();
 
-  /** `refusal` makes the response that tells a member of an error. */
+  /** `errorResponse` builds the response for a failed request. */
   constructor(private readonly refusal: (memberId: string, errorCode: number) => R) {}
 
   get size(): number {
@@ -18,37 +18,40 @@ export class WaitingAnswers<R> {
     return this.answers.has(memberId);
   }
 
-  /** A client that asks again no longer listens to its first request; it is answered all the same. */
-  wait(memberId: string, answer: Answer<R>): void {
+  /**
+   * Holds a request. An earlier request from the same member is failed, even though the client has
+   * abandoned it.
+   */
+  wait(memberId: string, respond: Answer<R>): void {
     this.refuse(memberId, "REBALANCE_IN_PROGRESS");
-    this.answers.set(memberId, answer);
+    this.answers.set(memberId, respond);
   }
 
-  /** Answers a member. Returns false where it does not wait. */
+  /** Responds to a member. Returns false if it has no pending request. */
   answer(memberId: string, response: R): boolean {
-    const answer = this.answers.get(memberId);
+    const respond = this.answers.get(memberId);
     this.answers.delete(memberId);
-    answer?.(response);
-    return answer !== undefined;
+    respond?.(response);
+    return respond !== undefined;
   }
 
-  /** Answers this very request, if it still waits. */
+  /** Responds to this specific request if it is still pending. */
   answerRequest(request: Answer<R>, response: R): void {
-    for (const [memberId, answer] of this.answers) {
-      if (answer === request) this.answer(memberId, response);
+    for (const [memberId, respond] of this.answers) {
+      if (respond === request) this.answer(memberId, response);
     }
   }
 
-  /** Tells a member of an error. Returns false where it does not wait. */
+  /** Fails a member's pending request. Returns false if it has none. */
   refuse(memberId: string, error: ErrorName): boolean {
     return this.answer(memberId, this.refusal(memberId, ErrorCode[error]));
   }
 
   /** Fails every request, but its member still counts as waiting. The later response is dropped. */
   detachAll(error: ErrorName): void {
-    for (const [memberId, answer] of this.answers) {
+    for (const [memberId, respond] of this.answers) {
       this.answers.set(memberId, () => {});
-      answer(this.refusal(memberId, ErrorCode[error]));
+      respond(this.refusal(memberId, ErrorCode[error]));
     }
   }
 

@@ -1,17 +1,18 @@
 /**
- * Partitions that members have or are to have, by topic id, and their forms in records and messages.
+ * Current and target assignments, keyed by topic ID, and conversions to and from their record and
+ * wire formats.
  */
 
-/** Partitions of a topic, each with the member epoch in which it was assigned (KIP-1251). */
+/** Maps each partition of a topic to the member epoch in which it was assigned (KIP-1251). */
 export type PartitionEpochs = ReadonlyMap<number, number>;
 
-/** What a member has. */
+/** A member's current assignment. */
 export type Assignment = ReadonlyMap<string, PartitionEpochs>;
 
-/** What a member is to have. */
+/** A member's target assignment. */
 export type Target = ReadonlyMap<string, ReadonlySet<number>>;
 
-/** Partitions of a topic as requests, responses and records list them. */
+/** The partitions of a topic, as listed in requests, responses and records. */
 export interface TopicPartitions {
   readonly topicId: string;
   readonly partitions: readonly number[];
@@ -35,7 +36,7 @@ export function targetOf(target: Target, topicId: string): ReadonlySet<number> {
   return target.get(topicId) ?? NO_PARTITIONS;
 }
 
-/** Whether both are the same partitions, assigned in the same epochs. */
+/** Whether both have the same partitions with the same assignment epochs. */
 export function sameAssignment(a: Assignment, b: Assignment): boolean {
   if (a === b) return true;
   if (a.size !== b.size) return false;
@@ -60,7 +61,7 @@ export function sameTarget(a: Target, b: Target): boolean {
 
 const ascending = (a: number, b: number) => a - b;
 
-/** The partitions without their epochs, in order. */
+/** Lists the partitions in ascending order, without their epochs. */
 export function listPartitions(
   assignment: Assignment | Target,
 ): { topicId: string; partitions: number[] }[] {
@@ -70,7 +71,7 @@ export function listPartitions(
   }));
 }
 
-/** The form of the record ConsumerGroupCurrentMemberAssignment. */
+/** Converts to the format of the ConsumerGroupCurrentMemberAssignment record. */
 export function listPartitionEpochs(
   assignment: Assignment,
 ): { topicId: string; partitions: number[]; assignmentEpochs: number[] }[] {
@@ -85,8 +86,8 @@ export function listPartitionEpochs(
 }
 
 /**
- * Reads that form. Records from before KIP-1251 say no epochs: their partitions count as assigned in
- * `memberEpoch`, or 0 where that is a mark of somebody who left.
+ * Converts from the record format. Records that predate KIP-1251 have no assignment epochs, so they
+ * default to `memberEpoch`, or to 0 if that is a negative leave epoch.
  */
 export function assignmentFromRecord(
   topics: readonly TopicPartitionEpochs[],
@@ -99,7 +100,7 @@ export function assignmentFromRecord(
   }));
 }
 
-/** The same partitions, all as assigned in `epoch`. */
+/** Returns the same partitions with every assignment epoch set to `epoch`. */
 export function atEpoch(assignment: Assignment | Target, epoch: number): Assignment {
   return new Map([...assignment].map(([topicId, partitions]) => [
     topicId,
@@ -111,7 +112,9 @@ export function targetFromRecord(topics: readonly TopicPartitions[]): Target {
   return new Map(topics.map(({ topicId, partitions }) => [topicId, new Set(partitions)]));
 }
 
-/** Whether a member that says it owns `owned` still has any of the assignment; null is not known. */
+/**
+ * Whether `owned` includes any partition of the assignment. Null means unknown and returns true.
+ */
 export function mayOwnAny(
   owned: readonly TopicPartitions[] | null,
   assignment: Assignment,
@@ -123,7 +126,7 @@ export function mayOwnAny(
   });
 }
 
-/** Whether a member says that it owns nothing beyond the assignment. */
+/** Whether `owned` is known and is a subset of the assignment. */
 export function ownsOnly(
   owned: readonly TopicPartitions[] | null,
   assignment: Assignment,

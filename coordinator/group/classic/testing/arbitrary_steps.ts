@@ -1,4 +1,4 @@
-/** Random clients, and what may happen to them and to their coordinator. */
+/** Generates random clients and random steps for the classic group model. */
 import { fc } from "../../../../lib/testing/fast_check.ts";
 import type { ClientTraits } from "./model_client.ts";
 import { ModelledGroup, type Step } from "./modelled_group.ts";
@@ -35,7 +35,7 @@ const protocols = fc.constantFrom(
   ["range", "roundrobin", "sticky"],
 );
 
-/** Clients that always have `range` in common. Several of them may be after one instance id. */
+/** Generates clients that all support `range`. Several may share an instance ID. */
 const traits = (rebalanceTimeoutMs: number): fc.Arbitrary<ClientTraits[]> =>
   fc.tuple(...[0, 1, 2, 3, 4].map((i) =>
     fc.record({
@@ -48,7 +48,7 @@ const traits = (rebalanceTimeoutMs: number): fc.Arbitrary<ClientTraits[]> =>
     })
   ));
 
-/** Groups at random work must keep what every group keeps, and come to rest in the end. */
+/** The property that invariants hold after every random step and the group eventually converges. */
 export function holds(counts?: Map<string, number>) {
   return fc.property(
     fc.constantFrom(5000, 60_000).chain(traits),

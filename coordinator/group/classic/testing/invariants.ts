@@ -1,4 +1,4 @@
-/** What must hold of a classic group after every step, whatever happened. */
+/** Invariants of a classic group, checked after every step of the model. */
 import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../../protocol/group_records/mod.ts";
@@ -14,33 +14,33 @@ function lastRecordedGeneration(records: readonly GroupRecord[]): number {
   return last?.type === "GroupMetadata" ? last.value?.generation ?? 0 : 0;
 }
 
-/** What was told to clients so far, and so may not be taken back. */
+/** The responses that clients have seen, which later states must not contradict. */
 export class Observations {
-  /** The generation that a member was last told, by member id. */
+  /** The last generation returned to each member, by member ID. */
   readonly toldGenerations = new Map<string, number>();
-  /** Who was given a piece of work, by generation and piece. */
+  /** The owner of each token, keyed by token and generation. */
   private readonly owners = new Map<string, string>();
   generation = 0;
   recordedGeneration = 0;
-  /** Records were refused since the last ones were taken: memory may be ahead of the log. */
+  /** Whether the last append was rejected, in which case memory may be ahead of the log. */
   isUnrecorded = false;
 
   joined({ errorCode, memberId, generationId }: JoinGroupResponse): void {
     if (errorCode === ErrorCode.NONE) this.toldGenerations.set(memberId!, generationId!);
   }
 
-  synced(who: string, generation: number, { errorCode, assignment }: SyncGroupResponse): void {
+  synced(owner: string, generation: number, { errorCode, assignment }: SyncGroupResponse): void {
     if (errorCode !== ErrorCode.NONE) return;
     for (const token of text(assignment).split(",")) {
       if (token === "") continue;
       const key = `${token} in generation ${generation}`;
-      const before = this.owners.get(key) ?? who;
-      assertEquals(who, before, `no two members own ${key}`);
-      this.owners.set(key, who);
+      const before = this.owners.get(key) ?? owner;
+      assertEquals(owner, before, `no two members own ${key}`);
+      this.owners.set(key, owner);
     }
   }
 
-  /** Only what is recorded is left. */
+  /** Resets the expectations to the persisted state. */
   coordinatorLost(records: readonly GroupRecord[]): void {
     this.recordedGeneration = lastRecordedGeneration(records);
     this.generation = this.recordedGeneration;
@@ -56,7 +56,7 @@ export class Observations {
 
 type Invariant = (model: ModelledGroup, group: ClassicGroup) => void;
 
-/** A group as its record has it; its time only where it is empty, since that is when it counts. */
+/** Returns the persisted form of a group. The timestamp matters only for an empty group. */
 function persisted(group: ClassicGroup) {
   const { currentStateTimestamp, members, ...rest } = groupRecordAsIs(group).value!;
   return {
@@ -68,60 +68,60 @@ function persisted(group: ClassicGroup) {
 }
 
 const INVARIANTS: Readonly<Record<string, Invariant>> = {
-  "nobody is answered twice": ({ tickets }) => {
+  "no request gets two responses": ({ tickets }) => {
     for (const { answers } of tickets) assert(answers <= 1);
   },
-  "generations never go back": ({ seen, test }, { generation }) => {
+  "generations never decrease": ({ seen, test }, { generation }) => {
     assert(generation >= seen.generation);
     seen.generation = generation;
     const recorded = lastRecordedGeneration(test.runtime.records);
     assert(recorded >= seen.recordedGeneration);
     seen.recordedGeneration = recorded;
   },
-  "state after replay is the state before": ({ seen, test }, group) => {
+  "the replayed state equals the live state": ({ seen, test }, group) => {
     if (seen.isUnrecorded || test.runtime.isHolding) return;
     if (group.state !== "Stable" && group.state !== "Empty") return;
     const replayed = test.replayed().find(GROUP);
     assert(replayed instanceof ClassicGroup);
     assertEquals(persisted(replayed), persisted(group));
   },
-  "an empty group has no members, a generation has some": (_, group) => {
-    // A rebalance that is being prepared may have lost them all.
+  "a group is Empty if and only if it has no members": (_, group) => {
+    // A group in PreparingRebalance may have lost all its members.
     if (group.state !== "PreparingRebalance") assertEquals(group.isEmpty, group.memberCount === 0);
   },
   "the leader is a member": (_, { leaderId, members }) => {
     assertEquals(leaderId === null, members.size === 0);
     assert(leaderId === null || members.has(leaderId));
   },
-  "who waits is a member": (_, { joins, syncs, memberCount, members }) => {
+  "only members have pending requests": (_, { joins, syncs, memberCount, members }) => {
     assert(joins.size <= memberCount && syncs.size <= memberCount);
     const waiting = [...members.keys()];
     assertEquals(waiting.filter((id) => joins.has(id)).length, joins.size);
     assertEquals(waiting.filter((id) => syncs.has(id)).length, syncs.size);
   },
-  "nobody waits for an assignment but after joining": (_, group) => {
+  "syncs are pending only in CompletingRebalance": (_, group) => {
     assert(group.syncs.size === 0 || group.state === "CompletingRebalance");
   },
-  "ids that were given out are not members' yet": (_, { pendingMembers, members }) => {
+  "pending members are not members": (_, { pendingMembers, members }) => {
     for (const memberId of pendingMembers) assert(!members.has(memberId));
   },
-  "each instance is one member": (_, group) => {
+  "each instance ID maps to one member": (_, group) => {
     for (const { instanceId, memberId } of group.members.values()) {
       if (instanceId !== null) assertEquals(group.staticMember(instanceId)?.memberId, memberId);
     }
   },
-  "every member knows the protocol": (_, { state, members, protocolName }) => {
+  "every member supports the selected protocol": (_, { state, members, protocolName }) => {
     if (state !== "Stable" && state !== "CompletingRebalance") return;
     for (const member of members.values()) member.metadataOf(protocolName);
   },
-  "who is in a generation was told so, or may be away for a while": ({ seen }, group) => {
+  "every dynamic member has received the current generation": ({ seen }, group) => {
     if (group.state !== "Stable" && group.state !== "CompletingRebalance") return;
     for (const { memberId, instanceId } of group.members.values()) {
-      // A generation that was told may be lost with the coordinator, and come a second time.
+      // A generation can be lost in a coordinator failover and then be reused.
       assert(instanceId !== null || (seen.toldGenerations.get(memberId) ?? -1) >= group.generation);
     }
   },
-  "no more join than the group may have": ({ sizeMax }, { joins }) => {
+  "pending joins do not exceed the maximum group size": ({ sizeMax }, { joins }) => {
     assert(joins.size <= sizeMax);
   },
 };
@@ -129,11 +129,11 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
 export function checkInvariants(model: ModelledGroup): void {
   const { group } = model;
   if (group === undefined) return;
-  for (const [name, holds] of Object.entries(INVARIANTS)) {
+  for (const [name, check] of Object.entries(INVARIANTS)) {
     try {
-      holds(model, group);
+      check(model, group);
     } catch (error) {
-      throw new Error(`Broken: ${name}`, { cause: error });
+      throw new Error(`Invariant violated: ${name}`, { cause: error });
     }
   }
 }

@@ -1,38 +1,38 @@
 /**
- * A client of the modelled group: it remembers what it was told, as a consumer does, and shares the
- * work out when it leads.
+ * A client in the classic group model. Like a consumer, it tracks its member ID and generation, and
+ * computes the assignment if it is the leader.
  */
 import { ErrorCode, type ErrorName, errorName } from "../../../../protocol/errors.ts";
 import type { JoinGroupResponse } from "../../../../protocol/messages/11_join_group.ts";
 import type { SyncGroupResponse } from "../../../../protocol/messages/14_sync_group.ts";
 import { text } from "./test_classic_groups.ts";
 
-/** The work that is shared; each piece belongs to one member of a generation. */
+/** The units of work to assign. Each has one owner per generation. */
 export const TOKENS = ["0", "1", "2", "3", "4", "5"] as const;
 
 export interface ClientTraits {
   readonly instanceId: string | null;
-  /** Of JoinGroup. */
+  /** The JoinGroup version. */
   readonly version: number;
   readonly protocols: readonly string[];
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
-  /** Sends heartbeats, and does not join when it is asked to. */
+  /** Whether the client keeps sending heartbeats but ignores REBALANCE_IN_PROGRESS. */
   readonly isLazy: boolean;
 }
 
-/** A request that is on its way: which life of the client sent it, and how often it was answered. */
+/** A request, with the client incarnation that sent it and the number of responses it received. */
 export interface Ticket {
   readonly kind: "join" | "sync";
   readonly client: ModelClient;
   readonly life: number;
   answers: number;
-  /** The connection is gone: there is nobody to answer. */
+  /** Whether the connection was lost, so that no response is expected. */
   isVoid: boolean;
 }
 
-/** Errors after which a client keeps its id and asks again. */
-const RETRIED: ReadonlySet<ErrorName> = new Set([
+/** Errors after which a client keeps its member ID and retries. */
+const RETRIABLE_ERRORS: ReadonlySet<ErrorName> = new Set([
   "REBALANCE_IN_PROGRESS",
   "NOT_COORDINATOR",
   "COORDINATOR_NOT_AVAILABLE",
@@ -41,15 +41,15 @@ const RETRIED: ReadonlySet<ErrorName> = new Set([
 
 export class ModelClient {
   isAlive = true;
-  /** Goes up whenever the client starts anew and has forgotten everything. */
+  /** Incremented each time the client restarts and loses its state. */
   life = 0;
   memberId = "";
   generation = -1;
-  /** The members to share the work among; null for a follower. */
+  /** The members to assign tokens to, or null if this client is not the leader. */
   followers: readonly string[] | null = null;
-  /** What it works on; null while it is to join or to ask. */
+  /** The assigned tokens, or null if the client must still join or sync. */
   tokens: readonly string[] | null = null;
-  /** When a heartbeat was last answered without an error, in milliseconds; null once it was not. */
+  /** The time of the last successful heartbeat, or null if one has failed since. */
   wellAtMs: number | null = null;
   waiting: Ticket | null = null;
   metadata = 0;
@@ -59,7 +59,7 @@ export class ModelClient {
     this.isLazy = traits.isLazy;
   }
 
-  /** Who the client is to the group: its instance, or the member that it is now. */
+  /** The instance ID of a static member, otherwise the current member ID. */
   get identity(): string {
     return this.traits.instanceId ?? this.memberId;
   }
@@ -75,13 +75,13 @@ export class ModelClient {
     this.forget();
   }
 
-  /** It has to join as a new member. */
+  /** Makes the client join as a new member. */
   forget(): void {
     this.memberId = "";
     this.rejoin();
   }
 
-  /** It has to join again as the member it is. */
+  /** Makes the client rejoin with its current member ID. */
   rejoin(): void {
     this.generation = -1;
     this.followers = null;
@@ -89,7 +89,7 @@ export class ModelClient {
     this.wellAtMs = null;
   }
 
-  /** What each member is to work on. */
+  /** Computes the assignment of each member. */
   share(): Record<string, string> {
     const { followers } = this;
     if (followers === null || followers.length === 0) return {};
@@ -111,8 +111,8 @@ export class ModelClient {
     this.rejoin();
     this.memberId = memberId;
     this.generation = response.generationId!;
-    const leads = response.leader === memberId && !response.skipAssignment;
-    this.followers = leads ? members.map((member) => member.memberId!) : null;
+    const isLeader = response.leader === memberId && !response.skipAssignment;
+    this.followers = isLeader ? members.map((member) => member.memberId!) : null;
   }
 
   synced({ errorCode, assignment }: SyncGroupResponse): void {
@@ -120,10 +120,10 @@ export class ModelClient {
     this.tokens = text(assignment).split(",").filter((token) => token !== "");
   }
 
-  /** What an error makes of the client. */
+  /** Updates the client's state after an error response. */
   refused(error: ErrorName): void {
     if (error === "FENCED_INSTANCE_ID") this.isAlive = false;
-    if (RETRIED.has(error) || error === "ILLEGAL_GENERATION") this.rejoin();
+    if (RETRIABLE_ERRORS.has(error) || error === "ILLEGAL_GENERATION") this.rejoin();
     else this.forget();
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A classic group at random work: clients join, share out the work, die and come back, the
- * coordinator is lost and loaded anew, commits take their time or are refused.
+ * A model that runs random operations against a classic group: clients join, sync, crash and
+ * restart, the coordinator fails over, and commits are delayed or rejected.
  */
 import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { errorName, KafkaError } from "../../../../protocol/errors.ts";
@@ -9,7 +9,7 @@ import { checkInvariants, Observations } from "./invariants.ts";
 import { type ClientTraits, ModelClient, type Ticket, TOKENS } from "./model_client.ts";
 import { bytes, GROUP, TestClassicGroups } from "./test_classic_groups.ts";
 
-/** Something that happens; `who` is a client, by its number. */
+/** One operation. `who` is the index of a client. */
 export type Step =
   & { readonly who: number }
   & (
@@ -20,16 +20,16 @@ export type Step =
     | { readonly do: "crash coordinator" | "move coordinator" | "delete group" }
   );
 
-/** How long the longest wait of all is, with a margin: that of a new member, in milliseconds. */
-const QUIET_MS = 8 * 60_000;
-const QUIET_STEP_MS = 3000;
+/** The longest timeout (the new member join timeout) plus a margin. */
+const SETTLE_MS_MAX = 8 * 60_000;
+const SETTLE_STEP_MS = 3000;
 
 export class ModelledGroup {
   readonly test: TestClassicGroups;
   readonly clients: readonly ModelClient[];
   readonly tickets: Ticket[] = [];
   readonly seen = new Observations();
-  /** How often each kind of step, and each kind of answer, was seen. */
+  /** Counts of each type of step and response. */
   readonly counts: Map<string, number>;
 
   constructor(
@@ -48,17 +48,17 @@ export class ModelledGroup {
     return found instanceof ClassicGroup ? found : undefined;
   }
 
-  private count(what: string): void {
-    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+  private count(key: string): void {
+    this.counts.set(key, (this.counts.get(key) ?? 0) + 1);
   }
 
   run(step: Step): void {
     this.count(step.do);
     const { test: { runtime }, seen } = this;
     const recorded = runtime.records.length;
-    const isRefusing = runtime.refuseNext !== null;
+    const willReject = runtime.refuseNext !== null;
     this.perform(step);
-    if (isRefusing && runtime.refuseNext === null) seen.isUnrecorded = true;
+    if (willReject && runtime.refuseNext === null) seen.isUnrecorded = true;
     else if (runtime.records.length > recorded) seen.isUnrecorded = false;
     checkInvariants(this);
   }
@@ -90,7 +90,7 @@ export class ModelledGroup {
         client.metadata++;
         return;
       case "fall behind":
-        // As a client that does not know of the last generation yet.
+        // Simulates a client that has not yet seen the latest generation.
         if (client.generation > 0) client.generation--;
         return;
       case "pass time":
@@ -105,7 +105,7 @@ export class ModelledGroup {
         this.seen.isUnrecorded ||= runtime.isHolding;
         return runtime.commitLate();
       case "refuse records":
-        // Whether there will be any, and whose, is left to what happens next.
+        // Later steps determine which append, if any, is rejected.
         runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
         return;
       case "crash coordinator":
@@ -118,7 +118,7 @@ export class ModelledGroup {
     }
   }
 
-  /** What a client that behaves does next. */
+  /** Performs the next action of a well-behaved client. */
   private next(client: ModelClient): void {
     if (!client.isAlive || client.waiting !== null) return;
     if (!client.isMember) this.join(client);
@@ -126,7 +126,7 @@ export class ModelledGroup {
     else this.heartbeat(client);
   }
 
-  /** Runs a command whose records may be refused. Returns the error that it ends with, or null. */
+  /** Runs an operation whose records may be rejected. Returns its error, or null on success. */
   private attempt(run: () => void): KafkaError | null {
     try {
       run();
@@ -138,27 +138,27 @@ export class ModelledGroup {
   }
 
   private ticket(kind: Ticket["kind"], client: ModelClient): Ticket {
-    const ticket = { kind, client, life: client.life, answers: 0, isVoid: false };
-    this.tickets.push(ticket);
-    client.waiting = ticket;
-    return ticket;
+    const tracked = { kind, client, life: client.life, answers: 0, isVoid: false };
+    this.tickets.push(tracked);
+    client.waiting = tracked;
+    return tracked;
   }
 
-  /** A request was answered. Returns whether the client is still there to hear it. */
-  private answered(ticket: Ticket, errorCode: number): boolean {
-    ticket.answers++;
-    this.count(`${ticket.kind}: ${errorName(errorCode)}`);
-    const { client } = ticket;
-    if (client.waiting !== ticket) return false;
+  /** Counts a response. Returns whether the client is still waiting for it. */
+  private answered(tracked: Ticket, errorCode: number): boolean {
+    tracked.answers++;
+    this.count(`${tracked.kind}: ${errorName(errorCode)}`);
+    const { client } = tracked;
+    if (client.waiting !== tracked) return false;
     client.waiting = null;
-    return client.isAlive && client.life === ticket.life;
+    return client.isAlive && client.life === tracked.life;
   }
 
   private join(client: ModelClient): void {
     if (!client.isAlive) return;
     const { traits, traits: { instanceId, version, protocols }, memberId } = client;
     if (memberId === "") this.fence(instanceId);
-    const ticket = this.ticket("join", client);
+    const tracked = this.ticket("join", client);
     const { test } = this;
     this.attempt(() =>
       test.runtime.run(test.classic.join(
@@ -175,13 +175,13 @@ export class ModelledGroup {
         },
         (response) => {
           this.seen.joined(response);
-          if (this.answered(ticket, response.errorCode!)) client.joined(response);
+          if (this.answered(tracked, response.errorCode!)) client.joined(response);
         },
       ))
     );
   }
 
-  /** Whoever has the instance id loses it. */
+  /** Marks all clients with this instance ID as possibly fenced. */
   private fence(instanceId: string | null): void {
     for (const client of this.clients) {
       if (instanceId !== null && client.traits.instanceId === instanceId) client.wellAtMs = null;
@@ -192,7 +192,7 @@ export class ModelledGroup {
     if (!client.isAlive || !client.isMember) return;
     const { memberId, generation, identity } = client;
     const assignments = Object.entries(client.share());
-    const ticket = this.ticket("sync", client);
+    const tracked = this.ticket("sync", client);
     const { test } = this;
     this.attempt(() =>
       test.runtime.run(test.classic.sync(
@@ -212,7 +212,7 @@ export class ModelledGroup {
         (response) => {
           this.seen.synced(identity, generation, response);
           if (response.errorCode === 0) assertEquals(generation, this.group?.generation);
-          if (this.answered(ticket, response.errorCode!)) client.synced(response);
+          if (this.answered(tracked, response.errorCode!)) client.synced(response);
         },
       ))
     );
@@ -227,7 +227,7 @@ export class ModelledGroup {
     this.count(`heartbeat: ${name}`);
     const nowMs = this.test.runtime.context.now();
     if (name === "NONE") {
-      // Heartbeats alone do not keep a member that never asks for its assignment.
+      // Heartbeats alone do not keep a member that never sends SyncGroup in the group.
       if (client.tokens !== null) client.wellAtMs = nowMs;
       return;
     }
@@ -239,7 +239,7 @@ export class ModelledGroup {
     if (!client.isLazy || name !== "REBALANCE_IN_PROGRESS") client.refused(name);
   }
 
-  /** Whether the group may have gone on without the client, since it did not join a rebalance. */
+  /** Whether the client may have been removed for missing a rebalance. */
   private isTooLateToJoin({ generation, traits: { rebalanceTimeoutMs } }: ModelClient): boolean {
     const { group, test: { runtime: { context } } } = this;
     if (group?.generation !== generation) return true;
@@ -269,17 +269,17 @@ export class ModelledGroup {
 
   private coordinatorLost(): void {
     this.seen.coordinatorLost(this.test.runtime.records);
-    // Members of a generation without an assignment are not recorded.
+    // A generation is not persisted until it has an assignment, so its members may be lost.
     for (const client of this.clients) client.wellAtMs = null;
   }
 
   private crashCoordinator(): void {
     this.test.crash();
     this.coordinatorLost();
-    for (const ticket of this.tickets) {
-      if (ticket.answers > 0) continue;
-      ticket.isVoid = true;
-      if (ticket.client.waiting === ticket) ticket.client.waiting = null;
+    for (const tracked of this.tickets) {
+      if (tracked.answers > 0) continue;
+      tracked.isVoid = true;
+      if (tracked.client.waiting === tracked) tracked.client.waiting = null;
     }
   }
 
@@ -291,39 +291,47 @@ export class ModelledGroup {
     if (this.group === undefined) this.seen.groupDeleted();
   }
 
-  /** Everything goes well from now on, and what is to come of it comes. */
+  /** Stops injecting faults and runs until the group converges. */
   settle(): void {
     const { test, test: { runtime } } = this;
     runtime.refuseNext = null;
     runtime.holdCommits = false;
     runtime.commit();
     for (const client of this.clients) client.isLazy = false;
-    for (let passed = 0; passed < QUIET_MS && this.unsettled() !== null; passed += QUIET_STEP_MS) {
+    for (
+      let passed = 0;
+      passed < SETTLE_MS_MAX && this.unsettled() !== null;
+      passed += SETTLE_STEP_MS
+    ) {
       for (const client of this.clients) this.next(client);
-      test.advance(QUIET_STEP_MS);
+      test.advance(SETTLE_STEP_MS);
       checkInvariants(this);
     }
     assertEquals(this.unsettled(), null);
   }
 
-  /** What is still to come before the group is at rest; null where nothing is. */
+  /** Returns why the group has not converged, or null if it has. */
   private unsettled(): string | null {
     for (const { answers, isVoid, kind, client: { name } } of this.tickets) {
-      if (answers === 0 && !isVoid) return `${name} waits for the answer to a ${kind}`;
+      if (answers === 0 && !isVoid) return `${name} is waiting for a ${kind} response`;
     }
     const { group, sizeMax } = this;
     const alive = this.clients.filter(({ isAlive }) => isAlive);
     const working = alive.filter(({ memberId }) => group?.hasMember(memberId));
-    // What is loaded knows only the protocol that was chosen, and refuses who does not know this one.
+    // A reloaded group has only the selected protocol, and rejects clients that do not support it.
     const chosen = group?.protocolName ?? null;
-    const fit = alive.filter(({ traits }) => chosen === null || traits.protocols.includes(chosen));
-    if (working.length < Math.min(fit.length, sizeMax)) return "a client that lives is no member";
+    const compatible = alive.filter(({ traits }) =>
+      chosen === null || traits.protocols.includes(chosen)
+    );
+    if (working.length < Math.min(compatible.length, sizeMax)) {
+      return "a live client is not a member";
+    }
     if (group === undefined) return null;
-    if (group.memberCount > working.length) return "a client that is dead is a member";
+    if (group.memberCount > working.length) return "a dead client is still a member";
     if (working.length === 0) return group.isEmpty ? null : "the group is not empty";
     if (group.state !== "Stable") return "the group is not stable";
-    if (group.pendingMembers.size > 0) return "an id that was given out is still expected";
+    if (group.pendingMembers.size > 0) return "a pending member remains";
     const owned = working.flatMap(({ tokens }) => tokens ?? []).sort();
-    return owned.join() === TOKENS.join() ? null : "the work is not shared out";
+    return owned.join() === TOKENS.join() ? null : "the tokens are not assigned exactly once";
   }
 }

@@ -1,4 +1,4 @@
-/** Faults of the classic groups' state machine, to be planted one at a time into a model's run. */
+/** Bugs to inject into the classic group state machine, one per model run. */
 import { GroupSettings } from "../../group_settings.ts";
 import { ClassicGroup } from "../classic_group.ts";
 import { ClassicGroups } from "../classic_groups.ts";
@@ -10,35 +10,35 @@ import { StaticReturns } from "../static_returns.ts";
 import { Syncs } from "../syncs.ts";
 import { WaitingAnswers } from "../waiting_answers.ts";
 
-/** Runs something while a fault is there. */
-type Planted = (run: () => void) => void;
+/** Calls `run` with a bug injected. */
+type InjectedBug = (run: () => void) => void;
 
-/** A class whose method does something else meanwhile. */
+/** Temporarily replaces a method. */
 function method<T extends object, K extends keyof T>(
   prototype: T,
   name: K,
-  fault: (right: T[K]) => T[K],
-): Planted {
+  replace: (original: T[K]) => T[K],
+): InjectedBug {
   return (run) => {
-    const right = prototype[name];
-    prototype[name] = fault(right);
+    const original = prototype[name];
+    prototype[name] = replace(original);
     try {
       run();
     } finally {
-      prototype[name] = right;
+      prototype[name] = original;
     }
   };
 }
 
-/** The same for a getter. */
-function getter<T extends object>(prototype: T, name: keyof T, value: unknown): Planted {
+/** Temporarily replaces a getter. */
+function getter<T extends object>(prototype: T, name: keyof T, value: unknown): InjectedBug {
   return (run) => {
-    const right = Object.getOwnPropertyDescriptor(prototype, name)!;
-    Object.defineProperty(prototype, name, { ...right, get: () => value });
+    const original = Object.getOwnPropertyDescriptor(prototype, name)!;
+    Object.defineProperty(prototype, name, { ...original, get: () => value });
     try {
       run();
     } finally {
-      Object.defineProperty(prototype, name, right);
+      Object.defineProperty(prototype, name, original);
     }
   };
 }
@@ -47,84 +47,89 @@ const rebalances = Rebalances.prototype;
 const groups = ClassicGroups.prototype;
 const group = ClassicGroup.prototype;
 
-const keepsNobodyAlive = method(rebalances, "keepAlive", () => () => {});
-const asksNobodyToJoin = method(rebalances, "beginOrGoOn", () => () => NOTHING);
+const disableKeepAlive = method(rebalances, "keepAlive", () => () => {});
+const disableRebalance = method(rebalances, "beginOrGoOn", () => () => NOTHING);
 
-/** Calls `right` while another fault is there. */
+/** Wraps `original` so that it runs with another bug injected. */
 function during<A extends unknown[], R>(
-  planted: Planted,
-  right: (...args: A) => R,
+  withBug: InjectedBug,
+  original: (...args: A) => R,
 ): (...args: A) => R {
   return function (this: unknown, ...args: A): R {
     let result: R | undefined;
-    planted(() => result = right.apply(this, args));
+    withBug(() => result = original.apply(this, args));
     return result!;
   };
 }
 
-export const PLANTED_FAULTS: Readonly<Record<string, Planted>> = {
-  "a heartbeat does not put off the end of the session": method(
+export const PLANTED_FAULTS: Readonly<Record<string, InjectedBug>> = {
+  "a heartbeat does not extend the session": method(
     groups,
     "heartbeat",
-    (right) => during(keepsNobodyAlive, right),
+    (original) => during(disableKeepAlive, original),
   ),
-  "a member that is dead stays": keepsNobodyAlive,
-  "an id that was given out is expected for ever": method(
+  "a dead member is never removed": disableKeepAlive,
+  "a pending member never expires": method(
     rebalances,
     "beginSession",
-    (right) =>
+    (original) =>
       function (this: Rebalances, ...args) {
-        if (args[0].hasMember(args[1])) right.apply(this, args);
+        if (args[0].hasMember(args[1])) original.apply(this, args);
       },
   ),
-  "a rebalance leads to the same generation": method(
+  "a rebalance does not bump the generation": method(
     group,
     "beginGeneration",
-    (right) =>
+    (original) =>
       function (this: ClassicGroup, nowMs) {
         const { generation } = this;
-        right.call(this, nowMs);
+        original.call(this, nowMs);
         this.generation = generation;
       },
   ),
-  "an assignment is told before it is committed": method(
+  "an assignment is returned before it is committed": method(
     Syncs.prototype,
     "sync",
-    (right) =>
+    (original) =>
       function (this: Syncs, ...args) {
-        const { records, onCommitted } = right.apply(this, args);
+        const { records, onCommitted } = original.apply(this, args);
         onCommitted?.(null);
         return { records, response: undefined };
       },
   ),
-  "a member of another generation is told an assignment": method(
+  "a member of another generation receives an assignment": method(
     Syncs.prototype,
     "sync",
-    (right) =>
-      function (this: Syncs, of, request, answer) {
-        return right.call(this, of, { ...request, generationId: of.generation }, answer);
+    (original) =>
+      function (this: Syncs, target, request, respond) {
+        return original.call(
+          this,
+          target,
+          { ...request, generationId: target.generation },
+          respond,
+        );
       },
   ),
-  "every member is taken for the leader": method(group, "isLeader", () => () => true),
-  "an assignment that cannot be recorded leaves its members waiting": method(
+  "every member is treated as the leader": method(group, "isLeader", () => () => true),
+  "syncs stay pending if the assignment cannot be persisted": method(
     rebalances,
     "refuseSyncs",
     () => () => {},
   ),
-  "a fenced member is not told": method(
+  "a fenced member gets no response": method(
     WaitingAnswers.prototype,
     "refuse",
-    (right) =>
+    (original) =>
       function (this: WaitingAnswers<unknown>, memberId, error) {
-        return error !== "FENCED_INSTANCE_ID" && right.call(this, memberId, error);
+        return error !== "FENCED_INSTANCE_ID" && original.call(this, memberId, error);
       },
   ),
-  "a static member comes back without its new id being recorded": method(
+  "the new ID of a rejoining static member is not persisted": method(
     StaticReturns.prototype,
     "replace",
-    (right) =>
-      function (this: StaticReturns, returning) {
-        const { onCommitted } = right.call(this, returning);
+    (original) =>
+      function (this: StaticReturns, rejoin) {
+        const { onCommitted } = original.call(this, rejoin);
         onCommitted?.(null);
         return NOTHING;
       },
@@ -134,13 +139,13 @@ export const PLANTED_FAULTS: Readonly<Record<string, Planted>> = {
     "isStatic",
     true,
   ),
-  "the members that stay are not asked to join when others leave": method(
+  "a leaving member does not trigger a rebalance": method(
     Leaves.prototype,
     "leave",
-    (right) => during(asksNobodyToJoin, right),
+    (original) => during(disableRebalance, original),
   ),
   "a group grows beyond group.max.size": getter(GroupSettings.prototype, "classicSizeMax", 99),
-  "a protocol is chosen that not everybody knows": method(
+  "the selected protocol is not supported by all members": method(
     group,
     "chosenProtocol",
     () =>
@@ -148,15 +153,15 @@ export const PLANTED_FAULTS: Readonly<Record<string, Planted>> = {
         return [...this.members.values()].at(-1)!.protocols.at(-1)!.name;
       },
   ),
-  "what is assigned is not recorded": method(
+  "assignments are not persisted": method(
     LiveRecords.prototype,
     "of",
-    (right) =>
-      function (this: LiveRecords, of) {
-        return right.call(this, of, new Map());
+    (original) =>
+      function (this: LiveRecords, target) {
+        return original.call(this, target, new Map());
       },
   ),
-  "those who wait hear nothing when the coordinator moves": method(
+  "pending requests get no response when the coordinator moves": method(
     group,
     "refuseAll",
     () => () => {},

@@ -1,4 +1,4 @@
-/** The classic groups of one shard, for tests: clients ask, the test moves the clock. */
+/** A test harness for the classic groups of one shard, with a manual clock. */
 import { BrokerConfig } from "../../../../config/broker_config.ts";
 import { assert, assertThrows } from "../../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
@@ -19,7 +19,7 @@ export const INITIAL_DELAY_MS = 3000;
 export const SESSION_MS = 10_000;
 export const REBALANCE_MS = 60_000;
 
-/** The newest versions of JoinGroup and LeaveGroup. */
+/** The latest versions of JoinGroup and LeaveGroup. */
 const JOIN_VERSION = 9;
 const LEAVE_VERSION = 5;
 
@@ -27,7 +27,7 @@ const encoder = new TextEncoder();
 export const bytes = (text: string): Uint8Array => encoder.encode(text);
 export const text = (data: Uint8Array | undefined): string => new TextDecoder().decode(data);
 
-/** What a client says when it joins; the rest is as most clients have it. */
+/** JoinGroup fields. Omitted fields get typical client values. */
 export interface JoinDraft {
   readonly groupId?: string;
   readonly memberId?: string;
@@ -35,7 +35,7 @@ export interface JoinDraft {
   readonly version?: number;
   readonly clientId?: string;
   readonly protocolType?: string;
-  /** Names with metadata, in order of preference. */
+  /** Protocol names and metadata, in order of preference. */
   readonly protocols?: readonly (readonly [name: string, metadata: string])[];
   readonly sessionTimeoutMs?: number;
   readonly rebalanceTimeoutMs?: number;
@@ -48,11 +48,11 @@ export interface SyncDraft {
   readonly instanceId?: string | null;
   readonly protocolType?: string | null;
   readonly protocolName?: string | null;
-  /** By member id. */
+  /** Keyed by member ID. */
   readonly assignments?: Readonly<Record<string, string>>;
 }
 
-/** A request that is answered in its own time. */
+/** Captures the response to a request that may complete later. */
 export class Asked<R> {
   readonly responses: R[] = [];
   readonly answer = (response: R): void => void this.responses.push(response);
@@ -61,9 +61,9 @@ export class Asked<R> {
     return this.responses.length === 0;
   }
 
-  /** The one response. */
+  /** Asserts that there is exactly one response and returns it. */
   get response(): R {
-    assert(this.responses.length === 1, `answered ${this.responses.length} times`);
+    assert(this.responses.length === 1, `expected 1 response, got ${this.responses.length}`);
     return this.responses[0];
   }
 }
@@ -76,9 +76,9 @@ export class TestClassicGroups {
 
   constructor(config: Readonly<Record<string, string>> = {}, seed = 1) {
     this.runtime = new TestRuntime<GroupRecord>(seed);
-    const given = { "group.initial.rebalance.delay.ms": `${INITIAL_DELAY_MS}`, ...config };
+    const values = { "group.initial.rebalance.delay.ms": `${INITIAL_DELAY_MS}`, ...config };
     this.settings = new GroupSettings(
-      new BrokerConfig(new Map(Object.entries(given))),
+      new BrokerConfig(new Map(Object.entries(values))),
       () => this.runtime.image,
     );
     this.classic = this.make();
@@ -93,7 +93,7 @@ export class TestClassicGroups {
     return classic;
   }
 
-  /** A second state of what was recorded, beside the one at work. */
+  /** Replays the log into a separate store, leaving the live state untouched. */
   replayed(): GroupStore {
     const { runtime: { context, records }, settings } = this;
     const groups = new GroupStore();
@@ -104,7 +104,7 @@ export class TestClassicGroups {
     return groups;
   }
 
-  /** The coordinator dies; another one loads what was committed. */
+  /** Crashes the coordinator and loads a new one from the committed records. */
   crash(): void {
     this.runtime.crash();
     this.groups = new GroupStore();
@@ -113,7 +113,7 @@ export class TestClassicGroups {
     this.classic.onLoaded();
   }
 
-  /** The coordinator is given up in order, and loaded elsewhere. */
+  /** Unloads the coordinator gracefully and loads a new one. */
   move(error: KafkaError): void {
     this.classic.onUnloaded(error);
     this.crash();
@@ -129,78 +129,78 @@ export class TestClassicGroups {
     return group;
   }
 
-  join(draft: JoinDraft = {}): Asked<JoinGroupResponse> {
-    const asked = new Asked<JoinGroupResponse>();
-    this.runtime.run(this.askJoin(draft, asked));
-    return asked;
+  join(options: JoinDraft = {}): Asked<JoinGroupResponse> {
+    const call = new Asked<JoinGroupResponse>();
+    this.runtime.run(this.askJoin(options, call));
+    return call;
   }
 
-  /** The same where the records are refused. */
-  joinRefused(draft: JoinDraft): Asked<JoinGroupResponse> {
-    const asked = new Asked<JoinGroupResponse>();
-    const result = this.askJoin(draft, asked);
+  /** Like `join`, but expects the records to be rejected. */
+  joinRefused(options: JoinDraft): Asked<JoinGroupResponse> {
+    const call = new Asked<JoinGroupResponse>();
+    const result = this.askJoin(options, call);
     assertThrows(() => this.runtime.run(result), KafkaError);
-    return asked;
+    return call;
   }
 
-  private askJoin(draft: JoinDraft, asked: Asked<JoinGroupResponse>): Result {
-    const { version = JOIN_VERSION, clientId = "client", protocols = [["range", "r"]] } = draft;
+  private askJoin(options: JoinDraft, call: Asked<JoinGroupResponse>): Result {
+    const { version = JOIN_VERSION, clientId = "client", protocols = [["range", "r"]] } = options;
     return this.classic.join(
       { clientId, clientHost: "/127.0.0.1", version },
       {
-        groupId: draft.groupId ?? GROUP,
-        memberId: draft.memberId ?? "",
-        groupInstanceId: draft.instanceId ?? null,
-        protocolType: draft.protocolType ?? "consumer",
+        groupId: options.groupId ?? GROUP,
+        memberId: options.memberId ?? "",
+        groupInstanceId: options.instanceId ?? null,
+        protocolType: options.protocolType ?? "consumer",
         protocols: protocols.map(([name, metadata]) => ({ name, metadata: bytes(metadata) })),
-        sessionTimeoutMs: draft.sessionTimeoutMs ?? SESSION_MS,
-        rebalanceTimeoutMs: draft.rebalanceTimeoutMs ?? REBALANCE_MS,
+        sessionTimeoutMs: options.sessionTimeoutMs ?? SESSION_MS,
+        rebalanceTimeoutMs: options.rebalanceTimeoutMs ?? REBALANCE_MS,
         reason: null,
       },
-      asked.answer,
+      call.answer,
     );
   }
 
-  /** The id that a dynamic client is given before it joins. */
-  newId(draft: JoinDraft = {}): string {
-    return this.join(draft).response.memberId!;
+  /** Requests a member ID for a dynamic member. */
+  newId(options: JoinDraft = {}): string {
+    return this.join(options).response.memberId!;
   }
 
-  sync(draft: SyncDraft): Asked<SyncGroupResponse> {
-    const asked = new Asked<SyncGroupResponse>();
-    this.runtime.run(this.askSync(draft, asked));
-    return asked;
+  sync(options: SyncDraft): Asked<SyncGroupResponse> {
+    const call = new Asked<SyncGroupResponse>();
+    this.runtime.run(this.askSync(options, call));
+    return call;
   }
 
-  /** The same where the records are refused. */
-  syncRefused(draft: SyncDraft): Asked<SyncGroupResponse> {
-    const asked = new Asked<SyncGroupResponse>();
-    const result = this.askSync(draft, asked);
+  /** Like `sync`, but expects the records to be rejected. */
+  syncRefused(options: SyncDraft): Asked<SyncGroupResponse> {
+    const call = new Asked<SyncGroupResponse>();
+    const result = this.askSync(options, call);
     assertThrows(() => this.runtime.run(result), KafkaError);
-    return asked;
+    return call;
   }
 
-  private askSync(draft: SyncDraft, asked: Asked<SyncGroupResponse>): Result {
-    const { memberId, generation, assignments = {} } = draft;
+  private askSync(options: SyncDraft, call: Asked<SyncGroupResponse>): Result {
+    const { memberId, generation, assignments = {} } = options;
     return this.classic.sync(
       { clientId: "client", clientHost: "/127.0.0.1", version: 5 },
       {
-        groupId: draft.groupId ?? GROUP,
+        groupId: options.groupId ?? GROUP,
         memberId,
         generationId: generation,
-        groupInstanceId: draft.instanceId ?? null,
-        protocolType: draft.protocolType ?? null,
-        protocolName: draft.protocolName ?? null,
+        groupInstanceId: options.instanceId ?? null,
+        protocolType: options.protocolType ?? null,
+        protocolName: options.protocolName ?? null,
         assignments: Object.entries(assignments).map(([memberId, assignment]) => ({
           memberId,
           assignment: bytes(assignment),
         })),
       },
-      asked.answer,
+      call.answer,
     );
   }
 
-  /** Returns the error code; throws what the command throws. */
+  /** Returns the response's error code. Thrown errors propagate. */
   heartbeat(memberId: string, generation: number, instanceId: string | null = null): number {
     const result = this.classic.heartbeat(
       { clientId: "client", clientHost: "/127.0.0.1", version: 4 },
@@ -226,12 +226,12 @@ export class TestClassicGroups {
   }
 
   /**
-   * A stable group of members that joined one after the other; the first one leads. The assignment of
-   * member `m` is `to m`. Returns the members' ids.
+   * Creates a stable group whose members join in order, and returns their IDs. The first is the
+   * leader. Member `m` is assigned `to m`.
    */
-  stable(...drafts: JoinDraft[]): string[] {
-    const joins = drafts.map((draft) =>
-      this.join({ ...draft, memberId: draft.instanceId ? "" : this.newId(draft) })
+  stable(...memberOptions: JoinDraft[]): string[] {
+    const joins = memberOptions.map((options) =>
+      this.join({ ...options, memberId: options.instanceId ? "" : this.newId(options) })
     );
     while (this.group().isInitialRebalance) this.advance(INITIAL_DELAY_MS);
     const ids = joins.map(({ response }) => response.memberId!);
@@ -239,7 +239,7 @@ export class TestClassicGroups {
     return ids;
   }
 
-  /** All members ask for their assignment, the leader first. */
+  /** Sends SyncGroup for all members, starting with the leader. */
   syncAll(ids: readonly string[]): void {
     const { generation, leaderId } = this.group();
     const assignments = Object.fromEntries(ids.map((id) => [id, `to ${id}`]));
@@ -250,7 +250,7 @@ export class TestClassicGroups {
   }
 }
 
-/** A commit, as the offsets' part sees it. */
+/** Builds the origin of an offset commit. */
 export function commit(
   memberId: string,
   generationOrEpoch: number,

@@ -1,43 +1,48 @@
 /**
- * What an assignor of the consumer protocol (KIP-848) is given, and what it answers. Assignors are
- * pure functions; topic ids are uuids in Kafka's text form.
+ * The interface of server-side assignors (KIP-848). Assignors are pure functions. Topic IDs are
+ * UUIDs in Kafka's string format.
  *
- * Racks are not part of it: the KIP would let an assignor see them, and no assignor of Kafka 4.3.1
- * looks.
+ * Racks are omitted: the KIP exposes them to assignors, but no assignor in Kafka 4.3.1 uses them.
  */
 
-/** Partitions of one member, by topic id. */
+/** The partitions of one member, keyed by topic ID. */
 export type MemberAssignment = ReadonlyMap<string, ReadonlySet<number>>;
 
 export interface MemberSpec {
   /** Null for dynamic members. */
   readonly instanceId: string | null;
-  /** Only topics that exist. */
+  /** Includes only topics that exist. */
   readonly subscribedTopicIds: ReadonlySet<string>;
-  /** Its present target. A static member that came back has the target of its former member id. */
+  /**
+   * The current target assignment. A rejoining static member inherits that of its previous member
+   * ID.
+   */
   readonly assigned: MemberAssignment;
 }
 
 export interface TopicDescriber {
-  /** -1 where there is no such topic. */
+  /** Returns -1 if the topic does not exist. */
   partitionCount(topicId: string): number;
 }
 
 export interface AssignmentSpec {
-  /** By member id. */
+  /** Keyed by member ID. */
   readonly members: ReadonlyMap<string, MemberSpec>;
   readonly topics: TopicDescriber;
-  /** Whether all members are subscribed to the same topics. */
+  /** Homogeneous if all members subscribe to the same topics. */
   readonly subscription: "homogeneous" | "heterogeneous";
 }
 
-/** The new target of every member, by member id; empty for those that get nothing. */
+/**
+ * The new target assignment of every member, keyed by member ID. A member's assignment may be
+ * empty.
+ */
 export type GroupAssignment = ReadonlyMap<string, MemberAssignment>;
 
 export interface Assignor {
-  /** As members ask for it (`group.remote.assignor`). */
+  /** The name that members set in `group.remote.assignor`. */
   readonly name: string;
-  /** Throws `PartitionAssignorError` where no target can be computed. */
+  /** Throws `PartitionAssignorError` if no assignment can be computed. */
   assign(spec: AssignmentSpec): GroupAssignment;
 }
 
@@ -45,7 +50,10 @@ export class PartitionAssignorError extends Error {
   override readonly name = "PartitionAssignorError";
 }
 
-/** The number of partitions of a subscribed topic. Throws `PartitionAssignorError` if it is gone. */
+/**
+ * Returns a subscribed topic's partition count. Throws `PartitionAssignorError` if it does not
+ * exist.
+ */
 export function partitionCountOf(topics: TopicDescriber, topicId: string): number {
   const count = topics.partitionCount(topicId);
   if (count === -1) {

@@ -1,26 +1,30 @@
 /**
- * The order in which Java's `HashMap` and `HashSet` list their entries.
+ * Reproduces the iteration order of Java's `HashMap` and `HashSet`.
  *
- * Kafka's assignors walk over such maps, so where partitions do not divide evenly this order decides
- * who gets one more and which partitions move. It is the same here, so that a group has the same
- * assignments on both brokers. It also depends on nothing but the ids: not on who joined first.
+ * Kafka's assignors iterate over such maps. If partitions do not divide evenly, this order decides
+ * which members get an extra one and which partitions move. Matching it gives a group the same
+ * assignment on Takhin as on Kafka. The order depends only on the IDs, not on the join order.
  */
 import { uuidToBytes } from "../../../../protocol/codec/uuid.ts";
 
 const CAPACITY_MIN = 16;
 
-/** Entries of a table of 16 slots before it is doubled, as a part of the slots. */
+/** The table doubles when its entries exceed this fraction of its slots. */
 const LOAD_FACTOR = 0.75;
 
 /**
- * The items in the order of their slots; where two share one, in the order given. `room` is the
- * number of entries that the table has slots for: what is in it, or one more for a `HashSet` that
- * copies a collection (in JDK 17).
+ * Sorts items by hash slot, keeping insertion order within a slot. `sizedFor` is the number of
+ * entries that the table is sized for: the item count by default, or one more for a `HashSet`
+ * copied from a collection (in JDK 17).
  */
-export function hashOrder<T>(items: Iterable<T>, hashOf: (item: T) => number, room?: number): T[] {
+export function hashOrder<T>(
+  items: Iterable<T>,
+  hashOf: (item: T) => number,
+  sizedFor?: number,
+): T[] {
   const all = [...items];
   let capacity = CAPACITY_MIN;
-  while ((room ?? all.length) > capacity * LOAD_FACTOR) capacity *= 2;
+  while ((sizedFor ?? all.length) > capacity * LOAD_FACTOR) capacity *= 2;
   return all
     .map((item) => ({ item, slot: slotOf(hashOf(item), capacity) }))
     .sort((a, b) => a.slot - b.slot)
@@ -47,7 +51,7 @@ export function hashOfUuid(uuid: string): number {
   return scratch.getInt32(0) ^ scratch.getInt32(4) ^ scratch.getInt32(8) ^ scratch.getInt32(12);
 }
 
-/** `Uuid.compareTo`: as two signed numbers of 64 bits. */
+/** `Uuid.compareTo`, which compares two signed 64-bit halves. */
 export function compareUuids(a: string, b: string): number {
   uuidToBytes(a, scratchBytes, 0);
   const highA = scratch.getBigInt64(0);

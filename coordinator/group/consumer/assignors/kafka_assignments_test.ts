@@ -1,6 +1,7 @@
 /**
- * The targets that the assignors of Apache Kafka 4.3.1 computed for groups drawn at random, some from
- * targets of their own after a member, a topic or partitions came or went, some from any state.
+ * Compares against assignments that Apache Kafka 4.3.1 computed for random groups. Some cases start
+ * from a previous assignment after members, topics or partitions changed; others start from an
+ * arbitrary state.
  */
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { type AssignmentSpec, assignorNamed, type MemberAssignment } from "./mod.ts";
@@ -10,13 +11,13 @@ type Partitions = Record<string, number[]>;
 interface Case {
   readonly assignor: string;
   readonly subscription: "homogeneous" | "heterogeneous";
-  /** Numbers of partitions, by topic id. */
+  /** Partition counts, keyed by topic ID. */
   readonly topics: Record<string, number>;
   readonly members: Record<string, {
     readonly instanceId?: string;
     readonly subscribed: string[];
     readonly assigned: Partitions;
-    /** What Kafka gives the member. */
+    /** The assignment that Kafka computed for the member. */
     readonly result: Partitions;
   }>;
 }
@@ -29,7 +30,7 @@ const cases = text.trimEnd().split("\n").map((line): Case => JSON.parse(line));
 const setsOf = (partitions: Partitions): MemberAssignment =>
   new Map(Object.entries(partitions).map(([topicId, list]) => [topicId, new Set(list)]));
 
-Deno.test("assignors: targets are those that Kafka's own assignors compute", () => {
+Deno.test("assignors: compute the same assignments as Kafka", () => {
   cases.forEach(({ assignor, subscription, topics, members }, line) => {
     const entries = Object.entries(members);
     const spec: AssignmentSpec = {

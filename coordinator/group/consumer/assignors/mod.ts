@@ -1,4 +1,4 @@
-/** The assignors on offer (`group.consumer.assignors`), by name. */
+/** The built-in assignors (`group.consumer.assignors`). */
 import type { Assignor } from "./assignor.ts";
 import { rangeAssignor } from "./range.ts";
 import { uniformAssignor } from "./uniform.ts";

@@ -2,7 +2,7 @@ import { assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
 import { assignorNamed, PartitionAssignorError } from "./mod.ts";
 import { groupOf } from "./testing/groups.ts";
 
-Deno.test("assignors: uniform and range are on offer, by their names", () => {
+Deno.test("assignors: uniform and range can be looked up by name", () => {
   assertEquals(assignorNamed("uniform")!.name, "uniform");
   assertEquals(assignorNamed("range")!.name, "range");
   assertEquals(assignorNamed("cooperative-sticky"), undefined);
@@ -11,7 +11,7 @@ Deno.test("assignors: uniform and range are on offer, by their names", () => {
 for (const name of ["uniform", "range"]) {
   const { assign } = assignorNamed(name)!;
 
-  Deno.test(`${name}: a subscribed topic that does not exist is refused`, () => {
+  Deno.test(`${name}: throws if a subscribed topic does not exist`, () => {
     const equal = groupOf({ a: 1 }, { m1: { topics: ["a", "x"] }, m2: { topics: ["a", "x"] } });
     const differing = groupOf({ a: 1 }, { m1: { topics: ["a"] }, m2: { topics: ["a", "x"] } });
     for (const spec of [equal, differing]) {
@@ -19,7 +19,7 @@ for (const name of ["uniform", "range"]) {
     }
   });
 
-  Deno.test(`${name}: a group without members has an empty target`, () => {
+  Deno.test(`${name}: returns an empty assignment for a group without members`, () => {
     assertEquals(assign(groupOf({ a: 1 }, {})), new Map());
   });
 }

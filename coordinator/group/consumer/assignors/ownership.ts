@@ -1,4 +1,4 @@
-/** Who has which partitions: the tables that both forms of the uniform assignor start from. */
+/** Partition ownership tables, shared by both variants of the uniform assignor. */
 import { type AssignmentSpec, type MemberSpec, partitionCountOf } from "./assignor.ts";
 import { hashOfString, hashOrder } from "./hash_order.ts";
 
@@ -6,22 +6,23 @@ export interface Member extends MemberSpec {
   readonly memberId: string;
 }
 
-/** Stands for a partition without an owner. */
+/** Marks a partition without an owner. */
 export const NOBODY = -1;
 
-/** For each partition of a topic, the index of the member that has it, or `NOBODY`. */
+/** Maps each partition of a topic to the index of its owner, or `UNASSIGNED`. */
 export type Owners = Int32Array;
 
-/** Members are known by their index in this order from here on. */
+/** Returns the members in Java hash order. The assignors identify members by their index in it. */
 export function membersInOrder({ members }: AssignmentSpec): Member[] {
   return hashOrder(members, ([memberId]) => hashOfString(memberId))
     .map(([memberId, member]) => ({ ...member, memberId }));
 }
 
 /**
- * The present owners of the partitions of the topics. Members lose what they are not subscribed to,
- * and partitions that do not exist or that another member has too: a group that came from the classic
- * protocol starts with what its clients said. Throws `PartitionAssignorError`.
+ * Returns the current owner of each partition. Ignores unsubscribed topics and nonexistent
+ * partitions, and keeps one owner if several claim a partition. These cases arise because a group
+ * upgraded from the classic protocol starts with client-computed assignments. Throws
+ * `PartitionAssignorError`.
  */
 export function presentOwners(
   spec: AssignmentSpec,
@@ -35,8 +36,8 @@ export function presentOwners(
   members.forEach(({ assigned, subscribedTopicIds }, member) => {
     for (const [topicId, partitions] of assigned) {
       if (!subscribedTopicIds.has(topicId)) continue;
-      const ofTopic = owners.get(topicId)!;
-      for (const partition of partitions) ofTopic[partition] = member;
+      const topicOwners = owners.get(topicId)!;
+      for (const partition of partitions) topicOwners[partition] = member;
     }
   });
   return owners;

@@ -1,10 +1,10 @@
 /**
- * The range assignor: each topic is cut into ranges of nearly equal size, one for each subscriber.
- * Topics with the same subscribers and the same number of partitions are cut alike, so that they are
- * co-partitioned.
+ * The range assignor splits each topic into nearly equal ranges, one per subscriber. Topics with
+ * the same subscribers and partition count are split identically, so they are co-partitioned.
  *
- * As in Kafka 4.3.1, the present target has no say: what makes it sticky is the order of the members.
- * Static ones come first, by instance id, and so keep their ranges over restarts. Racks are ignored.
+ * As in Kafka 4.3.1, the current assignment is ignored, and stickiness comes from the member order.
+ * Static members sort first, by instance ID, so they keep their ranges across restarts. Racks are
+ * ignored.
  */
 import {
   type AssignmentSpec,
@@ -16,7 +16,7 @@ import {
 
 export const rangeAssignor: Assignor = { name: "range", assign };
 
-/** What is left of a topic, and for how many subscribers. */
+/** The unassigned part of a topic and the number of subscribers still to be served. */
 interface Remainder {
   readonly partitionCount: number;
   start: number;
@@ -59,7 +59,7 @@ function compare(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** Rounded up, so that the first ranges are the longer ones where it does not come out even. */
+/** Rounds up, so the first ranges are longer if the partitions do not divide evenly. */
 function takeRange(remainder: Remainder): Set<number> {
   const { partitionCount, start, subscribers } = remainder;
   const length = Math.ceil((partitionCount - start) / subscribers);

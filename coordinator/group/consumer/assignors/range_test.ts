@@ -6,7 +6,7 @@ import { anyGroup, assertComplete, groupOf, namesOf } from "./testing/groups.ts"
 
 const assign = (spec: AssignmentSpec) => namesOf(rangeAssignor.assign(spec));
 
-Deno.test("range: topics of equal size are cut alike, the first members getting the longer ranges", () => {
+Deno.test("range: splits equal-sized topics identically and gives the first members the longer ranges", () => {
   const topics = ["a", "b"];
   assertEquals(assign(groupOf({ a: 5, b: 5 }, { m1: { topics }, m2: { topics } })), {
     m1: { a: [0, 1, 2], b: [0, 1, 2] },
@@ -14,7 +14,7 @@ Deno.test("range: topics of equal size are cut alike, the first members getting 
   });
 });
 
-Deno.test("range: a topic is cut for those who are subscribed to it", () => {
+Deno.test("range: splits a topic only among its subscribers", () => {
   const result = assign(groupOf({ a: 3, b: 4 }, {
     m1: { topics: ["a", "b"] },
     m2: { topics: ["a"] },
@@ -23,13 +23,13 @@ Deno.test("range: a topic is cut for those who are subscribed to it", () => {
   assertEquals(result, { m1: { a: [0, 1], b: [0, 1] }, m2: { a: [2] }, m3: { b: [2, 3] } });
 });
 
-Deno.test("range: with more members than partitions, the last ones have none", () => {
+Deno.test("range: the last members get nothing if there are more members than partitions", () => {
   const topics = ["a"];
   const members = { m1: { topics }, m2: { topics }, m3: { topics } };
   assertEquals(assign(groupOf({ a: 2 }, members)), { m1: { a: [0] }, m2: { a: [1] }, m3: {} });
 });
 
-Deno.test("range: static members come first, by instance id, and keep their ranges under new member ids", () => {
+Deno.test("range: static members sort first by instance ID and keep their ranges with new member IDs", () => {
   const topics = ["a"];
   const spec = (id1: string, id2: string) =>
     groupOf({ a: 6 }, {
@@ -41,7 +41,7 @@ Deno.test("range: static members come first, by instance id, and keep their rang
   assertEquals(assign(spec("z", "y")), { z: { a: [0, 1] }, y: { a: [2, 3] }, m0: { a: [4, 5] } });
 });
 
-Deno.test("range: the present target has no say", () => {
+Deno.test("range: ignores the current assignment", () => {
   const result = assign(groupOf({ a: 4 }, {
     m1: { topics: ["a"], assigned: { a: [2, 3] } },
     m2: { topics: ["a"], assigned: { a: [0, 1] } },
@@ -49,7 +49,7 @@ Deno.test("range: the present target has no say", () => {
   assertEquals(result, { m1: { a: [0, 1] }, m2: { a: [2, 3] } });
 });
 
-Deno.test("range: partitions added and topics deleted move the ranges", () => {
+Deno.test("range: recomputes the ranges after partitions are added and topics are deleted", () => {
   const topics = ["a"];
   const members = {
     m1: { topics, assigned: { a: [0, 1], gone: [0] } },
@@ -58,7 +58,7 @@ Deno.test("range: partitions added and topics deleted move the ranges", () => {
   assertEquals(assign(groupOf({ a: 6 }, members)), { m1: { a: [0, 1, 2] }, m2: { a: [3, 4, 5] } });
 });
 
-Deno.test("range: each subscriber of a topic gets one range, of sizes that differ by at most one", () => {
+Deno.test("range: each subscriber gets one contiguous range, and sizes differ by at most one", () => {
   fc.assert(
     fc.property(fc.oneof(anyGroup("homogeneous"), anyGroup("any")), (spec) => {
       const result = rangeAssignor.assign(spec);
@@ -71,8 +71,8 @@ Deno.test("range: each subscriber of a topic gets one range, of sizes that diffe
           sizes.set(id, [...sizes.get(id) ?? [], range.length]);
         }
       }
-      for (const ofTopic of sizes.values()) {
-        assert(Math.max(...ofTopic) - Math.min(...ofTopic) <= 1, `sizes ${ofTopic}`);
+      for (const topicSizes of sizes.values()) {
+        assert(Math.max(...topicSizes) - Math.min(...topicSizes) <= 1, `sizes ${topicSizes}`);
       }
     }),
     { numRuns: 500, seed: 1 },

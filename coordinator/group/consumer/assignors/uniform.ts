@@ -1,10 +1,9 @@
 /**
- * The uniform assignor: members get equally many partitions, whichever their topics are, and keep
- * what they have as far as that allows.
+ * The uniform assignor balances the total partition count per member across topics, and keeps
+ * existing assignments as far as balance allows.
  *
- * This file has the case in which all members are subscribed to the same topics. No two members
- * differ by more than one partition then, and only as many partitions move as that needs. Results
- * are those of Kafka 4.3.1, which looks at no racks.
+ * This file handles homogeneous subscriptions, where counts differ by at most one and the minimum
+ * number of partitions moves. Results match Kafka 4.3.1, which ignores racks.
  */
 import type { AssignmentSpec, Assignor, GroupAssignment } from "./assignor.ts";
 import { hashOfUuid, hashOrder } from "./hash_order.ts";
@@ -26,8 +25,8 @@ interface TopicPartition {
   readonly partition: number;
 }
 
-/** A member that is to get more partitions, and how many. */
-interface Unfilled {
+/** A member that is below its quota, and how many more partitions it needs. */
+interface UnfilledMember {
   readonly memberId: string;
   readonly room: number;
 }
@@ -38,62 +37,66 @@ function assignHomogeneous(spec: AssignmentSpec): GroupAssignment {
   const topicIds = hashOrder(subscribed, hashOfUuid, subscribed.size + 1);
   const owners = presentOwners(spec, members, topicIds);
 
-  const free: TopicPartition[] = [];
+  const unassigned: TopicPartition[] = [];
   let partitionCount = 0;
-  for (const [topicId, ofTopic] of owners) {
-    partitionCount += ofTopic.length;
-    ofTopic.forEach((owner, partition) => {
-      if (owner === NOBODY) free.push({ topicId, partition });
+  for (const [topicId, topicOwners] of owners) {
+    partitionCount += topicOwners.length;
+    topicOwners.forEach((owner, partition) => {
+      if (owner === NOBODY) unassigned.push({ topicId, partition });
     });
   }
 
-  const shareMin = Math.floor(partitionCount / members.length);
-  /** How many members have still to get one partition more than the others. */
+  const quotaMin = Math.floor(partitionCount / members.length);
+  /** The number of members that must still get one extra partition. */
   let extras = partitionCount % members.length;
   const result = new Map<string, Map<string, Set<number>>>();
-  const unfilled: Unfilled[] = [];
+  const unfilled: UnfilledMember[] = [];
   members.forEach(({ memberId, assigned }, member) => {
-    let room = extras > 0 ? shareMin + 1 : shareMin;
-    const kept = new Map<string, Set<number>>();
+    let remainingQuota = extras > 0 ? quotaMin + 1 : quotaMin;
+    const retained = new Map<string, Set<number>>();
     for (const [topicId, partitions] of hashOrder(assigned, ([id]) => hashOfUuid(id))) {
-      const ofTopic = owners.get(topicId);
-      if (ofTopic === undefined) continue;
-      const own = inHashOrder(partitions).filter((partition) => ofTopic[partition] === member);
-      const keeps = own.slice(0, room);
-      room -= keeps.length;
-      if (keeps.length > 0) kept.set(topicId, new Set(keeps));
-      for (const partition of own.slice(keeps.length)) free.push({ topicId, partition });
+      const topicOwners = owners.get(topicId);
+      if (topicOwners === undefined) continue;
+      const owned = inHashOrder(partitions).filter((partition) =>
+        topicOwners[partition] === member
+      );
+      const retainedPartitions = owned.slice(0, remainingQuota);
+      remainingQuota -= retainedPartitions.length;
+      if (retainedPartitions.length > 0) retained.set(topicId, new Set(retainedPartitions));
+      for (const partition of owned.slice(retainedPartitions.length)) {
+        unassigned.push({ topicId, partition });
+      }
     }
     if (extras > 0) {
-      // Whoever is not full leaves the extra partition to somebody who may have it already, while
-      // enough members follow to take them all.
-      const enoughFollow = members.length - member > extras;
-      if (room > 0 && enoughFollow) room--;
+      // A member below its quota leaves the extra partition to a later member that may already own
+      // one, provided that enough members remain to take all the extras.
+      const enoughMembersRemain = members.length - member > extras;
+      if (remainingQuota > 0 && enoughMembersRemain) remainingQuota--;
       else extras--;
     }
-    if (room > 0) unfilled.push({ memberId, room });
-    result.set(memberId, kept);
+    if (remainingQuota > 0) unfilled.push({ memberId, room: remainingQuota });
+    result.set(memberId, retained);
   });
 
-  fill(unfilled, free, result);
+  fill(unfilled, unassigned, result);
   return result;
 }
 
-/** Gives each member as many of the free partitions as it has room for. */
+/** Fills each member's remaining quota from the unassigned partitions. */
 function fill(
-  unfilled: readonly Unfilled[],
-  free: readonly TopicPartition[],
+  unfilled: readonly UnfilledMember[],
+  unassigned: readonly TopicPartition[],
   result: ReadonlyMap<string, Map<string, Set<number>>>,
 ): void {
   let next = 0;
-  for (const { memberId, room } of unfilled) {
+  for (const { memberId, room: remainingQuota } of unfilled) {
     const assignment = result.get(memberId)!;
-    for (const { topicId, partition } of free.slice(next, next + room)) {
+    for (const { topicId, partition } of unassigned.slice(next, next + remainingQuota)) {
       const partitions = assignment.get(topicId);
       if (partitions !== undefined) partitions.add(partition);
       else assignment.set(topicId, new Set([partition]));
     }
-    next += room;
+    next += remainingQuota;
   }
 }
 

@@ -1,25 +1,24 @@
 /**
- * The uniform assignor where members are subscribed to different topics: each topic's subscribers are
- * brought to within one partition of each other, counting all that they have, and members keep what
- * they have as far as that allows.
+ * The uniform assignor for heterogeneous subscriptions. It balances the total partition counts of
+ * each topic's subscribers to within one, and keeps existing assignments as far as balance allows.
  *
- * Results are those of Kafka 4.3.1, which looks at no racks. Only moves of a single partition are
- * sought: a chain of moves over several topics could sometimes balance a group better.
+ * Results match Kafka 4.3.1, which ignores racks. Only single-partition moves are considered,
+ * although a chain of moves across topics could sometimes give a better balance.
  */
 import type { AssignmentSpec, GroupAssignment } from "./assignor.ts";
 import { compareUuids } from "./hash_order.ts";
 import { type Member, membersInOrder, NOBODY, type Owners, presentOwners } from "./ownership.ts";
 
 /**
- * Each round over all topics about halves what is out of balance. One is enough where the
- * subscribers of a topic have the same subscriptions.
+ * Each round over all topics roughly halves the imbalance. One round is enough if a topic's
+ * subscribers all have the same subscription.
  */
 const BALANCE_ROUNDS_MAX = 16;
 
 interface Topic {
   readonly topicId: string;
   readonly owners: Owners;
-  /** Indices of members, ascending; at least one. */
+  /** Member indices in ascending order. Never empty. */
   readonly subscribers: readonly number[];
 }
 
@@ -30,18 +29,21 @@ export function assignHeterogeneous(spec: AssignmentSpec): GroupAssignment {
   for (const { owners } of topics) {
     for (const owner of owners) if (owner !== NOBODY) load[owner]++;
   }
-  for (const topic of topics) assignFree(topic, load);
+  for (const topic of topics) assignUnowned(topic, load);
   balance(topics.filter(({ subscribers }) => subscribers.length > 1), load);
   return assignmentOf(members, topics);
 }
 
-/** The topics with the most partitions for each subscriber first, since these leave least choice. */
+/**
+ * Sorts topics by partitions per subscriber, descending, because those topics are the most
+ * constrained.
+ */
 function topicsInOrder(spec: AssignmentSpec, members: readonly Member[]): Topic[] {
   const subscribers = new Map<string, number[]>();
   members.forEach(({ subscribedTopicIds }, member) => {
     for (const topicId of subscribedTopicIds) {
-      const ofTopic = subscribers.get(topicId);
-      if (ofTopic !== undefined) ofTopic.push(member);
+      const topicSubscribers = subscribers.get(topicId);
+      if (topicSubscribers !== undefined) topicSubscribers.push(member);
       else subscribers.set(topicId, [member]);
     }
   });
@@ -55,18 +57,18 @@ function topicsInOrder(spec: AssignmentSpec, members: readonly Member[]): Topic[
     );
 }
 
-/** Gives each partition without an owner to the subscriber with the least load. */
-function assignFree({ owners, subscribers }: Topic, load: Int32Array): void {
-  const takers = leastLoaded(byLoad(subscribers, load), load);
+/** Assigns each unassigned partition to the least loaded subscriber. */
+function assignUnowned({ owners, subscribers }: Topic, load: Int32Array): void {
+  const receivers = leastLoaded(byLoad(subscribers, load), load);
   owners.forEach((owner, partition) => {
     if (owner !== NOBODY) return;
-    const taker = takers.next().value.member;
-    owners[partition] = taker;
-    load[taker]++;
+    const receiver = receivers.next().value.member;
+    owners[partition] = receiver;
+    load[receiver]++;
   });
 }
 
-/** Balances topic after topic, until a whole round has changed none of them. */
+/** Balances each topic in order until a full round moves nothing. */
 function balance(topics: readonly Topic[], load: Int32Array): void {
   for (let round = 0; round < BALANCE_ROUNDS_MAX; round++) {
     let changed = false;
@@ -75,48 +77,50 @@ function balance(topics: readonly Topic[], load: Int32Array): void {
   }
 }
 
-/** Moves partitions from subscribers with the most load to those with the least. Tells if any did. */
+/**
+ * Moves partitions from the most loaded subscribers to the least loaded. Returns whether any moved.
+ */
 function balanceTopic({ owners, subscribers }: Topic, load: Int32Array): boolean {
   const sorted = byLoad(subscribers, load);
   if (load[sorted[sorted.length - 1]] - load[sorted[0]] <= 1) return false;
 
   const partitionsOf = new Map<number, number[]>();
   owners.forEach((owner, partition) => {
-    const own = partitionsOf.get(owner);
-    if (own !== undefined) own.push(partition);
+    const owned = partitionsOf.get(owner);
+    if (owned !== undefined) owned.push(partition);
     else partitionsOf.set(owner, [partition]);
   });
-  const mayGive = (member: number) => (partitionsOf.get(member)?.length ?? 0) > 0;
+  const canDonate = (member: number) => (partitionsOf.get(member)?.length ?? 0) > 0;
 
-  const takers = leastLoaded(sorted, load);
+  const receivers = leastLoaded(sorted, load);
   let moved = false;
-  for (const giver of mostLoaded(sorted, load, mayGive)) {
-    const taker = takers.next().value;
-    if (giver.level - taker.level <= 1) break;
-    owners[partitionsOf.get(giver.member)!.pop()!] = taker.member;
-    load[giver.member]--;
-    load[taker.member]++;
+  for (const donor of mostLoaded(sorted, load, canDonate)) {
+    const receiver = receivers.next().value;
+    if (donor.level - receiver.level <= 1) break;
+    owners[partitionsOf.get(donor.member)!.pop()!] = receiver.member;
+    load[donor.member]--;
+    load[receiver.member]++;
     moved = true;
   }
   return moved;
 }
 
-/** In ascending order of load; ties keep the order of the members. */
+/** Sorts by ascending load, breaking ties by member index. */
 function byLoad(subscribers: readonly number[], load: Int32Array): number[] {
   return [...subscribers].sort((a, b) => load[a] - load[b] || a - b);
 }
 
-/** A member, and the load that all before it in its turn have had. */
-interface Turn {
+/** A member and the load level at which it was selected. */
+interface Candidate {
   readonly member: number;
   readonly level: number;
 }
 
 /**
- * Whose turn it is to get a partition, on and on. The load rises as water does: those at the lowest
- * level get one each, then whoever is at the level that they have reached joins them.
+ * Endlessly yields the next member to receive a partition, by water-filling: each member at the
+ * lowest level gets one, then the members at the next level join the rotation.
  */
-function* leastLoaded(sorted: readonly number[], load: Int32Array): Generator<Turn, never> {
+function* leastLoaded(sorted: readonly number[], load: Int32Array): Generator<Candidate, never> {
   let end = 0;
   for (let level = load[sorted[0]];; level++) {
     while (end < sorted.length && load[sorted[end]] === level) end++;
@@ -125,14 +129,14 @@ function* leastLoaded(sorted: readonly number[], load: Int32Array): Generator<Tu
 }
 
 /**
- * Whose turn it is to give up a partition: the same from the other end. Members without any to give
- * are moved behind the range, in `sorted` itself.
+ * Yields the next member to lose a partition, mirroring `leastLoaded`. Reorders `sorted` in place
+ * to move members with nothing to give past the end of the active range.
  */
 function* mostLoaded(
   sorted: number[],
   load: Int32Array,
-  mayGive: (member: number) => boolean,
-): Generator<Turn, void> {
+  canDonate: (member: number) => boolean,
+): Generator<Candidate, void> {
   let start = sorted.length;
   let end = sorted.length;
   let level = load[sorted[end - 1]];
@@ -140,7 +144,7 @@ function* mostLoaded(
     while (start > 0 && load[sorted[start - 1]] === level) start--;
     for (let i = end - 1; i >= start; i--) {
       const member = sorted[i];
-      if (mayGive(member)) {
+      if (canDonate(member)) {
         yield { member, level };
       } else {
         end--;

@@ -1,4 +1,7 @@
-/** Groups for tests of assignors: topics by name instead of by id, drawn at random, and checked. */
+/**
+ * Helpers for assignor tests: build groups by topic name, generate random groups, and verify
+ * assignments.
+ */
 import { assert, assertEquals } from "../../../../../lib/testing/assert.ts";
 import { fc } from "../../../../../lib/testing/fast_check.ts";
 import type { AssignmentSpec, GroupAssignment, MemberAssignment, MemberSpec } from "../assignor.ts";
@@ -12,7 +15,7 @@ export interface TestMember {
   readonly instanceId?: string;
 }
 
-/** A uuid that begins with the topic's name. */
+/** Returns a UUID that starts with the topic name. */
 export function topicId(name: string): string {
   return name.padEnd(22, "A");
 }
@@ -21,7 +24,7 @@ function topicName(id: string): string {
   return id.replace(/A+$/, "");
 }
 
-/** A group over topics with these numbers of partitions. */
+/** Builds an assignment spec. `topics` maps topic names to partition counts. */
 export function groupOf(
   topics: Readonly<Record<string, number>>,
   members: Readonly<Record<string, TestMember>>,
@@ -45,7 +48,7 @@ function memberSpec({ topics, assigned = {}, instanceId }: TestMember): MemberSp
   };
 }
 
-/** The assignment in the notation of `groupOf`; topics and partitions in order. */
+/** Converts an assignment to the notation of `groupOf`, with topics and partitions sorted. */
 export function namesOf(assignment: GroupAssignment): Record<string, Partitions> {
   const partitionsOf = (member: MemberAssignment): Partitions =>
     Object.fromEntries(
@@ -57,12 +60,12 @@ export function namesOf(assignment: GroupAssignment): Record<string, Partitions>
   return Object.fromEntries([...assignment].map(([id, member]) => [id, partitionsOf(member)]));
 }
 
-/** The number of partitions of all topics. */
+/** Counts the partitions across all topics. */
 export function sizeOf(assignment: MemberAssignment): number {
   return [...assignment.values()].reduce((sum, partitions) => sum + partitions.size, 0);
 }
 
-/** How many partitions are the member's before and after. */
+/** Counts the partitions that are in both assignments. */
 export function keptOf(before: MemberAssignment, after: MemberAssignment): number {
   return [...before].reduce(
     (sum, [id, partitions]) => sum + partitions.intersection(after.get(id) ?? new Set()).size,
@@ -70,7 +73,7 @@ export function keptOf(before: MemberAssignment, after: MemberAssignment): numbe
   );
 }
 
-/** The same group with another target as its present one. */
+/** Returns the same group with `target` as its current assignment. */
 export function withTarget(spec: AssignmentSpec, target: GroupAssignment): AssignmentSpec {
   const members = [...spec.members].map(([memberId, member]): [string, MemberSpec] => [
     memberId,
@@ -80,8 +83,8 @@ export function withTarget(spec: AssignmentSpec, target: GroupAssignment): Assig
 }
 
 /**
- * Asserts that every member has its place in the assignment, that every partition with a subscriber
- * is assigned once, and none to somebody who is not subscribed.
+ * Asserts that every member has an entry and that every partition of a subscribed topic is assigned
+ * to exactly one subscriber.
  */
 export function assertComplete(spec: AssignmentSpec, assignment: GroupAssignment): void {
   assertEquals(new Set(assignment.keys()), new Set(spec.members.keys()));
@@ -92,8 +95,11 @@ export function assertComplete(spec: AssignmentSpec, assignment: GroupAssignment
   const assigned: string[] = [];
   for (const [memberId, member] of assignment) {
     for (const [id, partitions] of member) {
-      assert(spec.members.get(memberId)!.subscribedTopicIds.has(id), "is subscribed");
-      assert(partitions.size > 0, "a topic without partitions is left out");
+      assert(
+        spec.members.get(memberId)!.subscribedTopicIds.has(id),
+        "the member subscribes to the topic",
+      );
+      assert(partitions.size > 0, "topics without partitions are omitted");
       for (const partition of partitions) assigned.push(`${id}-${partition}`);
     }
   }
@@ -105,12 +111,12 @@ export function assertComplete(spec: AssignmentSpec, assignment: GroupAssignment
 
 const TOPIC_NAMES = ["a", "b", "c", "d", "e"];
 
-/** Topics of the present target that are gone. */
-const GONE = "gone";
+/** A deleted topic that is still in the current assignment. */
+const DELETED_TOPIC = "gone";
 
 /**
- * Groups with up to 7 members and 5 topics, in any state: partitions without owner, owned by members
- * that are no longer subscribed, all with one member, or of topics that are gone.
+ * Generates groups of up to 7 members and 5 topics in any state: partitions may be unassigned,
+ * owned by former subscribers, all owned by one member, or belong to deleted topics.
  */
 export function anyGroup(subscription: "homogeneous" | "any"): fc.Arbitrary<AssignmentSpec> {
   const counts = fc.array(fc.nat(9), { minLength: TOPIC_NAMES.length, maxLength: 5 });
@@ -120,21 +126,25 @@ export function anyGroup(subscription: "homogeneous" | "any"): fc.Arbitrary<Assi
   });
   const topics = fc.subarray(TOPIC_NAMES);
   const members = fc.array(topics, { minLength: 1, maxLength: 7 });
-  return fc.tuple(counts, members, owners, fc.boolean()).map(([counts, members, owners, gone]) => {
-    const assigned = members.map((): Record<string, number[]> => gone ? { [GONE]: [0] } : {});
-    owners.forEach((owner, i) => {
-      const topic = i % TOPIC_NAMES.length;
-      const partition = Math.floor(i / TOPIC_NAMES.length);
-      if (partition < counts[topic] && owner >= 0 && owner < members.length) {
-        (assigned[owner][TOPIC_NAMES[topic]] ??= []).push(partition);
-      }
-    });
-    return groupOf(
-      Object.fromEntries(TOPIC_NAMES.map((name, i) => [name, counts[i]])),
-      Object.fromEntries(members.map((topics, i) => [
-        `m${i}`,
-        { topics: subscription === "homogeneous" ? members[0] : topics, assigned: assigned[i] },
-      ])),
-    );
-  });
+  return fc.tuple(counts, members, owners, fc.boolean()).map(
+    ([counts, members, owners, hasDeletedTopic]) => {
+      const assigned = members.map((): Record<string, number[]> =>
+        hasDeletedTopic ? { [DELETED_TOPIC]: [0] } : {}
+      );
+      owners.forEach((owner, i) => {
+        const topic = i % TOPIC_NAMES.length;
+        const partition = Math.floor(i / TOPIC_NAMES.length);
+        if (partition < counts[topic] && owner >= 0 && owner < members.length) {
+          (assigned[owner][TOPIC_NAMES[topic]] ??= []).push(partition);
+        }
+      });
+      return groupOf(
+        Object.fromEntries(TOPIC_NAMES.map((name, i) => [name, counts[i]])),
+        Object.fromEntries(members.map((topics, i) => [
+          `m${i}`,
+          { topics: subscription === "homogeneous" ? members[0] : topics, assigned: assigned[i] },
+        ])),
+      );
+    },
+  );
 }
