@@ -23,11 +23,11 @@ function configOf(given: Record<string, string> = {}): BrokerConfig {
 
 const entries = (values: Record<string, string>) => new Map(Object.entries(values));
 
-/** Synonyms in short: source, name and value. */
-const short = (synonyms: ConfigSynonym[]) =>
+/** Converts synonyms to `[source, name, value]` tuples. */
+const tuples = (synonyms: ConfigSynonym[]) =>
   synonyms.map(({ source, name, value }) => [source, name, value]);
 
-Deno.test("every default is a value that its own key accepts, in canonical form", () => {
+Deno.test("every broker default is valid and canonical", () => {
   const { "controller.listener.names": _, ...others } = BROKER_CONFIGS;
   for (const [name, key] of Object.entries(others)) {
     if (typeof key.default !== "string") continue;
@@ -35,13 +35,13 @@ Deno.test("every default is a value that its own key accepts, in canonical form"
   }
 });
 
-Deno.test("internal topics have one replica on a node alone, and three as in Kafka where there are others", () => {
+Deno.test("BrokerConfig: internal topics default to one replica on a single node, and to three in a cluster", () => {
   const factors = (voters: string) => {
     const config = configOf({ "controller.quorum.voters": voters });
     return [
       config.number("offsets.topic.replication.factor"),
       config.number("transaction.state.log.min.isr"),
-      short(config.synonyms("transaction.state.log.replication.factor")),
+      tuples(config.synonyms("transaction.state.log.replication.factor")),
     ];
   };
   const name = "transaction.state.log.replication.factor";
@@ -49,14 +49,14 @@ Deno.test("internal topics have one replica on a node alone, and three as in Kaf
   assertEquals(factors("1@a:1,2@b:1,3@c:1"), [3, 2, [[DEFAULT, name, "3"]]]);
 });
 
-Deno.test("no key is required any more: a node starts without a configuration", () => {
+Deno.test("no broker key is required, so a node can start without configuration", () => {
   const required = Object.entries(BROKER_CONFIGS)
     .filter(([, key]) => key.default === REQUIRED)
     .map(([name]) => name);
   assertEquals(required, []);
 });
 
-Deno.test("a value set for the broker goes before one for all, the given one and the default", () => {
+Deno.test("BrokerConfig: precedence is per-broker, cluster-wide, static, default", () => {
   const name = "log.retention.bytes";
   const config = configOf({ [name]: "300" });
   assertEquals(configOf().number(name), -1);
@@ -69,7 +69,7 @@ Deno.test("a value set for the broker goes before one for all, the given one and
   assertEquals(config.number(name), 300);
 });
 
-Deno.test("values are read as what they are", () => {
+Deno.test("BrokerConfig: getters parse values by type", () => {
   const config = configOf({
     "listeners": "A://:1, B://:2",
     "auto.create.topics.enable": "FALSE",
@@ -81,8 +81,8 @@ Deno.test("values are read as what they are", () => {
   assertEquals(config.number("log.flush.interval.messages"), Infinity);
 });
 
-// The compiler checks this test: an expected error that does not come is one.
-Deno.test("a key is only read as what it is declared to be", () => {
+// The compiler checks this test: an unused `@ts-expect-error` is a compile error.
+Deno.test("BrokerConfig: reading a key as the wrong type does not compile", () => {
   const config = configOf();
   // @ts-expect-error: a list
   assertEquals(config.number("listeners"), NaN);
@@ -96,7 +96,7 @@ Deno.test("a key is only read as what it is declared to be", () => {
   assertThrows(() => config.string("num.partition"), TypeError);
 });
 
-Deno.test("an unset key is null, an empty text, no number and no list", () => {
+Deno.test("BrokerConfig: an unset key reads as null, an empty string, NaN or an empty list", () => {
   const config = configOf();
   assertEquals(config.canonicalText("advertised.listeners"), null);
   assertEquals(config.string("broker.rack"), "");
@@ -104,7 +104,7 @@ Deno.test("an unset key is null, an empty text, no number and no list", () => {
   assertEquals(config.list("log.dirs"), []);
 });
 
-Deno.test("whoever wants to know is told of changes at run time", () => {
+Deno.test("BrokerConfig: listeners are notified of dynamic changes", () => {
   const config = configOf();
   const seen: number[] = [];
   config.onChange(() => seen.push(config.number("message.max.bytes")));
@@ -113,7 +113,7 @@ Deno.test("whoever wants to know is told of changes at run time", () => {
   assertEquals(seen, [5, 1_048_588]);
 });
 
-Deno.test("keys with a listener's prefix stand for their base", () => {
+Deno.test("brokerConfigKey: a listener-prefixed key resolves to its base key", () => {
   const bases: [string, BrokerConfigName][] = [
     ["listener.name.internal.max.connections", "max.connections"],
     ["listener.name.internal.ssl.keystore.location", "ssl.keystore.location"],
@@ -126,7 +126,7 @@ Deno.test("keys with a listener's prefix stand for their base", () => {
   assertEquals(brokerConfigKey("listener.name.internal.no.such.key"), undefined);
 });
 
-Deno.test("names that every JavaScript object has are no config keys", () => {
+Deno.test("brokerConfigKey: Object.prototype properties are not config keys", () => {
   for (const name of ["constructor", "toString", "__proto__", "listener.name.a.valueOf"]) {
     assertEquals(brokerConfigKey(name), undefined, name);
     assertEquals(configOf().value(name), null, name);
@@ -135,16 +135,16 @@ Deno.test("names that every JavaScript object has are no config keys", () => {
   }
 });
 
-Deno.test("given values are checked and kept as written; what is in force has Kafka's form", () => {
+Deno.test("BrokerConfig: values are validated and stored verbatim, and effective values are canonical", () => {
   const prefixed = "listener.name.internal.max.connections";
   const given = { "num.partitions": " 03 ", [prefixed]: "+5" };
   const config = configOf(given);
   assertEquals([...config.given], Object.entries(given));
   assertEquals([config.canonicalText("num.partitions"), config.value(prefixed)], ["3", "5"]);
-  assertEquals(short(config.synonyms("num.partitions"))[0], [GIVEN, "num.partitions", " 03 "]);
+  assertEquals(tuples(config.synonyms("num.partitions"))[0], [GIVEN, "num.partitions", " 03 "]);
   config.setDynamic(entries({ "log.cleanup.policy": "compact, compact" }), new Map());
   assertEquals(config.list("log.cleanup.policy"), ["compact"]);
-  assertEquals(short(config.synonyms("log.cleanup.policy")), [
+  assertEquals(tuples(config.synonyms("log.cleanup.policy")), [
     [OF_ALL, "log.cleanup.policy", "compact, compact"],
     [DEFAULT, "log.cleanup.policy", "delete"],
   ]);
@@ -154,11 +154,11 @@ Deno.test("given values are checked and kept as written; what is in force has Ka
   assertEquals(error.key, "num.partitions");
   assertEquals(
     error.message,
-    "Invalid value 0 for configuration num.partitions: it must be at least 1",
+    "Invalid value 0 for configuration num.partitions: Value must be at least 1",
   );
 });
 
-Deno.test("a cluster's id must be one that Kafka could have made", () => {
+Deno.test("checkBrokerConfigs: cluster.id must be a Kafka UUID", () => {
   const good = "SBPLDKBhRv-bnLLGkySCcg";
   assertEquals(checkBrokerConfigs([["cluster.id", good]]).get("cluster.id"), good);
   for (const bad of ["", "my-cluster", `${good}=`]) {
@@ -167,7 +167,7 @@ Deno.test("a cluster's id must be one that Kafka could have made", () => {
   }
 });
 
-Deno.test("any key can be asked for, also one with a prefix or one that is not known", () => {
+Deno.test("BrokerConfig: value() accepts prefixed and unknown keys", () => {
   const prefixed = "listener.name.internal.max.connections";
   const config = configOf({ [prefixed]: "5" });
   config.setDynamic(entries({ "some.plugin": "a" }), entries({ "some.plugin": "b" }));
@@ -179,44 +179,44 @@ Deno.test("any key can be asked for, also one with a prefix or one that is not k
   assertEquals([...config.dynamicDefaults], [["some.plugin", "a"]]);
 });
 
-Deno.test("synonyms come in order of precedence, each with its source", () => {
+Deno.test("BrokerConfig: synonyms are in order of precedence, each with its source", () => {
   const name = "message.max.bytes";
   const config = configOf({ [name]: "3" });
   config.setDynamic(entries({ [name]: "2" }), entries({ [name]: "1" }));
-  assertEquals(short(config.synonyms(name)), [
+  assertEquals(tuples(config.synonyms(name)), [
     [OF_BROKER, name, "1"],
     [OF_ALL, name, "2"],
     [GIVEN, name, "3"],
     [DEFAULT, name, "1048588"],
   ]);
-  assertEquals(short(configOf().synonyms("num.partitions")), [[DEFAULT, "num.partitions", "1"]]);
+  assertEquals(tuples(configOf().synonyms("num.partitions")), [[DEFAULT, "num.partitions", "1"]]);
   assertEquals(configOf().synonyms("log.roll.ms"), []);
   assertEquals(configOf().synonyms("no.such.key"), []);
 });
 
-Deno.test("keys that say the same in several units are synonyms, the most exact first", () => {
+Deno.test("BrokerConfig: keys that differ only in unit are synonyms, most precise first", () => {
   const config = configOf({
     "log.retention.ms": "1",
     "log.retention.minutes": "2",
     "log.retention.hours": "3",
     "log.roll.hours": "4",
   });
-  assertEquals(short(config.synonyms("log.retention.ms")), [
+  assertEquals(tuples(config.synonyms("log.retention.ms")), [
     [GIVEN, "log.retention.ms", "1"],
     [GIVEN, "log.retention.minutes", "2"],
     [GIVEN, "log.retention.hours", "3"],
     [DEFAULT, "log.retention.hours", "168"],
   ]);
-  assertEquals(short(config.synonyms("log.roll.hours")), [
+  assertEquals(tuples(config.synonyms("log.roll.hours")), [
     [GIVEN, "log.roll.hours", "4"],
     [DEFAULT, "log.roll.hours", "168"],
   ]);
 });
 
-// What comes before a key's own first value overrides another key.
-Deno.test("synonyms begin with the key itself", () => {
+// Entries before the key's own first value override a different key, so they are omitted.
+Deno.test("BrokerConfig: synonyms start with the requested key", () => {
   const config = configOf({ "log.retention.ms": "1", "log.retention.hours": "3" });
-  assertEquals(short(config.synonyms("log.retention.hours")), [
+  assertEquals(tuples(config.synonyms("log.retention.hours")), [
     [GIVEN, "log.retention.hours", "3"],
     [DEFAULT, "log.retention.hours", "168"],
   ]);
@@ -224,47 +224,47 @@ Deno.test("synonyms begin with the key itself", () => {
   assertEquals(config.synonyms("log.retention.hours").length, 2);
 });
 
-Deno.test("the flush interval falls back to the scheduler's", () => {
+Deno.test("BrokerConfig: log.flush.interval.ms falls back to log.flush.scheduler.interval.ms", () => {
   const scheduler = "log.flush.scheduler.interval.ms";
   const config = configOf({ "log.flush.interval.ms": "7" });
-  assertEquals(short(config.synonyms("log.flush.interval.ms")), [
+  assertEquals(tuples(config.synonyms("log.flush.interval.ms")), [
     [GIVEN, "log.flush.interval.ms", "7"],
     [DEFAULT, scheduler, "9223372036854775807"],
   ]);
-  assertEquals(short(config.synonyms(scheduler)), [
+  assertEquals(tuples(config.synonyms(scheduler)), [
     [DEFAULT, scheduler, "9223372036854775807"],
   ]);
 });
 
-Deno.test("what is altered at run time takes the place of its synonyms that were given", () => {
+Deno.test("BrokerConfig: a dynamic value overrides its static synonyms", () => {
   const scheduler = "log.flush.scheduler.interval.ms";
   const given = { "log.retention.hours": "3", "log.retention.minutes": "2", [scheduler]: "9" };
   const config = configOf(given);
-  const texts = () => [
+  const effectiveValues = () => [
     config.canonicalText("log.retention.minutes"),
     config.canonicalText("log.retention.hours"),
     config.canonicalText(scheduler),
   ];
-  assertEquals(texts(), ["2", "3", "9"]);
+  assertEquals(effectiveValues(), ["2", "3", "9"]);
   config.setDynamic(entries({ "log.retention.ms": "1" }), new Map());
-  assertEquals(texts(), [null, "168", "9"]);
+  assertEquals(effectiveValues(), [null, "168", "9"]);
   config.setDynamic(new Map(), entries({ "log.flush.interval.ms": "1" }));
-  assertEquals(texts(), ["2", "3", "9223372036854775807"]);
+  assertEquals(effectiveValues(), ["2", "3", "9223372036854775807"]);
   config.setDynamic(new Map(), new Map());
-  assertEquals(texts(), ["2", "3", "9"]);
+  assertEquals(effectiveValues(), ["2", "3", "9"]);
 });
 
-Deno.test("a key with a listener's prefix has its base as a synonym", () => {
+Deno.test("BrokerConfig: a listener-prefixed key has its base key as a synonym", () => {
   const prefixed = "listener.name.internal.max.connections";
   const config = configOf({ [prefixed]: "5", "max.connections": "9" });
-  assertEquals(short(config.synonyms(prefixed)), [
+  assertEquals(tuples(config.synonyms(prefixed)), [
     [GIVEN, prefixed, "5"],
     [GIVEN, "max.connections", "9"],
     [DEFAULT, "max.connections", "2147483647"],
   ]);
 });
 
-Deno.test("the values of passwords are never told", () => {
+Deno.test("BrokerConfig: synonyms never reveal passwords", () => {
   const config = configOf({
     "ssl.key.password": "secret",
     "listener.name.internal.ssl.key.password": "secret",

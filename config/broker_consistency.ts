@@ -1,7 +1,6 @@
 /**
- * Whether the values of a broker's keys fit together (`KafkaConfig.validateValues`,
- * `GroupCoordinatorConfig`, `DynamicLogConfig`), checked at start and before values are altered at run
- * time.
+ * Cross-key validation of a broker's configuration (`KafkaConfig.validateValues`,
+ * `GroupCoordinatorConfig`, `DynamicLogConfig`). Runs at startup and before each dynamic change.
  */
 import type { BrokerConfigName, BrokerNumberName } from "./broker/mod.ts";
 import type { BrokerConfig } from "./broker_config.ts";
@@ -10,7 +9,7 @@ import { TOPIC_SYNONYMS } from "./topic/topic_configs.ts";
 
 type Pair = readonly [smaller: BrokerNumberName, larger: BrokerNumberName];
 
-/** The first must not be larger than the second. */
+/** The first value must be less than or equal to the second. */
 const AT_MOST: readonly Pair[] = [
   ...["consumer", "share", "streams"].flatMap((kind) => {
     const key = (name: string) => `group.${kind}.${name}` as BrokerNumberName;
@@ -26,17 +25,17 @@ const AT_MOST: readonly Pair[] = [
   ["replica.fetch.wait.max.ms", "replica.lag.time.max.ms"],
 ];
 
-/** The first must be smaller than the second. */
+/** The first value must be less than the second. */
 const BELOW: readonly Pair[] = [
   ["group.consumer.heartbeat.interval.ms", "group.consumer.session.timeout.ms"],
   ["group.share.heartbeat.interval.ms", "group.share.session.timeout.ms"],
   ["group.streams.heartbeat.interval.ms", "group.streams.session.timeout.ms"],
 ];
 
-/** Each cleaner thread needs more than this of the buffer, in bytes. */
+/** Kafka requires more than this many bytes of dedupe buffer for each of `log.cleaner.threads`. */
 const DEDUPE_BYTES_PER_CLEANER = 1024 * 1024;
 
-/** Local retention that is the same as retention. */
+/** The local retention value that means "use the total retention". */
 const SAME_AS_RETENTION = -2;
 
 const HOST_PATTERN = /^[0-9a-zA-Z\-%._:]*$/;
@@ -53,12 +52,13 @@ export function requireConsistent(config: BrokerConfig): void {
   requireConnectionLimits(config);
 }
 
-/** The broker keys that give topics their defaults. */
+/** The broker keys that provide topic defaults. */
 const LOG_KEYS = new Set(Object.values(TOPIC_SYNONYMS).flat().map(({ name }) => name as string));
 
 /**
- * Checks a configuration as it would be after the given keys are altered at run time. Kafka checks local
- * retention only then, and only if a key of logs is altered; at start it takes any (`DynamicLogConfig`).
+ * Validates the configuration that would result from dynamically changing the given keys. Kafka
+ * checks local retention only if a log config changes dynamically, never at startup
+ * (`DynamicLogConfig`).
  */
 export function requireConsistentChange(config: BrokerConfig, altered: Iterable<string>): void {
   requireConsistent(config);
@@ -74,21 +74,21 @@ function requireOrder(config: BrokerConfig): void {
     if (config.number(smaller) <= config.number(larger)) continue;
     fail(
       smaller,
-      `${config.canonicalText(smaller)} is more than ${larger}, ${config.canonicalText(larger)}`,
+      `${config.canonicalText(smaller)} must be less than or equal to ${larger} ` +
+        `(${config.canonicalText(larger)})`,
     );
   }
   for (const [smaller, larger] of BELOW) {
     if (config.number(smaller) < config.number(larger)) continue;
     fail(
       smaller,
-      `${config.canonicalText(smaller)} is not less than ${larger}, ${
-        config.canonicalText(larger)
-      }`,
+      `${config.canonicalText(smaller)} must be less than ${larger} ` +
+        `(${config.canonicalText(larger)})`,
     );
   }
 }
 
-/** How long records are kept, in milliseconds, -1 for forever; and the key that says so. */
+/** Returns the retention in milliseconds (-1 if unlimited) and the key that sets it. */
 function retention(config: BrokerConfig): { readonly key: BrokerConfigName; readonly ms: number } {
   const units = TOPIC_SYNONYMS["retention.ms"]!;
   const set = units.find(({ name }) => config.canonicalText(name) !== null)!;
@@ -96,23 +96,27 @@ function retention(config: BrokerConfig): { readonly key: BrokerConfigName; read
 }
 
 function requireLogValues(config: BrokerConfig): void {
-  if (config.number("log.roll.ms") < 1) fail("log.roll.ms", "it must be at least 1");
-  if (config.number("log.roll.jitter.ms") < 0) fail("log.roll.jitter.ms", "it must be at least 0");
+  if (config.number("log.roll.ms") < 1) fail("log.roll.ms", "must be at least 1");
+  if (config.number("log.roll.jitter.ms") < 0) fail("log.roll.jitter.ms", "must be at least 0");
   const { key, ms } = retention(config);
-  if (ms === 0) fail(key, "it must be at least 1, or -1 for ever");
+  if (ms === 0) fail(key, "must be at least 1, or -1 for unlimited retention");
   const perCleaner = config.number("log.cleaner.dedupe.buffer.size") /
     config.number("log.cleaner.threads");
   if (Math.trunc(perCleaner) <= DEDUPE_BYTES_PER_CLEANER) {
     fail(
       "log.cleaner.dedupe.buffer.size",
-      `it must be more than ${DEDUPE_BYTES_PER_CLEANER} for each of log.cleaner.threads`,
+      `must be more than ${DEDUPE_BYTES_PER_CLEANER} times log.cleaner.threads`,
     );
   }
   const logDirs = config.logDirs;
   const cordoned = config.list("cordoned.log.dirs");
   const isAll = cordoned.length === 1 && cordoned[0] === "*";
-  const stranger = isAll ? undefined : cordoned.find((directory) => !logDirs.includes(directory));
-  if (stranger !== undefined) fail("cordoned.log.dirs", `${stranger} is not one of log.dirs`);
+  const unknownDirectory = isAll
+    ? undefined
+    : cordoned.find((directory) => !logDirs.includes(directory));
+  if (unknownDirectory !== undefined) {
+    fail("cordoned.log.dirs", `${unknownDirectory} is not in log.dirs`);
+  }
 }
 
 function requireLocalRetention(
@@ -123,7 +127,7 @@ function requireLocalRetention(
 ): void {
   const local = config.number(localKey);
   if (retention < 0 || local === SAME_AS_RETENTION) return;
-  if (local === -1 || local > retention) fail(localKey, `it must not be more than ${key}`);
+  if (local === -1 || local > retention) fail(localKey, `must not be greater than ${key}`);
 }
 
 function requireConnectionLimits(config: BrokerConfig): void {
@@ -133,18 +137,23 @@ function requireConnectionLimits(config: BrokerConfig): void {
     const count = entry.slice(colon + 1).trim();
     const ok = colon >= 0 && HOST_PATTERN.test(entry.slice(0, colon).trim()) &&
       INT32_PATTERN.test(count);
-    if (!ok) fail("max.connections.per.ip.overrides", `"${entry}" is not ADDRESS:COUNT`);
+    if (!ok) {
+      fail("max.connections.per.ip.overrides", `invalid entry "${entry}"; expected ADDRESS:COUNT`);
+    }
   }
   if (config.number("max.connections.per.ip") === 0 && overrides === "") {
     fail(
       "max.connections.per.ip",
-      "it may be 0 only where max.connections.per.ip.overrides is set",
+      "can be 0 only if max.connections.per.ip.overrides is set",
     );
   }
   if (config.number("queued.max.request.bytes") > 0) {
-    const largest = config.number("socket.request.max.bytes");
-    if (config.number("queued.max.request.bytes") < largest) {
-      fail("queued.max.request.bytes", `it must be at least socket.request.max.bytes, ${largest}`);
+    const requestBytesMax = config.number("socket.request.max.bytes");
+    if (config.number("queued.max.request.bytes") < requestBytesMax) {
+      fail(
+        "queued.max.request.bytes",
+        `must be at least socket.request.max.bytes (${requestBytesMax})`,
+      );
     }
   }
   const idleMs = config.number("connections.max.idle.ms");
@@ -152,7 +161,7 @@ function requireConnectionLimits(config: BrokerConfig): void {
   if (idleMs >= 0 && delayMs >= idleMs) {
     fail(
       "connection.failed.authentication.delay.ms",
-      `it must be less than connections.max.idle.ms, ${idleMs}`,
+      `must be less than connections.max.idle.ms (${idleMs})`,
     );
   }
 }

@@ -19,12 +19,12 @@ function check(values: Record<string, string>, broker = brokerOf()): void {
   checkGroupConfigs(entries(values), broker);
 }
 
-function assertRefused(values: Record<string, string>, key: string, message: string): void {
+function assertInvalid(values: Record<string, string>, key: string, message: string): void {
   const error = assertThrows(() => check(values), ConfigError);
   assertEquals([error.key, error.message], [key, message]);
 }
 
-Deno.test("a group has its own value, else the broker's, else the default", () => {
+Deno.test("groupConfigText: precedence is group override, broker value, default", () => {
   const name = "consumer.session.timeout.ms";
   const broker = brokerOf({ "group.consumer.session.timeout.ms": "50000" });
   assertEquals(groupConfigText(name, entries({ [name]: " 46000 " }), broker), "46000");
@@ -33,7 +33,7 @@ Deno.test("a group has its own value, else the broker's, else the default", () =
   assertEquals(groupConfigText("share.auto.offset.reset", new Map(), broker), "latest");
 });
 
-Deno.test("behind a group's value stand the broker's, or the default where it has none", () => {
+Deno.test("groupConfigSynonyms: returns the broker's synonyms, or the default if there is no broker key", () => {
   const { STATIC_BROKER_CONFIG, DEFAULT_CONFIG } = ConfigSource;
   const brokerName = "group.consumer.session.timeout.ms";
   const broker = brokerOf({ [brokerName]: "50000" });
@@ -46,25 +46,24 @@ Deno.test("behind a group's value stand the broker's, or the default where it ha
   ]);
 });
 
-Deno.test("the defaults of a group are within the broker's bounds", () => {
+Deno.test("the group defaults are within the broker's bounds", () => {
   check({});
   assertEquals(GROUP_CONFIG_NAMES.length, 17);
 });
 
-Deno.test("unknown keys and values of the wrong type are refused", () => {
+Deno.test("checkGroupConfigs: rejects unknown keys and values of the wrong type", () => {
   for (const name of ["no.such.key", "constructor", "group.consumer.session.timeout.ms"]) {
     assertEquals(groupConfigKey(name), undefined);
-    assertRefused({ [name]: "1" }, name, `Unknown group config name: ${name}`);
+    assertInvalid({ [name]: "1" }, name, `Unknown group config name: ${name}`);
   }
-  assertRefused(
+  assertInvalid(
     { "consumer.session.timeout.ms": "soon" },
     "consumer.session.timeout.ms",
-    "Invalid value soon for configuration consumer.session.timeout.ms: " +
-      "it is not a number of type int",
+    "Invalid value soon for configuration consumer.session.timeout.ms: Not a number of type INT",
   );
 });
 
-Deno.test("every bounded key of a group is held to the broker's bounds", () => {
+Deno.test("checkGroupConfigs: enforces the broker's bounds for every bounded key", () => {
   const bounded: [name: string, min: string | null, max: string, low: string, high: string][] = [
     [
       "consumer.session.timeout.ms",
@@ -108,7 +107,7 @@ Deno.test("every bounded key of a group is held to the broker's bounds", () => {
   }
 });
 
-Deno.test("the broker's bounds may be changed", () => {
+Deno.test("checkGroupConfigs: uses the bounds configured on the broker", () => {
   const broker = brokerOf({
     "group.share.min.delivery.count.limit": "4",
     "group.share.max.partition.max.record.locks": "9000",
@@ -122,7 +121,7 @@ Deno.test("the broker's bounds may be changed", () => {
   );
 });
 
-Deno.test("a session lasts longer than the time between two heartbeats", () => {
+Deno.test("checkGroupConfigs: the session timeout must exceed the heartbeat interval", () => {
   for (const kind of ["consumer", "share", "streams"]) {
     const broker = brokerOf({ [`group.${kind}.min.session.timeout.ms`]: "1" });
     const values = {

@@ -1,64 +1,75 @@
-/** The place of a node in its cluster, as its configuration says. */
+/** A node's roles and its relation to other nodes, derived from its configuration. */
 import type { BrokerConfig } from "./broker_config.ts";
 import type { BrokerConfigName } from "./broker/mod.ts";
 import { ConfigError, listOf } from "./parse.ts";
 import { quorumVoters } from "./quorum_voters.ts";
 
 export interface Membership {
-  /** Whether it serves clients. */
+  /** Whether the node has the broker role. */
   readonly isBroker: boolean;
-  /** Whether it may vote in the metadata quorum. */
+  /** Whether the node has the controller role, so it can be a voter in the metadata quorum. */
   readonly isController: boolean;
-  /** Whether it is to belong together with other nodes. */
+  /** Whether the node is configured as part of a multi-node cluster. */
   readonly hasOthers: boolean;
-  /** Whether it is told of other controllers: without any, it is the first. */
+  /** Whether other controllers are configured. If not, this node is the first. */
   readonly knowsControllers: boolean;
 }
 
 const VOTERS = "controller.quorum.voters";
 const BOOTSTRAP = "controller.quorum.bootstrap.servers";
-const NAMES = "controller.listener.names";
+const LISTENER_NAMES = "controller.listener.names";
 
 function fail(key: BrokerConfigName, problem: string): never {
   throw new ConfigError(key, `${key}: ${problem}`);
 }
 
-/** Whether the node itself listens at this address, or is reached there. */
-function isOwnAddress(config: BrokerConfig, server: string): boolean {
+/** Whether the address is one of this node's listeners or advertised listeners. */
+function isLocalAddress(config: BrokerConfig, server: string): boolean {
   const advertised = listOf(config.canonicalText("advertised.listeners") ?? "");
   return [...config.list("listeners"), ...advertised].some((each) => each.endsWith(`://${server}`));
 }
 
-/** Checks that a node can have the roles that it is given. Throws `ConfigError`. */
+/** Validates `process.roles` against the quorum configuration. Throws `ConfigError`. */
 export function membershipOf(config: BrokerConfig, nodeId: number | null): Membership {
   const roles = config.list("process.roles");
   const [isBroker, isController] = [roles.includes("broker"), roles.includes("controller")];
-  const ownId = nodeId ?? config.number("node.id");
+  const localId = nodeId ?? config.number("node.id");
   const voterIds = quorumVoters(config).map(({ id }) => id);
   const servers = config.list(BOOTSTRAP);
-  const knowsControllers = voterIds.some((id) => id !== ownId) ||
-    servers.some((server) => !isOwnAddress(config, server));
-  if (isController && voterIds.length > 0 && !voterIds.includes(ownId)) {
-    fail(VOTERS, `node ${ownId} is not among them; name this node, too`);
+  const knowsControllers = voterIds.some((id) => id !== localId) ||
+    servers.some((server) => !isLocalAddress(config, server));
+  if (isController && voterIds.length > 0 && !voterIds.includes(localId)) {
+    fail(VOTERS, `controller ${localId} is not in the list of voters; add this node`);
   }
-  if (!isController) requireControllers(ownId, voterIds, servers.length > 0);
-  const hasOthers = knowsControllers || !isBroker || !isController;
-  const membership = { isBroker, isController, hasOthers, knowsControllers };
-  if (!hasOthers) return membership;
-  if (nodeId === null) fail("node.id", "it must be given where there are other nodes");
-  if (config.list(NAMES).length > 0) return membership;
+  if (!isController) requireControllers(localId, voterIds, servers.length > 0);
+  const isMultiNode = knowsControllers || !isBroker || !isController;
+  const membership = { isBroker, isController, hasOthers: isMultiNode, knowsControllers };
+  if (!isMultiNode) return membership;
+  if (nodeId === null) fail("node.id", "must be set in a multi-node cluster");
+  if (config.list(LISTENER_NAMES).length > 0) return membership;
   return fail(
-    NAMES,
-    "where there are other nodes, it must name the listener on which controllers are reached, " +
-      "such as CONTROLLER",
+    LISTENER_NAMES,
+    "must name the controller listener, such as CONTROLLER, in a multi-node cluster",
   );
 }
 
-/** A node that only serves clients follows the quorum of others. */
-function requireControllers(ownId: number, voterIds: readonly number[], hasServers: boolean): void {
-  if (voterIds.includes(ownId)) {
-    fail(VOTERS, `node ${ownId} is among them, but no controller (process.roles); take it out`);
+/** A broker-only node must not be a voter, and needs the address of a controller. */
+function requireControllers(
+  localId: number,
+  voterIds: readonly number[],
+  hasServers: boolean,
+): void {
+  if (voterIds.includes(localId)) {
+    fail(
+      VOTERS,
+      `node ${localId} is listed as a voter, but process.roles does not include controller; ` +
+        "remove it from the list",
+    );
   }
   if (voterIds.length > 0 || hasServers) return;
-  fail(BOOTSTRAP, "a node that is no controller itself must be told where controllers are");
+  fail(
+    BOOTSTRAP,
+    "a broker-only node needs the addresses of the controllers; set this key or " +
+      "controller.quorum.voters",
+  );
 }

@@ -1,6 +1,6 @@
 /**
- * What a node must know before it can start. The configuration is checked as a whole: for
- * contradictions, and for keys that need what is not built yet and that would be dangerous to ignore.
+ * The settings that a node needs before it can start, derived from a configuration that has been
+ * checked for contradictions.
  */
 import type { BrokerConfig } from "./broker_config.ts";
 import type { BrokerConfigName } from "./broker/mod.ts";
@@ -9,7 +9,7 @@ import { type Membership, membershipOf } from "./membership.ts";
 import { ConfigError } from "./parse.ts";
 
 export interface NodeSettings {
-  /** Null if none is configured: the data folder has it, or the default applies. */
+  /** Null if not configured: the ID then comes from the data directory or the default. */
   readonly nodeId: number | null;
   readonly clusterId: string | null;
   readonly logDirs: readonly string[];
@@ -17,7 +17,7 @@ export interface NodeSettings {
   readonly membership: Membership;
 }
 
-/** Checks a configuration as a whole. Throws `ConfigError`. */
+/** Validates the configuration as a whole. Throws `ConfigError`. */
 export function nodeSettings(config: BrokerConfig): NodeSettings {
   const nodeId = configuredNodeId(config);
   const membership = membershipOf(config, nodeId);
@@ -42,7 +42,7 @@ function configuredNodeId(config: BrokerConfig): number | null {
   const nodeId = given("node.id");
   const brokerId = given("broker.id") === -1 ? undefined : given("broker.id");
   if (nodeId !== undefined && brokerId !== undefined && nodeId !== brokerId) {
-    fail("broker.id", `it must be equal to node.id, ${nodeId}, or absent`);
+    fail("broker.id", `must equal node.id (${nodeId}) or be unset`);
   }
   return nodeId ?? brokerId ?? null;
 }

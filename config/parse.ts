@@ -1,9 +1,7 @@
-/**
- * Checks config values and brings them into the form in which Kafka shows them.
- */
+/** Validates config values and converts them to the canonical form that Kafka reports. */
 import type { ConfigKey, ConfigType } from "./define.ts";
 
-/** A config value that is not accepted; the message names the key and what would be accepted. */
+/** An invalid config value. The message names the key and the accepted values. */
 export class ConfigError extends Error {
   override name = "ConfigError";
   constructor(readonly key: string, problem: string) {
@@ -11,7 +9,7 @@ export class ConfigError extends Error {
   }
 }
 
-/** Configs that Kafka refuses as a bad request (INVALID_REQUEST), not as bad configs. */
+/** A config error that Kafka reports as INVALID_REQUEST instead of INVALID_CONFIG. */
 export class ConfigRequestError extends ConfigError {
   override name = "ConfigRequestError";
 }
@@ -22,7 +20,7 @@ const INTEGER_BOUNDS: Partial<Record<ConfigType, readonly [bigint, bigint]>> = {
   long: [-9223372036854775808n, 9223372036854775807n],
 };
 
-/** Lists that may repeat elements; from others Kafka removes repeated ones. */
+/** Lists that may contain duplicates. Kafka removes duplicates from all other lists. */
 const REPEATING_LISTS = new Set([
   "controller.quorum.voters",
   "controller.quorum.bootstrap.servers",
@@ -31,8 +29,8 @@ const REPEATING_LISTS = new Set([
 ]);
 
 /**
- * Checks a value against its key's declaration. Returns it in canonical form: numbers without
- * blanks, lists joined by single commas. Throws `ConfigError`.
+ * Validates a value against its key's declaration and returns it in canonical form: trimmed, and
+ * with list elements separated by single commas. Throws `ConfigError`.
  */
 export function canonicalValue(name: string, key: ConfigKey, text: string): string {
   const trimmed = text.trim();
@@ -43,7 +41,7 @@ export function canonicalValue(name: string, key: ConfigKey, text: string): stri
   switch (key.type) {
     case "boolean": {
       const lower = trimmed.toLowerCase();
-      if (lower !== "true" && lower !== "false") fail("it must be true or false");
+      if (lower !== "true" && lower !== "false") fail("Expected value to be either true or false");
       return lower;
     }
     case "short":
@@ -55,7 +53,7 @@ export function canonicalValue(name: string, key: ConfigKey, text: string): stri
     case "list":
       return canonicalList(name, key, trimmed, fail);
     default:
-      checkText(key, trimmed, fail);
+      checkString(key, trimmed, fail);
       return trimmed;
   }
 }
@@ -63,8 +61,8 @@ export function canonicalValue(name: string, key: ConfigKey, text: string): stri
 type Fail = (problem: string) => never;
 
 function notANumber({ type }: ConfigKey, text: string): string {
-  const cause = text === "" ? "; where it is to have its default, leave the key out" : "";
-  return `it is not a number of type ${type}${cause}`;
+  const hint = text === "" ? "; remove the key to use its default" : "";
+  return `Not a number of type ${type.toUpperCase()}${hint}`;
 }
 
 function canonicalInteger(key: ConfigKey, text: string, fail: Fail): string {
@@ -72,7 +70,7 @@ function canonicalInteger(key: ConfigKey, text: string, fail: Fail): string {
   const value = BigInt(text);
   const [min, max] = INTEGER_BOUNDS[key.type]!;
   if (value < min || value > max) {
-    fail(`it is not a number of type ${key.type}, from ${min} to ${max}`);
+    fail(`Not a number of type ${key.type.toUpperCase()} (from ${min} to ${max})`);
   }
   checkRange(key, Number(value), fail);
   return String(value);
@@ -89,39 +87,42 @@ function canonicalDouble(key: ConfigKey, text: string, fail: Fail): string {
 
 function checkRange(key: ConfigKey, value: number, fail: Fail): void {
   if (value === key.or) return;
-  if (key.min !== undefined && value < key.min) fail(`it must be at least ${key.min}`);
-  if (key.max !== undefined && value > key.max) fail(`it must be no more than ${key.max}`);
+  if (key.min !== undefined && value < key.min) fail(`Value must be at least ${key.min}`);
+  if (key.max !== undefined && value > key.max) fail(`Value must be no more than ${key.max}`);
 }
 
 function canonicalList(name: string, key: ConfigKey, text: string, fail: Fail): string {
-  const given = text === "" ? [] : text.split(/\s*,\s*/);
+  const elements = text === "" ? [] : text.split(/\s*,\s*/);
   const mayRepeat = REPEATING_LISTS.has(name);
-  const values = mayRepeat ? given : [...new Set(given)];
-  if (key.nonEmpty && values.length === 0) fail("it must not be empty");
-  if (!mayRepeat && values.includes("")) fail("its values must not be empty");
+  const values = mayRepeat ? elements : [...new Set(elements)];
+  if (key.nonEmpty && values.length === 0) fail("Value must not be empty");
+  if (!mayRepeat && values.includes("")) fail("List values must not be empty");
   for (const value of values) {
     if (key.in !== undefined && !key.in.includes(value)) {
-      fail(`each value must be one of ${key.in.join(", ")}`);
+      fail(`Each value must be one of: ${key.in.join(", ")}`);
     }
   }
-  const problem = key.check?.(given.join(","));
+  const problem = key.check?.(elements.join(","));
   if (problem) fail(problem);
   return values.join(",");
 }
 
-function checkText(key: ConfigKey, text: string, fail: Fail): void {
-  if (key.nonEmpty && text === "") fail("it must not be empty");
+function checkString(key: ConfigKey, text: string, fail: Fail): void {
+  if (key.nonEmpty && text === "") fail("Value must not be empty");
   if (key.in !== undefined) {
     const fold = (value: string) => key.ignoreCase ? value.toUpperCase() : value;
     if (!key.in.some((allowed) => fold(allowed) === fold(text))) {
-      fail(`it must be one of ${key.in.join(", ")}`);
+      fail(`String must be one of: ${key.in.join(", ")}`);
     }
   }
   const problem = key.check?.(text);
   if (problem) fail(problem);
 }
 
-/** A double as Java writes it: with a fraction always, and a large exponent after `E`. */
+/**
+ * Formats a double like Java: always with a fraction, and in `E` notation if it is very large or
+ * small.
+ */
 function javaDouble(value: number): string {
   if (!Number.isFinite(value)) return String(value);
   const magnitude = Math.abs(value);
@@ -132,14 +133,14 @@ function javaDouble(value: number): string {
   return Number.isInteger(value) ? `${value}.0` : String(value);
 }
 
-/** A canonical number; beyond the safe integers plus or minus Infinity. */
+/** Parses a canonical number. Integers outside the safe range become Infinity or -Infinity. */
 export function numberOf(canonical: string): number {
   const value = Number(canonical);
   if (Number.isSafeInteger(value) || !/^-?\d+$/.test(canonical)) return value;
   return value > 0 ? Infinity : -Infinity;
 }
 
-/** The elements of a canonical list. */
+/** Splits a canonical list into its elements. */
 export function listOf(canonical: string): string[] {
   return canonical === "" ? [] : canonical.split(",");
 }
@@ -149,7 +150,7 @@ export interface ServerAddress {
   readonly port: number;
 }
 
-/** Host, without brackets, and port of a checked `host:port`, with or without a protocol before it. */
+/** Parses a validated `[protocol://]host:port`. The host is returned without IPv6 brackets. */
 export function addressOf(canonical: string): ServerAddress {
   const colon = canonical.lastIndexOf(":");
   const host = canonical.slice(0, colon).replace(/^[^/]*:\/\//, "").replace(/^\[(.*)\]$/, "$1");

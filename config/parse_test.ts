@@ -23,8 +23,8 @@ function assertCanonical(key: ConfigKey, cases: Record<string, string>): void {
   }
 }
 
-/** Every value is refused with a message that names the key, the value and what would do. */
-function assertRefused(key: ConfigKey, values: readonly string[], remedy: string): void {
+/** Asserts that each value is rejected with a message that names the key, the value and the fix. */
+function assertInvalid(key: ConfigKey, values: readonly string[], remedy: string): void {
   for (const text of values) {
     const error = assertThrows(() => canonicalValue("a.key", key, text), ConfigError, remedy);
     assertEquals(error.key, "a.key");
@@ -33,17 +33,17 @@ function assertRefused(key: ConfigKey, values: readonly string[], remedy: string
   }
 }
 
-Deno.test("booleans are true and false in any case, with blanks around them", () => {
+Deno.test("canonicalValue: booleans are case-insensitive and trimmed", () => {
   const key = boolean(false, DOC);
   assertCanonical(key, { "true": "true", " FALSE ": "false", "True": "true" });
-  assertRefused(key, ["", "yes", "1", "truefalse"], "it must be true or false");
+  assertInvalid(key, ["", "yes", "1", "truefalse"], "Expected value to be either true or false");
 });
 
-Deno.test("integers lose blanks, signs and leading zeros", () => {
+Deno.test("canonicalValue: integers lose whitespace, plus signs and leading zeros", () => {
   assertCanonical(int(0, DOC), { " 42 ": "42", "+7": "7", "-0012": "-12", "00": "0" });
 });
 
-Deno.test("an integer must fit its type", () => {
+Deno.test("canonicalValue: rejects an integer outside the range of its type", () => {
   const edges: [ConfigKey, string, string, string, string][] = [
     [short(0, DOC), "-32768", "32767", "-32769", "32768"],
     [int(0, DOC), "-2147483648", "2147483647", "-2147483649", "2147483648"],
@@ -51,22 +51,22 @@ Deno.test("an integer must fit its type", () => {
   ];
   for (const [key, min, max, below, above] of edges) {
     assertCanonical(key, { [min]: min, [max]: max });
-    assertRefused(
+    assertInvalid(
       key,
       [below, above, "", "1.5", "0x10", "1_000", "ten", "9".repeat(40)],
-      `it is not a number of type ${key.type}`,
+      `Not a number of type ${key.type.toUpperCase()}`,
     );
   }
 });
 
-Deno.test("numbers are held to their bounds, but for the one value outside that is allowed", () => {
+Deno.test("canonicalValue: enforces min and max, except for the value in `or`", () => {
   const key = int(-1, { ...DOC, min: 1, max: 9, or: -1 });
   assertCanonical(key, { "-1": "-1", "1": "1", "9": "9" });
-  assertRefused(key, ["0", "-2"], "it must be at least 1");
-  assertRefused(key, ["10"], "it must be no more than 9");
+  assertInvalid(key, ["0", "-2"], "Value must be at least 1");
+  assertInvalid(key, ["10"], "Value must be no more than 9");
 });
 
-Deno.test("doubles are shown as Java shows them", () => {
+Deno.test("canonicalValue: formats doubles like Java", () => {
   assertCanonical(double("0.5", DOC), {
     "1": "1.0",
     "0.5": "0.5",
@@ -82,59 +82,59 @@ Deno.test("doubles are shown as Java shows them", () => {
     "1e999": "Infinity",
     "-Infinity": "-Infinity",
   });
-  assertRefused(
+  assertInvalid(
     double("0.5", DOC),
     ["", "half", "0x10", "1e", "."],
-    "it is not a number of type double",
+    "Not a number of type DOUBLE",
   );
-  const share = double("0.5", { ...DOC, min: 0, max: 1 });
-  assertRefused(share, ["-0.1"], "it must be at least 0");
-  assertRefused(share, ["1.1"], "it must be no more than 1");
+  const ratio = double("0.5", { ...DOC, min: 0, max: 1 });
+  assertInvalid(ratio, ["-0.1"], "Value must be at least 0");
+  assertInvalid(ratio, ["1.1"], "Value must be no more than 1");
 });
 
-Deno.test("lists are joined by single commas and name nothing twice", () => {
+Deno.test("canonicalValue: lists are trimmed and deduplicated", () => {
   const key = list("", DOC);
   assertCanonical(key, { "": "", " ": "", "a": "a", " a ,b,  c ": "a,b,c", "b,a, b": "b,a" });
-  assertRefused(key, ["a,,b", ",", "a,"], "its values must not be empty");
+  assertInvalid(key, ["a,,b", ",", "a,"], "List values must not be empty");
 });
 
-Deno.test("a list may have to hold something, and only known values", () => {
-  assertRefused(list("a", { ...DOC, nonEmpty: true }), [""], "it must not be empty");
+Deno.test("canonicalValue: enforces `nonEmpty` and `in` for lists", () => {
+  assertInvalid(list("a", { ...DOC, nonEmpty: true }), [""], "Value must not be empty");
   const policies = list("delete", { ...DOC, in: ["compact", "delete"] });
   assertCanonical(policies, { "": "", "compact, delete": "compact,delete" });
-  assertRefused(policies, ["shrink", "delete,Compact"], "one of compact, delete");
+  assertInvalid(policies, ["shrink", "delete,Compact"], "one of: compact, delete");
 });
 
-// Kafka leaves the elements of these alone.
-Deno.test("lists of voters and of throttled replicas may repeat values", () => {
+// Kafka does not deduplicate these lists.
+Deno.test("canonicalValue: voter and throttled replica lists keep duplicates", () => {
   for (const name of ["controller.quorum.voters", "leader.replication.throttled.replicas"]) {
     assertEquals(canonicalValue(name, list("", DOC), "1:2, 1:2"), "1:2,1:2");
   }
 });
 
-Deno.test("a key's own check has the last word", () => {
+Deno.test("canonicalValue: rejects a value that fails the key's custom check", () => {
   const check = (value: string) => value.includes("x") ? "it must not have an x" : null;
   for (const key of [string("", { ...DOC, check }), list("", { ...DOC, check })]) {
     assertCanonical(key, { "abc": "abc" });
-    assertRefused(key, ["axc"], "it must not have an x");
+    assertInvalid(key, ["axc"], "it must not have an x");
   }
 });
 
-Deno.test("texts are one of those that are known, with regard to case or without", () => {
+Deno.test("canonicalValue: strings must be in `in`, case-sensitively unless `ignoreCase` is set", () => {
   const exact = string("a", { ...DOC, in: ["CreateTime", "LogAppendTime"] });
   assertCanonical(exact, { " CreateTime ": "CreateTime" });
-  assertRefused(exact, ["createtime", ""], "it must be one of CreateTime, LogAppendTime");
+  assertInvalid(exact, ["createtime", ""], "String must be one of: CreateTime, LogAppendTime");
   const folded = string("a", { ...DOC, in: ["GSSAPI", "PLAIN"], ignoreCase: true });
   assertCanonical(folded, { "plain": "plain", "GSSAPI": "GSSAPI" });
-  assertRefused(string("a", { ...DOC, nonEmpty: true }), ["", "  "], "it must not be empty");
+  assertInvalid(string("a", { ...DOC, nonEmpty: true }), ["", "  "], "Value must not be empty");
 });
 
-Deno.test("class names and passwords are taken as they are, without blanks around them", () => {
+Deno.test("canonicalValue: class names and passwords are only trimmed", () => {
   assertCanonical(className(null, DOC), { " a.B ": "a.B" });
   assertCanonical(password(null, DOC), { " se cret ": "se cret" });
 });
 
-Deno.test("a canonical value is canonical already", () => {
+Deno.test("canonicalValue is idempotent", () => {
   const keys = [int(0, DOC), long(0, DOC), double("0.0", DOC), list("", DOC), string("", DOC)];
   const texts = fc.oneof(fc.string(), fc.integer().map(String), fc.double().map(String));
   fc.assert(
@@ -152,7 +152,7 @@ Deno.test("a canonical value is canonical already", () => {
   );
 });
 
-Deno.test("numbers beyond the safe integers stand for no limit", () => {
+Deno.test("numberOf: integers outside the safe range become infinite", () => {
   assertEquals(numberOf(MAX_LONG), Infinity);
   assertEquals(numberOf("-9223372036854775808"), -Infinity);
   assertEquals(numberOf("9007199254740991"), Number.MAX_SAFE_INTEGER);
@@ -160,12 +160,12 @@ Deno.test("numbers beyond the safe integers stand for no limit", () => {
   assertEquals(numberOf("1.0E-4"), 0.0001);
 });
 
-Deno.test("an empty list has no elements", () => {
+Deno.test("listOf: an empty string has no elements", () => {
   assertEquals(listOf(""), []);
   assertEquals(listOf("a,b"), ["a", "b"]);
 });
 
-Deno.test("a list's own check sees its values without blanks", () => {
+Deno.test("canonicalValue: a list's custom check receives trimmed values, including duplicates", () => {
   const seen: string[] = [];
   const check = (value: string) => {
     seen.push(value);

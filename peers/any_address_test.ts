@@ -5,14 +5,14 @@ import { toAnyAddress } from "./any_address.ts";
 
 const resolve = () => Promise.resolve(["10.0.0.1", "10.0.0.2", "10.0.0.3"]);
 
-Deno.test("a host is reached at whichever of its addresses answers, and there at first from then on", async () => {
+Deno.test("toAnyAddress: tries each address, and starts with the one that last worked", async () => {
   const tried: string[] = [];
   let alive = "10.0.0.2";
   const connect = toAnyAddress(({ hostname }) => {
     tried.push(hostname);
     return hostname === alive
       ? Promise.resolve({} as Socket)
-      : Promise.reject(new Error(`${hostname} refuses`));
+      : Promise.reject(new Error(`${hostname} refused the connection`));
   }, resolve);
   const to = { hostname: "controllers", port: 9093 };
   await connect(to);
@@ -22,26 +22,26 @@ Deno.test("a host is reached at whichever of its addresses answers, and there at
   await connect(to);
   assertEquals(tried.splice(0), ["10.0.0.2", "10.0.0.3", "10.0.0.1"]);
   alive = "none";
-  await assertRejects(() => connect(to), Error, "10.0.0.3 refuses");
+  await assertRejects(() => connect(to), Error, "10.0.0.3 refused the connection");
 });
 
-Deno.test("an address that does not answer is not the first to be tried again", async () => {
+Deno.test("toAnyAddress: after a timeout, the next attempt starts with the next address", async () => {
   const tried: string[] = [];
-  const late = new AbortController();
-  const silent: Connect = ({ hostname }) => {
+  const timeout = new AbortController();
+  const unresponsive: Connect = ({ hostname }) => {
     tried.push(hostname);
-    late.abort();
-    return Promise.reject(new Error("nobody answers in time"));
+    timeout.abort();
+    return Promise.reject(new Error("connect timed out"));
   };
-  const connect = toAnyAddress(silent, resolve);
+  const connect = toAnyAddress(unresponsive, resolve);
   for (let i = 0; i < 4; i++) {
-    const to = { hostname: "controllers", port: 9093, signal: late.signal };
-    await assertRejects(() => connect(to), Error, "in time");
+    const to = { hostname: "controllers", port: 9093, signal: timeout.signal };
+    await assertRejects(() => connect(to), Error, "timed out");
   }
   assertEquals(tried, ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.1"]);
 });
 
-Deno.test("an address stands for itself, a name for what the system knows", async () => {
+Deno.test("hostAddresses: returns an IP address unchanged, and resolves a host name", async () => {
   assertEquals(await hostAddresses("10.0.0.1"), ["10.0.0.1"]);
   const local = await hostAddresses("localhost");
   assertEquals(local.every((address) => ["127.0.0.1", "::1"].includes(address)), true);

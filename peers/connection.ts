@@ -1,6 +1,7 @@
 /**
- * A connection to one node: requests out, answers matched by correlation id. Small, for other nodes, tools
- * and tests; a program that wants a client takes one of Kafka's.
+ * A minimal Kafka protocol connection to one node, which matches responses to requests by
+ * correlation ID. It serves inter-node traffic, tools and tests; applications should use a Kafka
+ * client library.
  */
 import { type Clock, systemClock, type Timer } from "../lib/async/clock.ts";
 import { OneAtATime } from "../lib/async/serial_queue.ts";
@@ -9,20 +10,23 @@ import { Writer } from "../protocol/codec/writer.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
 import { decodeFrame, encodeFrame } from "./frames.ts";
 
-/** The largest answer that is accepted, in bytes. */
+/** The maximum size of a response, in bytes. */
 const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
 
 const DEFAULT_REQUEST_TIMEOUT_MS = 30_000;
 
-/** After this share of a session, the next request takes a new connection. */
-const SESSION_SHARE = 0.8;
+/** After this fraction of the SASL session lifetime, the next request uses a new connection. */
+const SESSION_RENEWAL_RATIO = 0.8;
 
 const DEFAULT_CONNECT_TIMEOUT_MS = 10_000;
 
-/** After this node was held up, what came meanwhile is read within that time, in milliseconds. */
-const READING_MS_MAX = 20;
+/**
+ * After an event loop stall, the time allowed for reading data that arrived meanwhile, in
+ * milliseconds.
+ */
+const READ_GRACE_MS = 20;
 
-/** The broker cannot be reached, or ended the connection. */
+/** The broker is unreachable or closed the connection. */
 export class ConnectionError extends Error {
   override name = "ConnectionError";
 }
@@ -32,22 +36,22 @@ export interface ConnectionOptions {
   readonly port: number;
   readonly clientId?: string | null;
   readonly requestTimeoutMs?: number;
-  /** How long the connection may take to come about. */
+  /** The timeout for establishing the connection. */
   readonly connectTimeoutMs?: number;
   readonly clock?: Clock;
-  /** The machine's own network unless given. */
+  /** Defaults to `Deno.connect`. */
   readonly connect?: Connect;
 }
 
 /**
- * Whether a connection leads back to itself. That happens where nobody listens on a port of this machine, and
- * the system has given the same port to the connection: a node that wants to listen there would find it taken.
+ * Detects a TCP self-connect. It happens if no process listens on a local port and the OS picks
+ * that port as the source port, which would then prevent a node from listening on it.
  */
-function isItsOwnPeer({ localAddr, remoteAddr }: LimitedSocket): boolean {
+function isSelfConnect({ localAddr, remoteAddr }: LimitedSocket): boolean {
   return localAddr.port === remoteAddr.port && localAddr.hostname === remoteAddr.hostname;
 }
 
-/** Nothing was heard for as long as a request allows, though the connection seems to stand. */
+/** No data arrived within a request's read timeout, although the connection appears to be open. */
 export class SilenceError extends ConnectionError {}
 
 interface Pending {
@@ -61,9 +65,9 @@ export class ClientConnection {
   private correlationId = 0;
   private readonly writes = new OneAtATime();
   private failure: Error | null = null;
-  /** When anything came last, on the monotonic clock. */
+  /** When data last arrived, on the monotonic clock. */
   heardMs = -Infinity;
-  /** It is asked nothing more, and closed with its last answer. */
+  /** A retired connection gets no new requests and closes after its last response. */
   private isRetired = false;
 
   private constructor(
@@ -72,29 +76,31 @@ export class ClientConnection {
   ) {
     const { clock = systemClock } = options;
     const { sessionMs } = socket;
-    if (sessionMs !== undefined) clock.schedule(sessionMs * SESSION_SHARE, () => this.retire());
+    if (sessionMs !== undefined) {
+      clock.schedule(sessionMs * SESSION_RENEWAL_RATIO, () => this.retire());
+    }
     this.readAll();
   }
 
-  /** Connects. Throws `ConnectionError`. */
+  /** Opens a connection. Throws `ConnectionError`. */
   static async connect(options: ConnectionOptions): Promise<ClientConnection> {
     const { host, port, clock = systemClock, connect = Deno.connect } = options;
     const { connectTimeoutMs = DEFAULT_CONNECT_TIMEOUT_MS } = options;
-    const late = new AbortController();
+    const timeout = new AbortController();
     const timer = clock.schedule(connectTimeoutMs, () => {
-      late.abort(new Error(`nobody answers within ${connectTimeoutMs} ms`));
+      timeout.abort(new Error(`timed out after ${connectTimeoutMs} ms`));
     });
     try {
-      const socket = await connect({ hostname: host, port, signal: late.signal });
-      if (isItsOwnPeer(socket)) {
+      const socket = await connect({ hostname: host, port, signal: timeout.signal });
+      if (isSelfConnect(socket)) {
         socket.close();
-        throw new Error("nobody listens there");
+        throw new Error("no process is listening on that port");
       }
       socket.setNoDelay(true);
       return new ClientConnection(socket, options);
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
-      throw new ConnectionError(`cannot connect to ${host}:${port}: ${why}`);
+      const reason = error instanceof Error ? error.message : String(error);
+      throw new ConnectionError(`cannot connect to ${host}:${port}: ${reason}`);
     } finally {
       timer.cancel();
     }
@@ -104,27 +110,30 @@ export class ClientConnection {
     return this.failure !== null || this.isRetired;
   }
 
-  /** Before the server ends the session, others take over, and what is under way is still answered. */
+  /**
+   * Drains the connection before the server expires its session. In-flight requests still complete.
+   */
   private retire(): void {
     this.isRetired = true;
     if (this.pending.size === 0) this.close();
   }
 
   /**
-   * Sends a request and fulfils with its answer. Throws `ConnectionError` or `DecodeError`; and `SilenceError`
-   * where nothing comes for `silenceMsMax` while it waits, not even the answer to another one.
+   * Sends a request and resolves with its response. Throws `ConnectionError` or `DecodeError`, or
+   * `ReadTimeoutError` if no data at all, not even for another request, arrives for
+   * `readTimeoutMs`.
    */
   async request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
-    silenceMsMax = Infinity,
+    readTimeoutMs = Infinity,
   ): Promise<Decoded<Message<S>>> {
     const request = this.encodeRequest(api, version, body);
-    return decodeFrame(api, version, await this.exchange(request, silenceMsMax));
+    return decodeFrame(api, version, await this.exchange(request, readTimeoutMs));
   }
 
-  /** Sends a request that gets no answer (Produce with acks=0). */
+  /** Sends a request that has no response (Produce with acks=0). */
   send<Q extends Fields>(
     api: Api<Q>,
     version: number,
@@ -148,11 +157,11 @@ export class ClientConnection {
 
   private exchange(
     { bytes, correlationId }: { bytes: Uint8Array; correlationId: number },
-    silenceMsMax: number,
+    readTimeoutMs: number,
   ): Promise<Uint8Array> {
     if (this.failure !== null) return Promise.reject(this.failure);
     return new Promise((resolve, reject) => {
-      const timer = this.awaitSigns(silenceMsMax);
+      const timer = this.awaitSigns(readTimeoutMs);
       this.pending.set(correlationId, {
         resolve(frame) {
           timer.cancel();
@@ -167,34 +176,35 @@ export class ClientConnection {
     });
   }
 
-  /** Ends the connection unless an answer comes in time, and signs of life until then. */
-  private awaitSigns(silenceMsMax: number): Timer {
+  /** Fails the connection if the request timeout or the read timeout expires. */
+  private awaitSigns(readTimeoutMs: number): Timer {
     const { clock = systemClock, requestTimeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = this.options;
-    const endMs = clock.monotonic() + requestTimeoutMs;
+    const deadlineMs = clock.monotonic() + requestTimeoutMs;
     let sinceMs = clock.monotonic();
-    let isDoubted = false;
-    const look = () => {
+    let isInGracePeriod = false;
+    const check = () => {
       const nowMs = clock.monotonic();
       if (this.heardMs > sinceMs) {
         sinceMs = this.heardMs;
-        isDoubted = false;
+        isInGracePeriod = false;
       }
-      if (nowMs >= endMs) {
-        this.fail(new ConnectionError(`no answer within ${requestTimeoutMs} ms`));
-      } else if (nowMs < sinceMs + silenceMsMax) timer = lookLater();
-      else if (isDoubted) this.fail(new SilenceError(`nothing was heard for ${silenceMsMax} ms`));
-      else {
-        isDoubted = true;
-        timer = clock.schedule(READING_MS_MAX, look);
+      if (nowMs >= deadlineMs) {
+        this.fail(new ConnectionError(`request timed out after ${requestTimeoutMs} ms`));
+      } else if (nowMs < sinceMs + readTimeoutMs) timer = scheduleCheck();
+      else if (isInGracePeriod) {
+        this.fail(new SilenceError(`no data received for ${readTimeoutMs} ms`));
+      } else {
+        isInGracePeriod = true;
+        timer = clock.schedule(READ_GRACE_MS, check);
       }
     };
-    const lookLater = () =>
-      clock.schedule(Math.min(endMs, sinceMs + silenceMsMax) - clock.monotonic(), look);
-    let timer = lookLater();
+    const scheduleCheck = () =>
+      clock.schedule(Math.min(deadlineMs, sinceMs + readTimeoutMs) - clock.monotonic(), check);
+    let timer = scheduleCheck();
     return { cancel: () => timer.cancel() };
   }
 
-  /** Writes follow each other, each whole. */
+  /** Serializes writes so that frames do not interleave. */
   private write(bytes: Uint8Array): Promise<void> {
     return this.writes.run(async () => {
       for (let sent = 0; sent < bytes.length;) {
@@ -210,7 +220,7 @@ export class ClientConnection {
       while (await this.fill(length)) {
         const size = view.getInt32(0);
         if (size < 4 || size > RESPONSE_BYTES_MAX) {
-          throw new ConnectionError(`answer of ${size} bytes announced`);
+          throw new ConnectionError(`invalid response size: ${size} bytes`);
         }
         const frame = new Uint8Array(size);
         if (!await this.fill(frame)) break;
@@ -222,7 +232,7 @@ export class ClientConnection {
     }
   }
 
-  /** Returns false where the connection ends before the target is full. */
+  /** Returns false if the connection closes before `target` is full. */
   private async fill(target: Uint8Array): Promise<boolean> {
     const { clock = systemClock } = this.options;
     for (let filled = 0; filled < target.length;) {
@@ -238,7 +248,7 @@ export class ClientConnection {
     const correlationId = new DataView(frame.buffer).getInt32(0);
     const pending = this.pending.get(correlationId);
     if (pending === undefined) {
-      throw new ConnectionError(`answer ${correlationId} belongs to no request`);
+      throw new ConnectionError(`received a response with unknown correlation ID ${correlationId}`);
     }
     this.pending.delete(correlationId);
     pending.resolve(frame);

@@ -10,7 +10,7 @@ import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { ClientConnection, ConnectionError, SilenceError } from "./connection.ts";
 import { FakeBroker, responseFrame } from "./testing/fake_broker.ts";
 
-/** The other end of one connection, byte by byte. */
+/** The server side of one connection, controlled at the byte level. */
 class Peer implements AsyncDisposable {
   private constructor(
     private readonly listener: Deno.TcpListener,
@@ -28,7 +28,7 @@ class Peer implements AsyncDisposable {
     return new Peer(listener, socket, client);
   }
 
-  /** The correlation id of the next request. */
+  /** Reads the next request and returns its correlation ID. */
   async receive(): Promise<number> {
     const read = async (length: number) => {
       const bytes = new Uint8Array(length);
@@ -55,30 +55,30 @@ class Peer implements AsyncDisposable {
   }
 }
 
-function answerTo(correlationId: number, throttleTimeMs: number): Uint8Array {
+function responseTo(correlationId: number, throttleTimeMs: number): Uint8Array {
   return responseFrame(Heartbeat, 4, correlationId, { throttleTimeMs });
 }
 
-Deno.test("client connection: answers find their requests by correlation id, in any order", async () => {
+Deno.test("ClientConnection: matches responses by correlation ID, in any order", async () => {
   await using peer = await Peer.connect();
-  const asked = [peer.heartbeat(), peer.heartbeat(), peer.heartbeat()];
+  const pending = [peer.heartbeat(), peer.heartbeat(), peer.heartbeat()];
   const ids = [await peer.receive(), await peer.receive(), await peer.receive()];
   assertEquals(new Set(ids).size, 3);
-  for (const i of [2, 0, 1]) await peer.send(answerTo(ids[i], 100 + i));
-  const answers = await Promise.all(asked);
-  assertEquals(answers.map(({ throttleTimeMs }) => throttleTimeMs), [100, 101, 102]);
+  for (const i of [2, 0, 1]) await peer.send(responseTo(ids[i], 100 + i));
+  const responses = await Promise.all(pending);
+  assertEquals(responses.map(({ throttleTimeMs }) => throttleTimeMs), [100, 101, 102]);
 });
 
-Deno.test("client connection: answers arrive however they are cut", async () => {
+Deno.test("ClientConnection: reassembles responses that arrive one byte at a time", async () => {
   await using peer = await Peer.connect();
-  const asked = [peer.heartbeat(), peer.heartbeat()];
+  const pending = [peer.heartbeat(), peer.heartbeat()];
   const ids = [await peer.receive(), await peer.receive()];
-  const bytes = new Uint8Array([...answerTo(ids[0], 1), ...answerTo(ids[1], 2)]);
+  const bytes = new Uint8Array([...responseTo(ids[0], 1), ...responseTo(ids[1], 2)]);
   for (const byte of bytes) await peer.send(Uint8Array.of(byte));
-  assertEquals((await Promise.all(asked)).map(({ throttleTimeMs }) => throttleTimeMs), [1, 2]);
+  assertEquals((await Promise.all(pending)).map(({ throttleTimeMs }) => throttleTimeMs), [1, 2]);
 });
 
-Deno.test("client connection: every version has the header that belongs to it", async () => {
+Deno.test("ClientConnection: uses the correct header version for each API version", async () => {
   await using broker = FakeBroker.listen()
     .on(Metadata, (_, version) => ({ clusterId: version >= 2 ? "id" : undefined }))
     .on(Heartbeat, () => ({ errorCode: 27 }));
@@ -102,7 +102,7 @@ Deno.test("client connection: every version has the header that belongs to it", 
   connection.close();
 });
 
-Deno.test("client connection: what is sent without an answer does not disturb what follows", async () => {
+Deno.test("ClientConnection: a request without a response does not affect later requests", async () => {
   await using broker = FakeBroker.listen().on(Produce, () => null).on(Heartbeat, () => ({}));
   const connection = await ClientConnection.connect({ host: "127.0.0.1", port: broker.port });
   await connection.send(Produce, 9, { acks: 0 });
@@ -111,13 +111,17 @@ Deno.test("client connection: what is sent without an answer does not disturb wh
   connection.close();
 });
 
-Deno.test("client connection: an answer that does not come in time ends the connection", async () => {
+Deno.test("ClientConnection: a request timeout closes the connection", async () => {
   const clock = new ManualClock();
   await using peer = await Peer.connect({ clock, requestTimeoutMs: 5000 });
   const early = peer.heartbeat();
-  await peer.send(answerTo(await peer.receive(), 0));
+  await peer.send(responseTo(await peer.receive(), 0));
   await early;
-  const late = assertRejects(() => peer.heartbeat(), ConnectionError, "no answer within 5000 ms");
+  const late = assertRejects(
+    () => peer.heartbeat(),
+    ConnectionError,
+    "request timed out after 5000 ms",
+  );
   clock.advance(3000);
   const later = assertRejects(() => peer.heartbeat(), ConnectionError);
   clock.advance(2000);
@@ -125,57 +129,57 @@ Deno.test("client connection: an answer that does not come in time ends the conn
   assert(peer.client.isClosed);
 });
 
-Deno.test("client connection: one on which nothing comes any more is given up, a slow one is not", async () => {
+Deno.test("ClientConnection: the read timeout closes an unresponsive connection, but not a slow one", async () => {
   const clock = new ManualClock();
   await using peer = await Peer.connect({ clock });
-  const patient = (client: ClientConnection) =>
+  const requestWithReadTimeout = (client: ClientConnection) =>
     client.request(Heartbeat, 4, { groupId: "g" }, 1000);
-  const slow = patient(peer.client);
-  const answer = answerTo(await peer.receive(), 1);
-  for (const byte of answer.subarray(0, -1)) {
+  const slow = requestWithReadTimeout(peer.client);
+  const response = responseTo(await peer.receive(), 1);
+  for (const byte of response.subarray(0, -1)) {
     clock.advance(900);
     const before = peer.client.heardMs;
     await peer.send(Uint8Array.of(byte));
     while (peer.client.heardMs === before) await new Promise((resolve) => setTimeout(resolve, 0));
   }
-  await peer.send(answer.subarray(-1));
+  await peer.send(response.subarray(-1));
   await slow;
-  const silent = assertRejects(
-    () => patient(peer.client),
+  const timedOut = assertRejects(
+    () => requestWithReadTimeout(peer.client),
     SilenceError,
-    "nothing was heard for 1000 ms",
+    "no data received for 1000 ms",
   );
   clock.advance(1020);
-  await silent;
+  await timedOut;
   assert(peer.client.isClosed);
 });
 
-Deno.test("client connection: an answer counts that came while this node was held up", async () => {
+Deno.test("ClientConnection: accepts a response that arrived during an event loop stall", async () => {
   const clock = new ManualClock();
   await using peer = await Peer.connect({ clock });
-  const asked = peer.client.request(Heartbeat, 4, { groupId: "g" }, 1000);
-  const answer = answerTo(await peer.receive(), 1);
+  const pending = peer.client.request(Heartbeat, 4, { groupId: "g" }, 1000);
+  const response = responseTo(await peer.receive(), 1);
   clock.jump(2000);
   clock.advance(0);
-  await peer.send(answer);
-  assertEquals((await asked).throttleTimeMs, 1);
+  await peer.send(response);
+  assertEquals((await pending).throttleTimeMs, 1);
 });
 
-Deno.test("client connection: when the broker ends it, all requests under way fail, and later ones", async () => {
+Deno.test("ClientConnection: a disconnect fails in-flight and later requests", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => {
     broker.disconnectAll();
     return null;
   });
   const connection = await ClientConnection.connect({ host: "127.0.0.1", port: broker.port });
-  const asked = [1, 2, 3].map(() => connection.request(Heartbeat, 4, {}));
-  for (const each of await Promise.allSettled(asked)) {
+  const pending = [1, 2, 3].map(() => connection.request(Heartbeat, 4, {}));
+  for (const each of await Promise.allSettled(pending)) {
     assert(each.status === "rejected" && each.reason instanceof ConnectionError);
   }
   assert(connection.isClosed);
   await assertRejects(() => connection.request(Heartbeat, 4, {}), ConnectionError);
 });
 
-Deno.test("client connection: closing it fails what is under way", async () => {
+Deno.test("ClientConnection: close() fails in-flight requests", async () => {
   await using peer = await Peer.connect();
   const failed = assertRejects(() => peer.heartbeat(), ConnectionError, "closed");
   await peer.receive();
@@ -183,8 +187,8 @@ Deno.test("client connection: closing it fails what is under way", async () => {
   await failed;
 });
 
-Deno.test("client connection: bytes that are no answer end it", async () => {
-  const unrelated = answerTo(4711, 0);
+Deno.test("ClientConnection: an invalid response frame closes the connection", async () => {
+  const unrelated = responseTo(4711, 0);
   const lengthOnly = (length: number) => {
     const bytes = new Uint8Array(4);
     new DataView(bytes.buffer).setInt32(0, length);
@@ -200,19 +204,19 @@ Deno.test("client connection: bytes that are no answer end it", async () => {
   }
 });
 
-Deno.test("client connection: an answer that cannot be decoded fails its own request only", async () => {
+Deno.test("ClientConnection: an undecodable response fails only its own request", async () => {
   await using peer = await Peer.connect();
   const failed = assertRejects(() => peer.heartbeat(), DecodeError);
-  const bytes = answerTo(await peer.receive(), 0).slice(0, 10);
+  const bytes = responseTo(await peer.receive(), 0).slice(0, 10);
   new DataView(bytes.buffer).setInt32(0, 6);
   await peer.send(bytes);
   await failed;
   const next = peer.heartbeat();
-  await peer.send(answerTo(await peer.receive(), 7));
+  await peer.send(responseTo(await peer.receive(), 7));
   assertEquals((await next).throttleTimeMs, 7);
 });
 
-Deno.test("client connection: where nobody listens is told", async () => {
+Deno.test("ClientConnection: a refused connection reports the address", async () => {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr;
   listener.close();
@@ -223,17 +227,21 @@ Deno.test("client connection: where nobody listens is told", async () => {
   );
 });
 
-Deno.test("client connection: one that leads back to itself is none, and gives its port up", async () => {
+Deno.test("ClientConnection: rejects a self-connect and releases the port", async () => {
   let isClosed = false;
   const here = { hostname: "127.0.0.1", port: 50_000, transport: "tcp" } as const;
   const socket = { localAddr: here, remoteAddr: here, close: () => isClosed = true };
   const connect = () => Promise.resolve(socket as unknown as LimitedSocket);
   const opening = ClientConnection.connect({ host: here.hostname, port: here.port, connect });
-  await assertRejects(() => opening, ConnectionError, "127.0.0.1:50000: nobody listens there");
+  await assertRejects(
+    () => opening,
+    ConnectionError,
+    "127.0.0.1:50000: no process is listening on that port",
+  );
   assertEquals(isClosed, true);
 });
 
-Deno.test("client connection: an address where nobody answers is given up in time", async () => {
+Deno.test("ClientConnection: connect() fails after the connect timeout", async () => {
   const delays: number[] = [];
   const clock = {
     ...systemClock,
@@ -246,7 +254,7 @@ Deno.test("client connection: an address where nobody answers is given up in tim
   await assertRejects(
     () => ClientConnection.connect({ host: "127.0.0.1", port: 9, clock }),
     ConnectionError,
-    "cannot connect to 127.0.0.1:9: nobody answers within 10000 ms",
+    "cannot connect to 127.0.0.1:9: timed out after 10000 ms",
   );
   assertEquals(delays, [10_000]);
 });

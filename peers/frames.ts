@@ -1,4 +1,4 @@
-/** Requests and answers as they go over the wire, headers included. */
+/** Wire framing of requests and responses, including their headers. */
 import { decode, encode } from "../protocol/codec/codec.ts";
 import { Reader } from "../protocol/codec/reader.ts";
 import { isFlexible } from "../protocol/codec/shape.ts";
@@ -7,7 +7,7 @@ import { RequestHeader, ResponseHeader } from "../protocol/headers.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
 
-/** Writes a request with its length before it. */
+/** Writes a length-prefixed request. */
 export function encodeFrame<Q extends Fields>(
   api: Api<Q>,
   version: number,
@@ -15,7 +15,7 @@ export function encodeFrame<Q extends Fields>(
   body: Draft<Message<Q>>,
   writer: Writer,
 ): void {
-  const begin = writer.pos;
+  const start = writer.pos;
   writer.int32(0);
   encode(RequestHeader, isFlexible(api.request, version) ? 2 : 1, {
     requestApiKey: api.key,
@@ -24,10 +24,13 @@ export function encodeFrame<Q extends Fields>(
     clientId,
   }, writer);
   encode(api.request, version, body, writer);
-  writer.setInt32(begin, writer.pos - begin - 4);
+  writer.setInt32(start, writer.pos - start - 4);
 }
 
-/** Reads an answer without the length before it. Record data stays a view. Throws `DecodeError`. */
+/**
+ * Decodes a response without its length prefix. Record data is a view into `frame`. Throws
+ * `DecodeError`.
+ */
 export function decodeFrame<Q extends Fields, S extends Fields>(
   api: Api<Q, S>,
   version: number,
@@ -38,7 +41,7 @@ export function decodeFrame<Q extends Fields, S extends Fields>(
   return decode(api.response, version, reader);
 }
 
-/** ApiVersions keeps the old header in its answer (KIP-511). */
+/** ApiVersions responses always use header version 0 (KIP-511). */
 function responseHeaderVersion<Q extends Fields, S extends Fields>(
   api: Api<Q, S>,
   version: number,

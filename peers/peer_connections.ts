@@ -1,6 +1,6 @@
 /**
- * Connections to the other nodes of a cluster, opened when there is something to say. How one is opened, with
- * TLS and login where they are asked for, is a parameter.
+ * Connections to the other nodes of a cluster, opened on demand. The caller supplies the function
+ * that connects, including any TLS and authentication.
  */
 import type { Clock } from "../lib/async/clock.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
@@ -16,24 +16,25 @@ import { parseVersions } from "../protocol/schema/versions.ts";
 import { SilenceError } from "./connection.ts";
 import { PeerGoneError } from "./peer_gone.ts";
 
-/** How long a node is left alone that could not be reached, in milliseconds. */
+/** The reconnect backoff after a failed connection attempt, in milliseconds. */
 const BACKOFF_MS = 50;
 
 /**
- * A node answers one request of a connection after the other. What may be held there, by a fetch without new
- * records or by replicas that lag, has a connection of its own, and nothing else waits for it.
+ * A node handles the requests of a connection one at a time. APIs that can block, on a long poll or
+ * on lagging replicas, get a dedicated connection to avoid head-of-line blocking.
  */
-const APART: ReadonlyMap<number, string> = new Map(
+const DEDICATED_APIS: ReadonlyMap<number, string> = new Map(
   [Fetch, AddPartitionsToTxn, WriteTxnMarkers, Envelope, BrokerHeartbeat].map((
     { key, name },
   ) => [key, name]),
 );
 
 /**
- * What a node that lives answers soon, and may be asked twice: what was sent before a connection is given up may
- * still arrive, after all that comes by the next one. Anything else is waited for as long as the connection stands.
+ * APIs that get a read timeout: a healthy node responds to them quickly, and they are safe to
+ * retry. That matters because a request on an abandoned connection may still arrive, even after
+ * requests on the new one. Other requests wait for as long as the connection stays open.
  */
-const PROMPT: ReadonlySet<number> = new Set(
+const FAIL_FAST_APIS: ReadonlySet<number> = new Set(
   [
     Fetch,
     ListOffsets,
@@ -44,39 +45,40 @@ const PROMPT: ReadonlySet<number> = new Set(
   ].map(({ key }) => key),
 );
 
-/** Fails as a whole: whoever waits for an answer learns of it at once. */
+/** If the connection fails, all of its pending requests fail immediately. */
 export interface PeerConnection {
   readonly isClosed: boolean;
   request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
-    silenceMsMax?: number,
+    readTimeoutMs?: number,
   ): Promise<Decoded<Message<S>>>;
   close(): void;
 }
 
 export interface PeerConnectionsOptions {
-  /** Opens a connection to a node, by its id; rejects where nobody is there, or nobody answers in time. */
+  /** Connects to a node by ID. Rejects if the connection is refused or times out. */
   readonly connect: (nodeId: number) => Promise<PeerConnection>;
   readonly clock: Clock;
   /**
-   * How long a node may be silent that is asked what it could answer soon, in milliseconds. After a cut, TCP
-   * tries a connection again after as long as the cut has taken, while a new one comes about at once.
+   * The initial read timeout for the APIs in `FAIL_FAST_APIS`, in milliseconds. After a network
+   * partition heals, TCP's retransmission backoff can last as long as the partition did, whereas a
+   * new connection succeeds immediately.
    */
   readonly silenceMsMax?: () => number;
 }
 
-/** The only connection of its kind to a node, while it is open or being opened. */
+/** One shared or dedicated connection to a node, either open or connecting. */
 interface Link {
   readonly nodeId: number;
   readonly opening: Promise<PeerConnection>;
   /** Rejects `opening` unless it has settled. */
   readonly abort: (reason: Error) => void;
   connection: PeerConnection | null;
-  /** When it may be tried again, if it could not be opened. */
+  /** After a failed connection attempt, the earliest time of the next one. */
   retryMs: number;
-  /** How long the node may be silent: longer after each silence, as it may only be slow. */
+  /** Doubles after each read timeout, because the node may only be slow. */
   patienceMs: number;
 }
 
@@ -87,28 +89,29 @@ export class PeerConnections {
   constructor(private readonly options: PeerConnectionsOptions) {}
 
   /**
-   * Asks a node, in the newest version of the API. Rejects as the connection does, and with `PeerGoneError`
-   * where that has broken or cannot be opened. Where it `isPrompt`, a silent node is given up.
+   * Sends a request with the latest version of the API. Rejects with `PeerUnreachableError` if the
+   * connection fails or cannot be opened, and otherwise with the connection's error. If `failFast`
+   * is set, the read timeout applies.
    */
   async ask<Q extends Fields, S extends Fields>(
     to: number,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
-    isPrompt = PROMPT.has(api.key),
+    failFast = FAIL_FAST_APIS.has(api.key),
   ): Promise<Decoded<Message<S>>> {
     const link = this.linkTo(to, api);
     const connection = await link.opening.catch((error) => {
-      throw gone(to, error);
+      throw unreachable(to, error);
     });
     const { max: version } = parseVersions(api.request.versions);
-    const patienceMs = isPrompt ? link.patienceMs : Infinity;
+    const readTimeoutMs = failFast ? link.patienceMs : Infinity;
     try {
-      const answer = await connection.request(api, version, body, patienceMs);
+      const response = await connection.request(api, version, body, readTimeoutMs);
       link.patienceMs = this.leastPatienceMs;
-      return answer;
+      return response;
     } catch (error) {
-      if (isPrompt && error instanceof SilenceError) link.patienceMs = 2 * patienceMs;
-      if (connection.isClosed) throw gone(to, error);
+      if (failFast && error instanceof SilenceError) link.patienceMs = 2 * readTimeoutMs;
+      if (connection.isClosed) throw unreachable(to, error);
       throw error;
     }
   }
@@ -118,20 +121,20 @@ export class PeerConnections {
   }
 
   private linkTo(to: number, { key }: Api): Link {
-    if (this.isClosed) throw new PeerGoneError("this node closes its connections");
-    const name = `${to} ${APART.get(key) ?? ""}`;
-    const known = this.links.get(name);
-    const isUsable = known !== undefined &&
-      (known.connection === null
-        ? this.options.clock.monotonic() < known.retryMs
-        : !known.connection.isClosed);
-    if (isUsable) return known;
-    const link = this.open(to, known?.patienceMs ?? this.leastPatienceMs);
+    if (this.isClosed) throw new PeerGoneError("this node is shutting down");
+    const name = `${to} ${DEDICATED_APIS.get(key) ?? ""}`;
+    const existing = this.links.get(name);
+    const isUsable = existing !== undefined &&
+      (existing.connection === null
+        ? this.options.clock.monotonic() < existing.retryMs
+        : !existing.connection.isClosed);
+    if (isUsable) return existing;
+    const link = this.open(to, existing?.patienceMs ?? this.leastPatienceMs);
     this.links.set(name, link);
     return link;
   }
 
-  private open(to: number, patienceMs: number): Link {
+  private open(to: number, readTimeoutMs: number): Link {
     const { connect, clock } = this.options;
     const { promise: opening, resolve, reject } = Promise.withResolvers<PeerConnection>();
     const abort = (reason: Error) => {
@@ -139,7 +142,7 @@ export class PeerConnections {
       reject(reason);
     };
     const link: Link = {
-      ...{ nodeId: to, opening, abort, patienceMs },
+      ...{ nodeId: to, opening, abort, patienceMs: readTimeoutMs },
       ...{ connection: null, retryMs: Infinity },
     };
     connect(to).then((connection) => {
@@ -152,13 +155,13 @@ export class PeerConnections {
   }
 
   /**
-   * Breaks the connections to nodes from which no answer is expected any more: one that only hangs would keep
-   * everybody waiting who has asked it.
+   * Closes the connections to dead nodes. Otherwise a hung node would block every pending request
+   * to it.
    */
-  leave(isGone: (nodeId: number) => boolean): void {
+  leave(isDead: (nodeId: number) => boolean): void {
     for (const { nodeId, connection, abort } of this.links.values()) {
-      if (!isGone(nodeId)) continue;
-      if (connection === null) abort(new Error("it was fenced while connecting"));
+      if (!isDead(nodeId)) continue;
+      if (connection === null) abort(new Error("the node was fenced while connecting"));
       else connection.close();
     }
   }
@@ -169,7 +172,7 @@ export class PeerConnections {
   }
 }
 
-function gone(nodeId: number, error: unknown): PeerGoneError {
-  const why = error instanceof Error ? error.message : String(error);
-  return new PeerGoneError(`node ${nodeId} cannot be reached: ${why}`);
+function unreachable(nodeId: number, error: unknown): PeerGoneError {
+  const reason = error instanceof Error ? error.message : String(error);
+  return new PeerGoneError(`node ${nodeId} cannot be reached: ${reason}`);
 }

@@ -9,29 +9,29 @@ import { SilenceError } from "./connection.ts";
 import { type PeerConnection, PeerConnections } from "./peer_connections.ts";
 import { PeerGoneError } from "./peer_gone.ts";
 
-/** Answers nothing until the test says so. */
+/** Responds only when the test calls `respond()`. */
 class TestConnection {
   isClosed = false;
   readonly asked: [name: string, version: number][] = [];
-  /** How long it may be silent in the answer to each request. */
+  /** The read timeout of each request. */
   readonly patienceMs: number[] = [];
   private readonly answers: PromiseWithResolvers<never>[] = [];
 
-  request(api: Api, version: number, _body: unknown, silenceMsMax: number): Promise<never> {
+  request(api: Api, version: number, _body: unknown, readTimeoutMs: number): Promise<never> {
     this.asked.push([api.name, version]);
-    this.patienceMs.push(silenceMsMax);
-    const answer = Promise.withResolvers<never>();
-    this.answers.push(answer);
-    return answer.promise;
+    this.patienceMs.push(readTimeoutMs);
+    const respond = Promise.withResolvers<never>();
+    this.answers.push(respond);
+    return respond.promise;
   }
 
   answer(): void {
     this.answers.shift()!.resolve({} as never);
   }
 
-  close(why = new Error("it was closed")): void {
+  close(reason = new Error("it was closed")): void {
     this.isClosed = true;
-    for (const { reject } of this.answers) reject(why);
+    for (const { reject } of this.answers) reject(reason);
   }
 }
 
@@ -44,7 +44,7 @@ function testPeers() {
     silenceMsMax: () => 1000,
     connect() {
       state.attempts++;
-      if (!state.isReachable) return Promise.reject(new Error("nobody listens"));
+      if (!state.isReachable) return Promise.reject(new Error("connection refused"));
       const connection = new TestConnection();
       opened.push(connection);
       return Promise.resolve(connection as unknown as PeerConnection);
@@ -53,117 +53,120 @@ function testPeers() {
   return { clock, opened, state, peers };
 }
 
-/** Lets all go on that waits for nothing but its turn. */
-const turn = () => new Promise<void>((resolve) => setTimeout(resolve, 0));
+/** Yields to the event loop so that pending callbacks run. */
+const nextTick = () => new Promise<void>((resolve) => setTimeout(resolve, 0));
 
-Deno.test("peers: a fetch that the other end holds keeps nothing else waiting", async () => {
+Deno.test("PeerConnections: a long-polling fetch does not block other requests", async () => {
   const { opened, peers } = testPeers();
   const fetching = peers.ask(2, Fetch, {});
   const votes = [peers.ask(2, Vote, {}), peers.ask(2, Vote, {})];
-  await turn();
-  assertEquals(opened.map(({ asked }) => asked), [[["Fetch", 18]], [["Vote", 2], ["Vote", 2]]]);
+  await nextTick();
+  assertEquals(opened.map(({ asked: requests }) => requests), [[["Fetch", 18]], [["Vote", 2], [
+    "Vote",
+    2,
+  ]]]);
   for (const connection of [opened[1], opened[1], opened[0]]) connection.answer();
   await Promise.all([fetching, ...votes]);
   peers.close();
   assertEquals(opened.map(({ isClosed }) => isClosed), [true, true]);
 });
 
-Deno.test("peers: who waits for a node learns at once that its connection broke", async () => {
+Deno.test("PeerConnections: a broken connection fails pending requests immediately", async () => {
   const { opened, peers } = testPeers();
-  const asked = peers.ask(2, Vote, {});
-  await turn();
+  const requests = peers.ask(2, Vote, {});
+  await nextTick();
   opened[0].close();
-  await assertRejects(() => asked, PeerGoneError, "node 2 cannot be reached: it was closed");
-  const again = peers.ask(2, Vote, {});
-  await turn();
+  await assertRejects(() => requests, PeerGoneError, "node 2 cannot be reached: it was closed");
+  const retry = peers.ask(2, Vote, {});
+  await nextTick();
   opened[1].answer();
-  await again;
+  await retry;
   peers.close();
 });
 
-Deno.test("peers: who waits for a node that is given up learns it at once, and may ask again", async () => {
+Deno.test("PeerConnections: disconnecting a node fails its pending requests, and later requests reconnect", async () => {
   const { opened, peers } = testPeers();
-  const asked = [peers.ask(2, Fetch, {}), peers.ask(2, Vote, {})];
+  const requests = [peers.ask(2, Fetch, {}), peers.ask(2, Vote, {})];
   const other = peers.ask(3, Vote, {});
-  await turn();
+  await nextTick();
   peers.leave((id) => id === 2);
-  for (const each of asked) await assertRejects(() => each, PeerGoneError);
-  const again = peers.ask(2, Vote, {});
-  await turn();
+  for (const each of requests) await assertRejects(() => each, PeerGoneError);
+  const retry = peers.ask(2, Vote, {});
+  await nextTick();
   assertEquals(opened.length, 4);
   for (const connection of opened.slice(2)) connection.answer();
-  await Promise.all([again, other]);
+  await Promise.all([retry, other]);
   peers.close();
 });
 
-Deno.test("peers: a node that cannot be reached is left alone for a while", async () => {
+Deno.test("PeerConnections: backs off after a failed connection attempt", async () => {
   const { clock, opened, state, peers } = testPeers();
   state.isReachable = false;
-  const refused = () =>
-    assertRejects(() => peers.ask(3, Vote, {}), PeerGoneError, "nobody listens");
-  await refused();
-  await refused();
+  const assertUnreachable = () =>
+    assertRejects(() => peers.ask(3, Vote, {}), PeerGoneError, "connection refused");
+  await assertUnreachable();
+  await assertUnreachable();
   assertEquals(state.attempts, 1);
   clock.advance(50);
   state.isReachable = true;
-  const asked = peers.ask(3, Vote, {});
-  await turn();
+  const requests = peers.ask(3, Vote, {});
+  await nextTick();
   opened[0].answer();
-  await asked;
+  await requests;
   assertEquals(state.attempts, 2);
   peers.close();
-  await assertRejects(() => peers.ask(3, Vote, {}), PeerGoneError, "closes its connections");
+  await assertRejects(() => peers.ask(3, Vote, {}), PeerGoneError, "is shutting down");
 });
 
-Deno.test("peers: a silent connection is replaced, and a node that is only slow gets more time", async () => {
+Deno.test("PeerConnections: a read timeout replaces the connection and doubles the timeout", async () => {
   const { opened, peers } = testPeers();
-  const allowed = async () => {
-    const asked = peers.ask(2, Fetch, {});
-    await turn();
-    return { asked, patienceMs: opened.at(-1)!.patienceMs.at(-1) };
+  const startFetch = async () => {
+    const requests = peers.ask(2, Fetch, {});
+    await nextTick();
+    return { asked: requests, patienceMs: opened.at(-1)!.patienceMs.at(-1) };
   };
-  for (const patienceMs of [1000, 2000, 4000]) {
-    const fetch = await allowed();
-    assertEquals(fetch.patienceMs, patienceMs);
-    opened.at(-1)!.close(new SilenceError("nothing was heard"));
-    await assertRejects(() => fetch.asked, PeerGoneError, "nothing was heard");
+  for (const readTimeoutMs of [1000, 2000, 4000]) {
+    const fetch = await startFetch();
+    assertEquals(fetch.patienceMs, readTimeoutMs);
+    opened.at(-1)!.close(new SilenceError("no data received"));
+    await assertRejects(() => fetch.asked, PeerGoneError, "no data received");
   }
-  const answered = await allowed();
-  assertEquals(answered.patienceMs, 8000);
+  const successful = await startFetch();
+  assertEquals(successful.patienceMs, 8000);
   opened.at(-1)!.answer();
-  await answered.asked;
-  const next = await allowed();
+  await successful.asked;
+  const next = await startFetch();
   assertEquals([opened.length, next.patienceMs], [4, 1000]);
   opened.at(-1)!.answer();
   await next.asked;
   peers.close();
 });
 
-Deno.test("peers: what must not be done twice is waited for, however silent the node is", async () => {
+Deno.test("PeerConnections: a request that is unsafe to retry has no read timeout", async () => {
   const { opened, peers } = testPeers();
-  const asked = peers.ask(2, Envelope, {});
-  await turn();
+  const requests = peers.ask(2, Envelope, {});
+  await nextTick();
   assertEquals(opened[0].patienceMs, [Infinity]);
   opened[0].answer();
-  await asked;
+  await requests;
   peers.close();
 });
 
-Deno.test("peers: whoever waits beside a question that ends in silence does not make the next one endless", async () => {
+Deno.test("PeerConnections: a concurrent request without a read timeout does not disable the next one's timeout", async () => {
   const { opened, peers } = testPeers();
-  const asked = [peers.ask(2, AlterPartition, {}), peers.ask(2, Vote, {})];
-  await turn();
-  opened[0].close(new SilenceError("nothing was heard"));
-  for (const each of asked) await assertRejects(() => each, PeerGoneError, "nothing was heard");
-  const again = peers.ask(2, AlterPartition, {});
-  await turn();
+  const requests = [peers.ask(2, AlterPartition, {}), peers.ask(2, Vote, {})];
+  await nextTick();
+  opened[0].close(new SilenceError("no data received"));
+  for (const each of requests) await assertRejects(() => each, PeerGoneError, "no data received");
+  const retry = peers.ask(2, AlterPartition, {});
+  await nextTick();
   assertEquals(opened[1].patienceMs, [2000]);
   opened[1].answer();
-  await again;
+  await retry;
   peers.close();
 });
 
-Deno.test("peers: leaving a node fails a request that is still connecting, and closes the late connection", async () => {
+Deno.test("PeerConnections: disconnecting a node fails a request that is still connecting, and closes the late connection", async () => {
   const connecting = Promise.withResolvers<PeerConnection>();
   const peers = new PeerConnections({
     clock: new ManualClock(),
@@ -174,6 +177,6 @@ Deno.test("peers: leaving a node fails a request that is still connecting, and c
   await assertRejects(() => request, PeerGoneError);
   const connection = new TestConnection();
   connecting.resolve(connection as unknown as PeerConnection);
-  await turn();
+  await nextTick();
   assertEquals([connection.isClosed, connection.asked], [true, []]);
 });

@@ -1,4 +1,4 @@
-/** The other end has ended the connection, or takes none: its process is gone, as far as can be known. */
+/** The peer closed the connection or does not accept one, so its process is presumed dead. */
 export class PeerGoneError extends Error {
   override name = "PeerGoneError";
 }

@@ -20,10 +20,10 @@ function check(values: Record<string, string>, existing: Record<string, string> 
   checkTopicConfigs(entries(values), entries(existing), brokerOf());
 }
 
-Deno.test("a topic has its own value, else the broker's", () => {
+Deno.test("TopicConfig: a topic override takes precedence over the broker default", () => {
   const broker = brokerOf({ "log.cleanup.policy": "compact" });
-  const own = new TopicConfig(entries({ "cleanup.policy": "delete, compact" }), broker);
-  assertEquals(own.list("cleanup.policy"), ["delete", "compact"]);
+  const overridden = new TopicConfig(entries({ "cleanup.policy": "delete, compact" }), broker);
+  assertEquals(overridden.list("cleanup.policy"), ["delete", "compact"]);
   const inherited = new TopicConfig(new Map(), broker);
   assertEquals(inherited.list("cleanup.policy"), ["compact"]);
   assertEquals(inherited.canonicalText("internal.segment.bytes"), null);
@@ -32,14 +32,14 @@ Deno.test("a topic has its own value, else the broker's", () => {
   assertEquals(inherited.boolean("preallocate"), false);
 });
 
-Deno.test("the broker's value may be set at run time", () => {
+Deno.test("TopicConfig: follows dynamic changes to the broker default", () => {
   const broker = brokerOf({ "message.max.bytes": "2000" });
   const topic = new TopicConfig(new Map(), broker);
   broker.setDynamic(entries({ "message.max.bytes": "3000" }), new Map());
   assertEquals(topic.number("max.message.bytes"), 3000);
 });
 
-Deno.test("of several broker keys the most exact one that is set counts, in milliseconds", () => {
+Deno.test("defaultTopicValue: uses the most precise broker key that is set, converted to milliseconds", () => {
   const text = (given: Record<string, string>) =>
     defaultTopicValue("retention.ms", brokerOf(given));
   const hours = { "log.retention.hours": "2" };
@@ -50,7 +50,7 @@ Deno.test("of several broker keys the most exact one that is set counts, in mill
   assertEquals(defaultTopicValue("segment.ms", brokerOf({ "log.roll.hours": "1" })), "3600000");
 });
 
-Deno.test("below 0 records are kept for ever, whatever the unit", () => {
+Deno.test("defaultTopicValue: negative retention in any unit means unlimited", () => {
   for (const unit of ["ms", "minutes", "hours"]) {
     for (const value of ["-1", "-5"]) {
       const broker = brokerOf({ [`log.retention.${unit}`]: value });
@@ -64,12 +64,12 @@ Deno.test("below 0 records are kept for ever, whatever the unit", () => {
   assertEquals(defaultTopicValue("segment.ms", longest), "7730941129200000");
 });
 
-Deno.test("without a broker key a topic key has its own default", () => {
+Deno.test("defaultTopicValue: a key without a broker synonym uses its declared default", () => {
   assertEquals(defaultTopicValue("remote.storage.enable", brokerOf()), "false");
   assertEquals(defaultTopicValue("internal.segment.bytes", brokerOf()), null);
 });
 
-Deno.test("every topic key has a value that it accepts itself", () => {
+Deno.test("the default of every topic config is valid", () => {
   const defaults = TOPIC_CONFIG_NAMES.flatMap((name) => {
     const value = defaultTopicValue(name, brokerOf());
     return value === null ? [] : [[name, value] as const];
@@ -78,7 +78,7 @@ Deno.test("every topic key has a value that it accepts itself", () => {
   check(Object.fromEntries(defaults));
 });
 
-Deno.test("behind a topic's value stand the synonyms of its first broker key", () => {
+Deno.test("topicConfigSynonyms: returns the synonyms of the first broker key", () => {
   const broker = brokerOf({ "log.retention.hours": "2" });
   assertEquals(topicConfigSynonyms("retention.ms", broker), broker.synonyms("log.retention.ms"));
   assertEquals(topicConfigSynonyms("max.message.bytes", broker), [
@@ -87,22 +87,22 @@ Deno.test("behind a topic's value stand the synonyms of its first broker key", (
   assertEquals(topicConfigSynonyms("remote.storage.enable", broker), []);
 });
 
-Deno.test("unknown keys and bad values are refused, with the key and what would do", () => {
+Deno.test("checkTopicConfigs: rejects unknown keys and invalid values, and names the key and the fix", () => {
   for (const name of ["no.such.key", "constructor", "log.retention.ms", "message.format.version"]) {
     assertEquals(topicConfigKey(name), undefined);
     const error = assertThrows(() => check({ [name]: "1" }), ConfigError);
     assertEquals([error.key, error.message], [name, `Unknown topic config name: ${name}`]);
   }
   const bad: Record<string, [value: string, remedy: string]> = {
-    "retention.ms": ["-2", "it must be at least -1"],
-    "cleanup.policy": ["shrink", "each value must be one of compact, delete"],
-    "compression.type": ["brotli", "it must be one of uncompressed, zstd, lz4"],
-    "compression.gzip.level": ["0", "it must be at least 1"],
-    "message.timestamp.type": ["logappendtime", "it must be one of CreateTime, LogAppendTime"],
-    "min.insync.replicas": ["0", "it must be at least 1"],
-    "segment.bytes": ["1048575", "it must be at least 1048576"],
-    "min.cleanable.dirty.ratio": ["1.5", "it must be no more than 1"],
-    "unclean.leader.election.enable": ["maybe", "it must be true or false"],
+    "retention.ms": ["-2", "Value must be at least -1"],
+    "cleanup.policy": ["shrink", "Each value must be one of: compact, delete"],
+    "compression.type": ["brotli", "String must be one of: uncompressed, zstd, lz4"],
+    "compression.gzip.level": ["0", "Value must be at least 1"],
+    "message.timestamp.type": ["logappendtime", "String must be one of: CreateTime, LogAppendTime"],
+    "min.insync.replicas": ["0", "Value must be at least 1"],
+    "segment.bytes": ["1048575", "Value must be at least 1048576"],
+    "min.cleanable.dirty.ratio": ["1.5", "Value must be no more than 1"],
+    "unclean.leader.election.enable": ["maybe", "Expected value to be either true or false"],
     "follower.replication.throttled.replicas": ["0", '"*" or a list of {partition}:{broker}'],
   };
   for (const [name, [value, remedy]] of Object.entries(bad)) {
@@ -110,18 +110,18 @@ Deno.test("unknown keys and bad values are refused, with the key and what would 
   }
 });
 
-Deno.test("a record may not have to stay uncompacted longer than it may", () => {
-  const refused = "min.compaction.lag.ms must not be larger than max.compaction.lag.ms";
+Deno.test("checkTopicConfigs: rejects a min.compaction.lag.ms above max.compaction.lag.ms", () => {
+  const message = "min.compaction.lag.ms must not be larger than max.compaction.lag.ms";
   const values = { "min.compaction.lag.ms": "10", "max.compaction.lag.ms": "9" };
-  assertThrows(() => check(values), ConfigError, refused);
+  assertThrows(() => check(values), ConfigError, message);
   check({ ...values, "max.compaction.lag.ms": "10" });
   const broker = brokerOf({ "log.cleaner.max.compaction.lag.ms": "5" });
   const check6 = () =>
     checkTopicConfigs(entries({ "min.compaction.lag.ms": "6" }), new Map(), broker);
-  assertThrows(check6, ConfigError, refused);
+  assertThrows(check6, ConfigError, message);
 });
 
-Deno.test("remote storage is refused, and left only together with what it holds", () => {
+Deno.test("checkTopicConfigs: rejects enabling remote storage, and disabling it without deleting the remote data", () => {
   assertThrows(
     () => check({ "remote.storage.enable": "true" }),
     ConfigError,

@@ -1,4 +1,4 @@
-/** A broker that answers as a test tells it, on a free port. */
+/** A scriptable broker for tests that listens on a free port. */
 import { decode, encode } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { isFlexible } from "../../protocol/codec/shape.ts";
@@ -8,21 +8,21 @@ import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";
 
-type Answer<S extends Fields> = Draft<Message<S>> | null;
+type HandlerResult<S extends Fields> = Draft<Message<S>> | null;
 
-/** Answers a request; null: not at all. */
+/** Returns the response to a request, or null to send none. */
 type Handler<Q extends Fields, S extends Fields> = (
   request: Decoded<Message<Q>>,
   version: number,
-) => Answer<S> | Promise<Answer<S>>;
+) => HandlerResult<S> | Promise<HandlerResult<S>>;
 
-interface Served {
+interface Registration {
   readonly api: Api;
   readonly versions: { readonly min: number; readonly max: number };
   readonly handle: Handler<Fields, Fields>;
 }
 
-/** A request as it came. */
+/** A request that the broker received. */
 export interface Received {
   readonly api: string;
   readonly version: number;
@@ -31,7 +31,7 @@ export interface Received {
   readonly body: any;
 }
 
-/** An answer with its length and header. */
+/** Encodes a response with its length prefix and header. */
 export function responseFrame<S extends Fields>(
   api: Api<Fields, S> | Api,
   version: number,
@@ -49,10 +49,10 @@ export function responseFrame<S extends Fields>(
 }
 
 export class FakeBroker implements AsyncDisposable {
-  /** What was asked, ApiVersions left out. */
+  /** All received requests except ApiVersions. */
   readonly received: Received[] = [];
   connectionCount = 0;
-  private readonly served = new Map<number, Served>();
+  private readonly served = new Map<number, Registration>();
   private readonly sockets = new Set<Deno.TcpConn>();
   private readonly loops: Promise<void>[] = [];
 
@@ -79,19 +79,19 @@ export class FakeBroker implements AsyncDisposable {
     return `127.0.0.1:${this.port}`;
   }
 
-  /** The requests to an API, in order. */
+  /** Returns the received requests of one API, in order. */
   requestsOf<Q extends Fields>(api: Api<Q>): Decoded<Message<Q>>[] {
     return this.received.filter((each) => each.api === api.name).map(({ body }) => body);
   }
 
-  /** Has an API answered; without `versions` all that are declared are served. */
+  /** Registers the handler of an API. By default it serves all declared versions. */
   on<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     handle: Handler<Q, S>,
     versions = parseVersions(api.request.versions),
   ): this {
-    const served = { api, versions, handle } as unknown as Served;
-    this.served.set(api.key, served);
+    const registration = { api, versions, handle } as unknown as Registration;
+    this.served.set(api.key, registration);
     return this;
   }
 
@@ -105,7 +105,7 @@ export class FakeBroker implements AsyncDisposable {
     }
   }
 
-  /** Answers requests as they come, also while others wait; each answer leaves once it is there. */
+  /** Handles requests concurrently, and sends each response as soon as it is ready. */
   private async serve(socket: Deno.TcpConn): Promise<void> {
     let writing: Promise<void> = Promise.resolve();
     for (;;) {
@@ -114,9 +114,10 @@ export class FakeBroker implements AsyncDisposable {
       const frame = await receive(socket, new DataView(length.buffer).getInt32(0));
       if (frame === null) return;
       this.loops.push(
-        this.answer(frame).then((answer) => {
-          if (answer === null) return;
-          writing = writing.then(() => send(socket, answer)).catch(() => {}); // The client has gone.
+        this.answer(frame).then((response) => {
+          if (response === null) return;
+          // The client has disconnected.
+          writing = writing.then(() => send(socket, response)).catch(() => {});
           return writing;
         }),
       );
@@ -137,15 +138,15 @@ export class FakeBroker implements AsyncDisposable {
     if (api.key !== ApiVersions.key) {
       this.received.push({ api: api.name, version, clientId, body });
     }
-    const answer = await handle(body, version);
-    return answer === null ? null : responseFrame(api, version, correlationId, answer);
+    const response = await handle(body, version);
+    return response === null ? null : responseFrame(api, version, correlationId, response);
   }
 
   private drop(socket: Deno.TcpConn): void {
     if (this.sockets.delete(socket)) socket.close();
   }
 
-  /** Ends every connection; new ones are accepted. */
+  /** Closes all connections, but keeps accepting new ones. */
   disconnectAll(): void {
     for (const socket of this.sockets) this.drop(socket);
   }
