@@ -9,7 +9,7 @@ import {
 } from "../../client/consumer/reader.ts";
 import type { CompactRecord } from "../../client/record_files/write_compact.ts";
 import { fetchExisting, unreadableError } from "../../services/console/records/complete_read.ts";
-import { fetchStored } from "../../services/console/records/fetch_stored.ts";
+import { fetchStored } from "../../client/consumer/transactions.ts";
 import { storedBatches } from "../../services/console/records/stored_records.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";

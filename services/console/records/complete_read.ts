@@ -2,7 +2,7 @@
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { FetchedBatches, FetchOptions } from "../../../client/consumer/fetch.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import { fetchStored } from "./fetch_stored.ts";
+import { fetchStored } from "../../../client/consumer/transactions.ts";
 
 export interface PartitionPosition {
   readonly topic: string;

@@ -8,7 +8,7 @@ import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import { type Clock, pause, type Timer } from "../../../lib/async/clock.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
-import { fetchStored } from "./fetch_stored.ts";
+import { fetchStored } from "../../../client/consumer/transactions.ts";
 
 /** Of one Fetch, in bytes; what is shown of it may be several times as large. */
 const FETCH_BYTES_MAX = 1024 * 1024;

@@ -12,7 +12,7 @@ import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { ResendRequest, Resent } from "../api/transfers.ts";
 import { Problem, problemOf } from "../http/problem.ts";
 import type { Matcher } from "../search/matcher.ts";
-import { fetchStored } from "./fetch_stored.ts";
+import { fetchStored } from "../../../client/consumer/transactions.ts";
 import type { Masks } from "./masks.ts";
 import { headerJson, type RecordView } from "./record_view.ts";
 import { partitionsOf } from "./starts.ts";

@@ -6,7 +6,7 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import type { Unreadable } from "../api/records.ts";
 import { fetchExisting, unreadableError } from "../records/complete_read.ts";
-import { fetchStored } from "../records/fetch_stored.ts";
+import { fetchStored } from "../../../client/consumer/transactions.ts";
 import type { Found, Piece, PieceResult, SearchSpec } from "./piece.ts";
 
 /** A piece has about so many bytes: what it takes to fetch one holds up others. */

@@ -1,6 +1,6 @@
 /** A consumer that lives on the node between requests, for clients that cannot keep one themselves. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { type Assigned, GroupMember, type Polled } from "../../../client/consumer/group_member.ts";
+import { type Assigned, GroupMember, type Polled } from "../../../client/consumer/consumer.ts";
 import { originTopics } from "../../../client/dead_letters.ts";
 import { type NotedOffset, partitionName } from "../../../client/admin/group_offsets.ts";
 import type { StartPosition } from "../../../client/consumer/reader.ts";

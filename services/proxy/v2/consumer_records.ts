@@ -1,5 +1,5 @@
 /** How a consumer's records are told, in the format that it was made with. */
-import type { Polled } from "../../../client/consumer/group_member.ts";
+import type { Polled } from "../../../client/consumer/consumer.ts";
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import { HttpError } from "../http/errors.ts";
 import { decodeData } from "../records/schemas.ts";

@@ -1,5 +1,5 @@
 /** `/consumers`: instances that read in a group, by the requests of a client. */
-import { type Assigned, SubscriptionError } from "../../../client/consumer/group_member.ts";
+import { type Assigned, SubscriptionError } from "../../../client/consumer/consumer.ts";
 import { partitionName } from "../../../client/admin/group_offsets.ts";
 import type { StartPosition } from "../../../client/consumer/reader.ts";
 import { compilePattern, PatternError } from "../../../lib/text/re2.ts";

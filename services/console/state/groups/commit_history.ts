@@ -4,7 +4,7 @@ import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
 import { hashOf } from "../../../../lib/crypto/java_hash.ts";
 import { groupRecords } from "../../../../protocol/group_records/mod.ts";
-import { fetchStored } from "../../records/fetch_stored.ts";
+import { fetchStored } from "../../../../client/consumer/transactions.ts";
 import { offsetsAt } from "../../records/starts.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
 import { Turns } from "../../../../lib/async/event_loop_yield.ts";

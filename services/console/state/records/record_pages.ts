@@ -4,7 +4,7 @@ import { partitionsUnavailableError } from "../../../../client/availability.ts";
 import { type ClusterClient, mayPass } from "../../../../client/cluster.ts";
 import type { Steps } from "../../../../lib/async/pacer.ts";
 import type { Unreadable } from "../../api/records.ts";
-import { fetchStored } from "../../records/fetch_stored.ts";
+import { fetchStored } from "../../../../client/consumer/transactions.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
 import { stateOf } from "../cluster_state.ts";
 

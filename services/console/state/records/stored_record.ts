@@ -2,7 +2,7 @@
 import { partitionsUnavailableError } from "../../../../client/availability.ts";
 import { ErrorCode, KafkaError } from "../../../../protocol/errors.ts";
 import { Problem } from "../../http/problem.ts";
-import { fetchStored } from "../../records/fetch_stored.ts";
+import { fetchStored } from "../../../../client/consumer/transactions.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
 import { maskingClientOf } from "../../records/view_of.ts";
 import type { By } from "../caller_context.ts";

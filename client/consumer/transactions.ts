@@ -1,12 +1,12 @@
 /** Reads partitions for those who want to see all that is there, with what became of transactions. */
-import type { ClusterClient } from "../../../client/cluster.ts";
+import type { ClusterClient } from "../cluster.ts";
 import {
   type AbortedTransaction,
   fetchBatches,
   type FetchedBatches,
   type FetchOptions,
-} from "../../../client/consumer/fetch.ts";
-import { batchesOf } from "../../../protocol/records/read.ts";
+} from "./fetch.ts";
+import { batchesOf } from "../../protocol/records/read.ts";
 
 /** Whether a batch is part of a transaction that has ended: it may have been aborted. */
 function hasEndedTransaction({ bytes, lastStableOffset }: FetchedBatches): boolean {

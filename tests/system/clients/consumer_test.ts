@@ -3,7 +3,7 @@ import {
   type Assigned,
   GroupMember,
   SubscriptionError,
-} from "../../../client/consumer/group_member.ts";
+} from "../../../client/consumer/consumer.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";

@@ -14,9 +14,9 @@ import {
   type NotedOffset,
   partitionName,
 } from "../admin/group_offsets.ts";
-import { ClassicSession } from "./group_member_classic.ts";
-import { Fetcher, type Position } from "./group_member_fetch.ts";
-import { type Assigned, ConsumerSession, NOTHING, type Session } from "./group_member_session.ts";
+import { ClassicSession } from "./classic_session.ts";
+import { Fetcher, type Position } from "./fetcher.ts";
+import { type Assigned, ConsumerSession, NOTHING, type Session } from "./group_session.ts";
 import { resolvePosition, type StartPosition } from "./reader.ts";
 
 export type { Assigned };

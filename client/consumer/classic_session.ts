@@ -20,7 +20,7 @@ import {
   REBALANCE_TIMEOUT_MS,
   type Session,
   type SessionOptions,
-} from "./group_member_session.ts";
+} from "./group_session.ts";
 
 const PROTOCOL_TYPE = "consumer";
 
