@@ -12,14 +12,16 @@ import { Pacer } from "../lib/async/pacer.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
-import { answerOwn } from "../broker/dispatch/handle_request.ts";
+import { handleLocalRequest } from "../broker/dispatch/local_request.ts";
 import { advertisedAddress, type BrokerListener } from "../broker/network/advertised_address.ts";
 import { catchUp } from "./catch_up.ts";
 import { shareDescriptors } from "./descriptor_budget.ts";
 import { makeProcessor } from "../broker/dispatch/dispatcher.ts";
+import type { Services } from "../broker/dispatch/services.ts";
 import { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
 import { makeRefuser } from "../broker/authentication/reject_request.ts";
 import { listenWhenFree } from "../broker/network/bind_retry.ts";
+import type { RequestProcessor } from "../broker/network/connection.ts";
 import { interBrokerListener, type ListenerSpec } from "../broker/network/listeners.ts";
 import { type BoundListener, Server } from "../broker/network/server.ts";
 import { type OpenDirectories } from "./open_directories.ts";
@@ -55,6 +57,7 @@ export class Broker {
   private readonly quotas: NodeQuotas;
   private readonly observation: Observation;
   private readonly observed: Observed;
+  private readonly services: Services;
   private readonly server: Server;
   /** For what is served by HTTP. */
   readonly surface: NodeServiceHost;
@@ -73,95 +76,158 @@ export class Broker {
     private readonly security: NodeSecurity,
   ) {
     const { clock, areas } = world;
-    const { nodeId, logDirectories } = directories;
-    const { segmentFiles, connections, httpConnections } = shareDescriptors(descriptorLimit());
-    const later = (run: () => void) => afterSockets(clock, run);
-    const pacer = this.pacer = new Pacer(clock, later);
-    const { state, counts } = this.observation = new Observation(config, world);
-    const { cipher } = this.encryption = new NodeEncryption(config, world);
-    const ofLogs = { nodeId, config, directories: logDirectories, world, state, cipher };
-    const logs = this.logs = makeLogManager({ ...ofLogs, openFilesMax: segmentFiles });
-    logs.onDirectoryOffline(() => this.followOffline());
-    this.peers = new NodePeers({
-      ...{ nodeId, config, world, security },
+    const descriptors = shareDescriptors(descriptorLimit());
+    this.pacer = new Pacer(clock, (run) => afterSockets(clock, run));
+    this.observation = new Observation(config, world);
+    this.encryption = new NodeEncryption(config, world);
+    // Each part may use the parts above it immediately, and the parts below it only in callbacks.
+    this.logs = this.createLogManager(descriptors.segmentFiles);
+    this.logs.onDirectoryOffline(() => this.followOffline());
+    this.peers = this.createPeers();
+    this.metadata = this.createMetadata();
+    this.control = this.createControl();
+    this.replicas = this.createReplicaManager();
+    this.coordinators = this.createCoordinators();
+    this.waitingFetches = new WaitingFetches(clock, this.replicas);
+    this.quotas = new NodeQuotas({ config, specs, clock, logger: areas.of("quota") });
+    security.follow(this.metadata.loader);
+    const services = this.services = this.createServices();
+    security.refuse = makeRefuser(services);
+    const process = makeProcessor(services);
+    const listener = interBrokerListener(config);
+    this.surface = new NodeServiceHost({ services, process, peers: this.peers, listener });
+    this.server = this.createServer(process, descriptors.connections);
+    this.observed = {
+      services,
+      brokers: this.peers.brokers,
+      server: this.server,
+      security,
+      internalTopics: this.control.internalTopics,
+      loader: this.metadata.loader,
+      surface: this.surface,
+      httpConnections: descriptors.httpConnections,
+      advertisedNames: () => this.listeners.map(({ host }) => host),
+    };
+  }
+
+  private createLogManager(openFilesMax: number): LogManager {
+    return makeLogManager({
+      nodeId: this.nodeId,
+      config: this.config,
+      directories: this.directories.logDirectories,
+      world: this.world,
+      state: this.observation.state,
+      cipher: this.encryption.cipher,
+      openFilesMax,
+    });
+  }
+
+  private createPeers(): NodePeers {
+    return new NodePeers({
+      nodeId: this.nodeId,
+      config: this.config,
+      world: this.world,
+      security: this.security,
       image: () => this.metadata.loader.image,
       controllerAddress: (id) => this.metadata.raft.addressOf(id),
     });
-    const onLost = (error: unknown) => this.fail(metadataLost(directories, error));
-    const { controllers } = this.peers;
-    const ofMetadata = { config, directories, world, pacer, logs, controllers, onLost };
-    this.metadata = new NodeMetadata({ ...ofMetadata, onFatal: (error) => this.fail(error) });
-    const { loader } = this.metadata;
-    const { channel, lifecycle, producerIds } = this.control = new NodeControl({
-      ...{ config, directories, world },
+  }
+
+  private createMetadata(): NodeMetadata {
+    return new NodeMetadata({
+      config: this.config,
+      directories: this.directories,
+      world: this.world,
+      pacer: this.pacer,
+      logs: this.logs,
+      controllers: this.peers.controllers,
+      onLost: (error) => this.fail(metadataLost(this.directories, error)),
+      onFatal: (error) => this.fail(error),
+    });
+  }
+
+  private createControl(): NodeControl {
+    return new NodeControl({
+      config: this.config,
+      directories: this.directories,
+      world: this.world,
       metadata: this.metadata,
       peers: this.peers,
-      answerHere: (api, body) => answerOwn(api, body, services),
+      answerHere: (api, body) => handleLocalRequest(api, body, this.services),
       logStartOffset: (topic) => this.replicas.find(topic, 0)?.log.logStartOffset,
       onUnreported: (timeoutMs) => this.fail(failureUnreported(timeoutMs)),
       onFatal: (error) => this.fail(error),
     });
-    const replicas = this.replicas = new ReplicaManager({
-      nodeId,
-      config,
-      logs,
+  }
+
+  private createReplicaManager(): ReplicaManager {
+    const { clock, areas } = this.world;
+    const { channel, lifecycle } = this.control;
+    return new ReplicaManager({
+      nodeId: this.nodeId,
+      config: this.config,
+      logs: this.logs,
       clock,
       logger: areas.of("storage"),
-      pacer,
-      later,
+      pacer: this.pacer,
+      later: (run) => afterSockets(clock, run),
       assign: (assignments) => lifecycle.assign(assignments),
       brokerEpoch: () => lifecycle.brokerEpoch,
       isInSession: () => lifecycle.isInSession,
       brokers: this.peers.brokers,
       alterPartition: (request) => channel.ask(AlterPartition, request),
-      traffic: counts.topics,
+      traffic: this.observation.counts.topics,
     });
-    this.coordinators = new NodeCoordinators({
-      nodeId,
-      config,
-      world,
-      pacer,
-      logs,
-      replicas,
-      image: () => loader.image,
-      producerIds,
+  }
+
+  private createCoordinators(): NodeCoordinators {
+    return new NodeCoordinators({
+      nodeId: this.nodeId,
+      config: this.config,
+      world: this.world,
+      pacer: this.pacer,
+      logs: this.logs,
+      replicas: this.replicas,
+      image: () => this.metadata.loader.image,
+      producerIds: this.control.producerIds,
       peers: this.peers,
     });
-    this.waitingFetches = new WaitingFetches(clock, replicas);
-    this.quotas = new NodeQuotas({ config, specs, clock, logger: areas.of("quota") });
-    security.follow(loader);
-    const { control, coordinators, directories: { clusterId } } = this;
-    const services = nodeServices({
-      ...{ nodeId, clusterId, config, world, pacer, logs, replicas, control, coordinators, counts },
+  }
+
+  private createServices(): Services {
+    return nodeServices({
+      nodeId: this.nodeId,
+      clusterId: this.clusterId,
+      config: this.config,
+      world: this.world,
+      pacer: this.pacer,
+      logs: this.logs,
+      replicas: this.replicas,
+      control: this.control,
+      coordinators: this.coordinators,
+      counts: this.observation.counts,
       metadata: this.metadata,
       waitingFetches: this.waitingFetches,
       quotas: this.quotas.managers,
-      rights: security.rights,
+      rights: this.security.rights,
       surface: () => this.surface,
     });
-    security.refuse = makeRefuser(services);
-    const process = makeProcessor(services);
-    this.surface = new NodeServiceHost({
-      ...{ services, process, peers: this.peers },
-      listener: interBrokerListener(config),
-    });
-    const server = this.server = new Server({
-      config,
+  }
+
+  private createServer(process: RequestProcessor, descriptors: number): Server {
+    const { clock, areas, listen } = this.world;
+    return new Server({
+      config: this.config,
       clock,
       logger: areas.of("network"),
       rates: this.quotas.connections,
       mayPipeline: () => !this.quotas.managers.areEnabled,
-      unanswered: counts.requests.produce,
-      descriptors: connections,
+      unanswered: this.observation.counts.requests.produce,
+      descriptors,
       process,
-      security,
-      listen: world.listen,
+      security: this.security,
+      listen,
     });
-    const advertisedNames = () => this.listeners.map(({ host }) => host);
-    const { surface } = this;
-    const { brokers } = this.peers;
-    const parts = { services, brokers, server, security, loader, surface };
-    this.observed = { ...parts, httpConnections, advertisedNames };
   }
 
   /** Binds, recovers, registers, and begins to serve. Called once, by `startBroker`. */
@@ -190,7 +256,7 @@ export class Broker {
     this.control.internalTopics.check();
     if (isController) await this.control.lifecycle.registerController(this.endpoints("controller"));
     if (isBroker) await this.serveClients(signal);
-    this.security.rights.audit.topic?.begin(this.surface.ownClient("audit"));
+    this.security.auditTopic?.begin(this.surface.ownClient("audit"));
     this.observation.state.become("running");
   }
 
@@ -343,7 +409,7 @@ export class Broker {
     if (!isAlone) await this.control.lifecycle.shutDown();
     await this.observation.closeMounts();
     this.surface.close();
-    await this.security.rights.audit.topic?.finish();
+    await this.security.auditTopic?.finish();
     this.server.stopListening("broker");
     this.security.stop();
     this.quotas.close();

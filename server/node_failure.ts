@@ -47,10 +47,3 @@ export function failureUnreported(timeoutMs: number): Error {
       `within ${timeoutMs} ms; mend the disk or make room, and restart`,
   );
 }
-
-export function registrationLost(nodeId: number): Error {
-  return new Error(
-    `this broker was unregistered, or another process has registered with node.id=${nodeId}; ` +
-      "stop any duplicate, then restart this node",
-  );
-}

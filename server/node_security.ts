@@ -29,10 +29,11 @@ import { isOfSeveral, PeerSecurity } from "../broker/authentication/peer_securit
 import type { Client } from "../broker/network/client.ts";
 import type { RequestProcessor, Transport } from "../broker/network/connection.ts";
 import { hasTls, type ListenerSpec } from "../broker/network/listeners.ts";
-import { openAuditLog } from "../broker/audit/audit_log.ts";
+import { AuditLog } from "../broker/audit/audit_log.ts";
 import { AccessLog } from "../broker/authorization/denial_log.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import type { Environment } from "./environment.ts";
+import { AuditTopic } from "./audit/audit_topic.ts";
 
 /** How often files with keys and certificates are looked at, in milliseconds. */
 const RENEWAL_MS = 60_000;
@@ -60,6 +61,8 @@ export class NodeSecurity {
   refuse: RefuseRequest | null = null;
   /** What handlers know of rights. */
   readonly rights: Pick<Services, "authorizer" | "accessLog" | "audit">;
+  /** Null if `takhin.audit.topic` is not set. */
+  readonly auditTopic: AuditTopic | null;
   readonly logins: LoginLog;
   private readonly sources: LoginSources;
   private readonly users: MetadataScramUsers;
@@ -80,17 +83,20 @@ export class NodeSecurity {
     specs: readonly ListenerSpec[],
     private readonly world: Environment,
   ) {
-    const { clock, random, files } = world;
+    const { clock, random, files, logger } = world;
     const image = () => this.image!();
     const hashes = new HashQueue(clock);
     const users = this.users = new MetadataScramUsers({ image, config, hashes, clock, random });
-    const jwks = new JwksRegistry(clock, world.logger);
+    const jwks = new JwksRegistry(clock, logger);
     this.sources = { clock, random, files, users, jwks, validators: new ActiveValidators(clock) };
     const nodeUsers = this.nodeUsers = new NodeUsers(config, files, image);
     this.mechanisms = new ListenerMechanisms(config, specs, this.sources, nodeUsers);
     const hasUsers = () => image().scramCredentials.size > 0;
     this.directLogins = new DirectLogins({ users, hasUsers, listeners: this.mechanisms, hashes });
-    const audit = openAuditLog(config, world);
+    const topic = config.string("takhin.audit.topic");
+    const onFinish = () => this.rights.audit.output.flush();
+    this.auditTopic = topic === "" ? null : new AuditTopic({ topic, clock, logger, onFinish });
+    const audit = new AuditLog(config, { files, clock, logger, topic: this.auditTopic });
     this.logins = new LoginLog(audit.output);
     const accessLog = new AccessLog(audit.output, clock);
     this.rights = { authorizer: makeAuthorizer(config), accessLog, audit };
@@ -102,7 +108,7 @@ export class NodeSecurity {
       nodeUsers,
       image,
       clock,
-      logger: world.logger,
+      logger,
     });
   }
 

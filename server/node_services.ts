@@ -50,7 +50,7 @@ export function nodeServices(parts: NodeParts): Services {
   const validatedTopics = new ValidatedTopics({ config, clock, open });
   loader.onImage((image, changes) => validatedTopics.follow(image, changes));
   return {
-    report: async (kind) => await parts.surface().ownReports?.own(kind) ?? null,
+    reports: { own: async (kind) => await parts.surface().ownReports?.own(kind) ?? null },
     nodeId,
     clusterId,
     config,
@@ -79,7 +79,6 @@ export function nodeServices(parts: NodeParts): Services {
     waitingFetches,
     producerIds,
     autoTopics: new AutoTopics({ controllerChannel, config, logger }),
-    internalTopics: parts.control.internalTopics,
     validatedTopics,
     quotas,
     ...parts.rights,

@@ -20,7 +20,7 @@ import { HttpAudit } from "./audit/http_audit.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import { type Caller, revocationError } from "../services/host/caller.ts";
 import { FetchGuard } from "./host/fetch_guard.ts";
-import type { NodeReports } from "./host/report_collector.ts";
+import type { ReportCollector } from "./host/report_collector.ts";
 import { OwnConnection } from "./host/local_connection.ts";
 import { RemoteConnection } from "./host/remote_connection.ts";
 import { RoleConnection } from "./host/role_connection.ts";
@@ -45,7 +45,7 @@ const OWN: Address = { host: "localhost", port: 0 };
 
 export class NodeServiceHost implements ServiceHost {
   /** There once something is served by HTTP. */
-  ownReports: NodeReports | null = null;
+  ownReports: ReportCollector | null = null;
   private readonly shared: { close(): void }[] = [];
   private readonly revocations: Revocations;
 
@@ -53,7 +53,7 @@ export class NodeServiceHost implements ServiceHost {
     this.revocations = new Revocations(options.services.clock);
   }
 
-  get reports(): NodeReports {
+  get reports(): ReportCollector {
     return this.ownReports!;
   }
 

@@ -1,7 +1,6 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
-import { AuditBacklog } from "../../server/audit/audit_backlog.ts";
 import { AuditLimiter, SUMMARY_MS } from "./audit_limiter.ts";
 
 function limiter() {
@@ -36,17 +35,6 @@ Deno.test("audit limiter: an hour of failures from ever new addresses stays belo
   output.flush();
   assert(JSON.stringify(log.lines).length < 1_500_000);
   assertEquals(log.of("failed").length + output.suppressed, 36_000);
-});
-
-Deno.test("audit backlog: other events cannot displace changes or use their capacity", () => {
-  const backlog = new AuditBacklog();
-  const value = new Uint8Array(1024 * 1024);
-  const add = (isChange: boolean) => backlog.add({ value, timestamp: 0, isChange });
-  add(true);
-  while (add(false));
-  assert(add(true));
-  const kinds = backlog.oldest(Infinity).map(({ isChange }) => isChange);
-  assertEquals(kinds, [true, false, false, false, false, true]);
 });
 
 Deno.test("audit limiter: clients that reconnect all day do not hide a new principal or address", () => {

@@ -11,7 +11,6 @@ import { type LogFields, type LogOutput, makeLogOutput } from "../../lib/logging
 import { RotatingFile } from "../../lib/fs/rotating_file.ts";
 import { AuditDrops } from "./audit_drops.ts";
 import { AuditLimiter } from "./audit_limiter.ts";
-import { AuditTopic } from "../../server/audit/audit_topic.ts";
 
 /** How large the file becomes before a new one begins. */
 const FILE_BYTES_MAX = 100 * 1024 * 1024;
@@ -20,10 +19,20 @@ const FILES_MAX = 10;
 /** Only the node's user may read the files, because they name users, addresses and hidden resources. */
 const FILE_MODE = 0o600;
 
-interface AuditWorld {
+/** A destination for audit events in addition to the file. server/ implements it for the audit topic. */
+export interface AuditSink {
+  readonly drops: AuditDrops;
+  /** Queues one JSON line. Never blocks or throws; an event that cannot be written is counted in `drops`. */
+  write(line: string, isChange: boolean): void;
+  close(): void;
+}
+
+export interface AuditLogOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly logger: LogOutput;
+  /** Null if `takhin.audit.topic` is not set. */
+  readonly topic: AuditSink | null;
 }
 
 export class AuditLog {
@@ -33,18 +42,16 @@ export class AuditLog {
   readonly isDedicated: boolean;
   /** Whether changes to the cluster are recorded. */
   readonly hasChanges: boolean;
-  readonly topic: AuditTopic | null;
+  readonly topic: AuditSink | null;
   readonly fileDrops: AuditDrops;
   private readonly file: RotatingFile | null;
   private readonly changes: LogOutput;
   private fileError = "";
 
-  constructor(config: BrokerConfig, private readonly world: AuditWorld) {
-    const { files, clock, logger } = world;
+  constructor(config: BrokerConfig, private readonly options: AuditLogOptions) {
+    const { files, clock, logger } = options;
     const path = config.string("takhin.audit.log");
-    const topic = config.string("takhin.audit.topic");
-    const onFinish = () => this.output.flush();
-    this.topic = topic === "" ? null : new AuditTopic({ topic, clock, logger, onFinish });
+    this.topic = options.topic;
     this.fileDrops = new AuditDrops("file", logger, clock);
     this.file = path === "" ? null : new RotatingFile({
       files,
@@ -76,7 +83,7 @@ export class AuditLog {
   }
 
   private openOutput(isChange: boolean): LogOutput {
-    if (!this.isDedicated) return this.world.logger;
+    if (!this.isDedicated) return this.options.logger;
     const write = (line: string) => this.write(line, isChange);
     return makeLogOutput({ level: "debug", format: "json", write });
   }
@@ -87,7 +94,7 @@ export class AuditLog {
     this.fileDrops.add(this.fileError);
     if (!isChange) return;
     const { level: _level, time: _time, message: _message, ...fields } = JSON.parse(line);
-    this.world.logger.warn("change is missing from the audit file", fields);
+    this.options.logger.warn("change is missing from the audit file", fields);
   }
 
   /** Records a change that was, or may have been, applied. It is never suppressed. */
@@ -101,8 +108,4 @@ export class AuditLog {
     this.fileDrops.flush();
     this.file?.close();
   }
-}
-
-export function openAuditLog(config: BrokerConfig, world: AuditWorld): AuditLog {
-  return new AuditLog(config, world);
 }

@@ -1,6 +1,7 @@
 /** TLS of one listener: who the clients are by their certificates, and new keys without a restart. */
 import type { ListenerConfig } from "../../config/listener_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Socket } from "../../lib/net/sockets.ts";
 import { TlsServer } from "../../lib/tls/tls_server.ts";
@@ -15,7 +16,6 @@ import type { Client } from "../network/client.ts";
 import type { Transport } from "../network/connection.ts";
 import { hasLogins, type ListenerSpec } from "../network/listeners.ts";
 import { TlsTransport } from "../network/tls_transport.ts";
-import type { Environment } from "../../server/environment.ts";
 import type { LoginLog } from "./authentication_log.ts";
 
 const CLIENT_AUTH_MODES: readonly ClientAuth[] = ["required", "requested", "none"];
@@ -58,7 +58,7 @@ export class ListenerTls {
   static async open(
     spec: ListenerSpec,
     config: ListenerConfig,
-    { files, clock }: Environment,
+    { files, clock }: { readonly files: FileSystem; readonly clock: Clock },
     log: LoginLog,
     protocols: readonly string[] = [],
   ): Promise<ListenerTls> {
@@ -119,7 +119,9 @@ export class ListenerTls {
   }
 
   /** Takes over keys and certificates that have changed; where they cannot be used, the old ones stay. */
-  async renew({ clock, logger }: Environment): Promise<void> {
+  async renew(
+    { clock, logger }: { readonly clock: Clock; readonly logger: LogOutput },
+  ): Promise<void> {
     const listener = this.spec.name;
     try {
       const settings = await readTlsSettings(this.source);

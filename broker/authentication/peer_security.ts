@@ -4,7 +4,11 @@ import type { BrokerTextName } from "../../config/broker/mod.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
+import type { Random } from "../../lib/random.ts";
 import { readClientSecurity } from "../../security/client_security.ts";
 import {
   type ClientSecurity,
@@ -12,7 +16,6 @@ import {
   type SecurityFailure,
 } from "../../security/secure_connect.ts";
 import { hasLogins, hasTls, peerListeners } from "../network/listeners.ts";
-import type { Environment } from "../../server/environment.ts";
 import { PeerFailureLog } from "./peer_failure_log.ts";
 
 /** What other nodes are asked as. */
@@ -27,6 +30,13 @@ const MECHANISMS: Readonly<Record<PeerKind, BrokerTextName>> = {
 export const isOfSeveral = (config: BrokerConfig) =>
   quorumVoters(config).length > 1 || config.list("controller.quorum.bootstrap.servers").length > 0;
 
+export interface PeerEnvironment {
+  readonly files: FileSystem;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: LogOutput;
+}
+
 export class PeerSecurity {
   /** Read once there is somebody to connect to: a node alone needs none of it. */
   private readonly known = new Map<PeerKind, Promise<ClientSecurity>>();
@@ -35,8 +45,11 @@ export class PeerSecurity {
   private readonly lastValid = new Map<PeerKind, ClientSecurity>();
   private readonly failures: PeerFailureLog;
 
-  constructor(private readonly config: BrokerConfig, private readonly world: Environment) {
-    this.failures = new PeerFailureLog(world.logger, world.clock);
+  constructor(
+    private readonly config: BrokerConfig,
+    private readonly environment: PeerEnvironment,
+  ) {
+    this.failures = new PeerFailureLog(environment.logger, environment.clock);
   }
 
   private of(kind: PeerKind): Promise<ClientSecurity> {
@@ -54,7 +67,7 @@ export class PeerSecurity {
     } catch (error) {
       const previous = this.lastValid.get(kind);
       if (previous === undefined) throw error;
-      this.world.logger.warn(
+      this.environment.logger.warn(
         "failed to reload the security settings for peers; keeping the old ones",
         {
           peers: kind,
@@ -66,7 +79,7 @@ export class PeerSecurity {
   }
 
   private async read(kind: PeerKind): Promise<ClientSecurity> {
-    const { config, world: { files, clock } } = this;
+    const { config, environment: { files, clock } } = this;
     const listener = peerListeners(config)[kind];
     if (listener === null) return { tls: null, login: null };
     const { name, securityProtocol } = listener;
@@ -105,7 +118,7 @@ export class PeerSecurity {
         report({ step: "authentication", error });
         throw error;
       });
-      return await secureConnect(connect, security, this.world.random, report)(options);
+      return await secureConnect(connect, security, this.environment.random, report)(options);
     };
   }
 }

@@ -13,7 +13,6 @@ import { ClientConnection } from "../../peers/connection.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
-import type { Environment } from "../../server/environment.ts";
 import { PeerSecurity } from "./peer_security.ts";
 
 const TLS_FAILED = "TLS handshake with a peer failed";
@@ -43,8 +42,8 @@ const configsOf = (protocol: string, own: TestCertificate, password = "secret"):
 /** The outgoing side of a node. */
 function peerWith(configs: Configs, files = systemFiles) {
   const [logger, clock] = [new LogRecorder(), new ManualClock()];
-  const world = { logger, clock, files, random: systemRandom } as unknown as Environment;
-  const security = new PeerSecurity(new BrokerConfig(new Map(Object.entries(configs))), world);
+  const options = { logger, clock, files, random: systemRandom };
+  const security = new PeerSecurity(new BrokerConfig(new Map(Object.entries(configs))), options);
   const connect = security.connectTo("brokers", Deno.connect);
   const request = async ({ port }: { port: number }) => {
     const connection = await ClientConnection.connect({ host: "localhost", port, connect });
@@ -101,7 +100,7 @@ Deno.test("peers: a truststore that becomes unreadable leaves the old one in use
   let content = root.pem;
   const files = {
     readFile: () => new TextEncoder().encode(content),
-  } as unknown as Environment["files"];
+  } as unknown as typeof systemFiles;
   const { "ssl.truststore.certificates": _, ...configs } = configsOf("SSL", genuine);
   const { logger, security, request } = peerWith({
     ...configs,

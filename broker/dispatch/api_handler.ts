@@ -71,6 +71,17 @@ export interface ApiHandler<Q extends Fields = Fields, S extends Fields = Fields
   ): Steps<Draft<Message<S>>>;
 }
 
+/** A row of the API table. */
+export interface ApiEntry {
+  readonly api: Api;
+  readonly handler: ApiHandler;
+  /** The versions that are handled. */
+  readonly min: number;
+  readonly max: number;
+  /** The lowest version that ApiVersions lists. */
+  readonly advertisedMin: number;
+}
+
 type Declaration<Q extends Fields, S extends Fields> =
   & Omit<ApiHandler<Q, S>, "failed" | "failedInSteps">
   & (

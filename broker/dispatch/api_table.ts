@@ -2,9 +2,9 @@
  * Every API that this program serves, with its handler. What ApiVersions tells, what is dispatched,
  * the documentation's matrix and the test of golden coverage come from here.
  */
-import type { Api, ListenerRole } from "../../protocol/schema/schema.ts";
+import type { ListenerRole } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";
-import type { ApiHandler } from "./api_handler.ts";
+import type { ApiEntry, ApiHandler } from "./api_handler.ts";
 import { produce } from "../handlers/00_produce.ts";
 import { fetch } from "../handlers/01_fetch.ts";
 import { listOffsets } from "../handlers/02_list_offsets.ts";
@@ -161,16 +161,6 @@ const HANDLERS: readonly ApiHandler[] = [
   removeRaftVoter,
   updateRaftVoter,
 ];
-
-export interface ApiEntry {
-  readonly api: Api;
-  readonly handler: ApiHandler;
-  /** The versions that are handled. */
-  readonly min: number;
-  readonly max: number;
-  /** The lowest version that ApiVersions lists. */
-  readonly advertisedMin: number;
-}
 
 /** A handler with what stands before all of them: rights, and the audit log. */
 export function protectedHandler(handler: ApiHandler): ApiHandler {

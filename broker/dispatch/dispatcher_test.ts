@@ -23,7 +23,8 @@ import type {
   Struct,
 } from "../../protocol/schema/schema.ts";
 import { hasVersion, parseVersions } from "../../protocol/schema/versions.ts";
-import { API_TABLE, type ApiEntry } from "./api_table.ts";
+import type { ApiEntry } from "./api_handler.ts";
+import { API_TABLE } from "./api_table.ts";
 import { makeProcessor } from "./dispatcher.ts";
 import { NodeCounts } from "../metrics/node_counters.ts";
 import { Client } from "../network/client.ts";

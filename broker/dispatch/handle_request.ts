@@ -1,15 +1,10 @@
 /** A request's way through its handler, wherever it came from; a failure becomes the API's own answer. */
 import { atOnce, type Steps } from "../../lib/async/pacer.ts";
-import { completed } from "../../protocol/codec/complete.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
+import type { Draft, Message } from "../../protocol/schema/schema.ts";
 import type { ApiHandler, Failure, RequestContext } from "./api_handler.ts";
-import { apiEntry } from "./api_table.ts";
-import { Client } from "../network/client.ts";
 import { CloseConnectionError } from "../network/connection.ts";
-import { nodeClientId } from "../lifecycle/node_client_id.ts";
 import type { RequestThrottle } from "../quotas/request_throttle.ts";
-import type { Services } from "./services.ts";
 
 /** Whether it failed because this node is not the active controller, or ceased to be. */
 export function isNotController(error: unknown): boolean {
@@ -58,27 +53,4 @@ export function throttled(
   throttle.mute(throttleTimeMs);
   // An answer that has no such field is sent without it.
   return answer === null ? null : { ...answer, throttleTimeMs };
-}
-
-/** Answers a request that this node has for itself, as its listener for controllers would. */
-export async function answerOwn<Q extends Fields, S extends Fields>(
-  api: Api<Q, S>,
-  body: Draft<Message<Q>>,
-  services: Services,
-): Promise<Decoded<Message<S>>> {
-  const entry = apiEntry(api.key);
-  if (entry === undefined) throw new KafkaError("UNSUPPORTED_VERSION", `${api.name} is not served`);
-  const { handler, max: version } = entry;
-  const client = Client.ownNode();
-  client.isNode = true;
-  const clientId = nodeClientId(services.nodeId);
-  const context: RequestContext = { services, client, clientId, version, throttle: null };
-  const request = completed(api.request, body);
-  let answer: Draft<Message> | null;
-  try {
-    answer = await handler.handle(request, context);
-  } catch (error) {
-    answer = failed(handler, error, request, context);
-  }
-  return completed(api.response, (answer ?? {}) as Draft<Message<S>>);
 }

@@ -18,8 +18,8 @@ import type { Authorizer } from "../../security/authorizer.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 import type { AutoTopics } from "../handlers/shared/auto_topic_creation.ts";
 import type { ControllerChannel } from "./controller_channel.ts";
-import type { InternalTopicMonitor } from "../../server/internal_topic_monitor.ts";
 import type { LogArea } from "../configs/loggers.ts";
+import type { NodeReports } from "../configs/node_reports.ts";
 import type { FetchSessions } from "../fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "../fetch/waiting_fetch.ts";
 import type { NodeCounts } from "../metrics/node_counters.ts";
@@ -28,7 +28,6 @@ import type { AuditLog } from "../audit/audit_log.ts";
 import type { ProducerIds } from "../handlers/shared/producer_ids.ts";
 import type { ValidatedTopics } from "../produce/validated_topics.ts";
 import type { AddPartitionsToTxnManager } from "../transactions/add_partitions_to_txn_manager.ts";
-import type { ReportKind, Reports } from "../../services/host.ts";
 import type { ClientTelemetry } from "../telemetry/client_telemetry.ts";
 
 /** The versions of an API that clients may use. */
@@ -66,7 +65,6 @@ export interface Services {
   readonly waitingFetches: WaitingFetches;
   readonly producerIds: ProducerIds;
   readonly autoTopics: AutoTopics;
-  readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   readonly validatedTopics: ValidatedTopics;
   readonly quotas: QuotaManagers;
   /** Decides who may do what; null where everybody may do everything. */
@@ -75,8 +73,7 @@ export interface Services {
   readonly audit: AuditLog;
   readonly counts: NodeCounts;
   readonly telemetry: ClientTelemetry;
-  /** What only this process knows of the node; null where it serves nothing by HTTP. */
-  readonly report: (kind: ReportKind) => Promise<Reports[ReportKind] | null>;
+  readonly reports: NodeReports;
   /** What ApiVersions lists on listeners of a role. */
   readonly advertisedApis: (role: ListenerRole) => readonly AdvertisedApi[];
 }

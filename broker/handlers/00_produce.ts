@@ -18,11 +18,11 @@ import {
   keepRecords,
   type PartitionAnswer,
   type PartitionAppend,
-  type PartitionRecords,
   plainAnswer,
   sortOut,
   sortOutInSteps,
 } from "../produce/append_request.ts";
+import type { PartitionRecords } from "../produce/partition_records.ts";
 import {
   needsVerification,
   NOTHING_VERIFIED,

@@ -12,6 +12,8 @@ import {
   type MetadataRequest,
   type MetadataResponse,
 } from "../../protocol/messages/03_metadata.ts";
+import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { parseVersions } from "../../protocol/schema/versions.ts";
 import { isInternalTopic, topicNameProblem } from "../../storage/topic_partition.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import {
@@ -19,9 +21,12 @@ import {
   OPERATIONS_NOT_ASKED,
   TOPIC_OPERATIONS,
 } from "./shared/authorized_operations.ts";
+import { forward } from "../dispatch/forwarding.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 import { nodeEndpoint } from "./shared/leader_hints.ts";
 import { isReachable, leaderFor, offlineReplicas } from "./shared/partition_metadata.ts";
+
+const { max: CREATE_TOPICS_VERSION } = parseVersions(CreateTopics.request.versions);
 
 /** From it on topics may be named by id. */
 const TOPIC_IDS_VERSION = 12;
@@ -105,7 +110,9 @@ function createMissing(
     services.config.boolean("auto.create.topics.enable");
   if (!mayCreate || names.length === 0) return;
   if (names.length <= CREATED_MAX) {
-    services.autoTopics.create(names, context);
+    // The request is forwarded in the client's name, so that it counts toward the client's quota.
+    const forwarded = { ...context, version: CREATE_TOPICS_VERSION };
+    services.autoTopics.create(names, (create) => forward(CreateTopics, create, forwarded));
   } else services.logger.warn("too many topics at once to be made", { topics: names.length });
 }
 

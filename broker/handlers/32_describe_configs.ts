@@ -12,7 +12,7 @@ import { type DescribeOptions, describeResource, SharedEntries } from "../config
 import { inSteps } from "../dispatch/incremental.ts";
 import { ResourceCounter } from "./shared/repeated_resources.ts";
 import { Access } from "../authorization/access.ts";
-import { reportAnswer, reportAskedBy } from "../../server/host/report_exchange.ts";
+import { reportResponse, requestedReport } from "../configs/node_reports.ts";
 
 const KNOWN_TYPES: readonly number[] = Object.values(ConfigResourceType)
   .filter((type) => type !== ConfigResourceType.UNKNOWN);
@@ -95,9 +95,9 @@ export const describeConfigs = apiHandler({
         `Unexpected resource type ${resourceType} for resource ${resourceName}`,
       );
     }
-    const kind = reportAskedBy(request);
+    const kind = requestedReport(request);
     if (kind !== undefined && isNode(context)) {
-      return context.services.report(kind).then((report) => reportAnswer(request, report));
+      return context.services.reports.own(kind).then((report) => reportResponse(request, report));
     }
     return inSteps(context, describeAll(request, context));
   },

@@ -10,8 +10,12 @@ import { ResponseHeader } from "../../protocol/headers.ts";
 import { Envelope, type EnvelopeRequest } from "../../protocol/messages/58_envelope.ts";
 import type { Draft, Message } from "../../protocol/schema/schema.ts";
 import { failedInSteps, isNotController, throttled } from "../dispatch/handle_request.ts";
-import { type ApiHandler, apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import type { ApiEntry } from "../dispatch/api_table.ts";
+import {
+  type ApiEntry,
+  type ApiHandler,
+  apiHandler,
+  type RequestContext,
+} from "../dispatch/api_handler.ts";
 import { principalFrom } from "../authentication/principal_serde.ts";
 import { Client } from "../network/client.ts";
 import { inSteps } from "../dispatch/incremental.ts";

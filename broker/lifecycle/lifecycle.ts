@@ -21,7 +21,6 @@ import type { Decoded } from "../../protocol/schema/schema.ts";
 import type { LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import type { ControllerChannel } from "../dispatch/controller_channel.ts";
-import { registrationLost } from "../../server/node_failure.ts";
 
 /** The pause after a heartbeat whose answer is not the one that is waited for, in milliseconds. */
 const AGAIN_MS = 10;
@@ -39,6 +38,13 @@ const FEATURES = SUPPORTED_FEATURES.map(({ name, min, max }) => ({
   minSupportedVersion: min,
   maxSupportedVersion: max,
 }));
+
+function registrationLost(nodeId: number): Error {
+  return new Error(
+    `this broker was unregistered, or another process has registered with node.id=${nodeId}; ` +
+      "stop any duplicate, then restart this node",
+  );
+}
 
 export interface LifecycleOptions {
   readonly config: BrokerConfig;

@@ -16,7 +16,7 @@ import { boundedTopicName, isInternalTopic } from "../../storage/topic_partition
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import type { Write } from "./acknowledgement.ts";
-import type { Verification, Verifications } from "./verify_transactions.ts";
+import type { PartitionRecords, Verification, Verifications } from "./partition_records.ts";
 
 /** From this version on batches may be compressed with zstd (KIP-110). */
 const ZSTD_VERSION = 7;
@@ -106,20 +106,6 @@ function requireOneBatch(records: Uint8Array, version: number): BatchView {
 /** The answer where nothing was appended. */
 export function plainAnswer(index: number, errorCode: number): PartitionAnswer {
   return { index, errorCode, baseOffset: -1 };
-}
-
-/** One partition of the request, and what is wrong with it before its log is asked. */
-export interface PartitionRecords {
-  /** As the image knows it, or undefined. */
-  readonly topic: string | undefined;
-  readonly topicId: string;
-  readonly index: number;
-  /** Valid as long as the request's frame is: see `keepRecords`. */
-  records: Uint8Array;
-  /** Whether they would have to belong to a producer's transaction. */
-  readonly isTransactional: boolean;
-  /** An error code; NONE where the log is asked. */
-  readonly refusal: number;
 }
 
 /**

@@ -19,8 +19,7 @@ import type {
   SchemaValidator,
   SubjectNameStrategy,
 } from "../../protocol/records/schema_validator.ts";
-import type { PartitionRecords } from "./append_request.ts";
-import type { Verification } from "./verify_transactions.ts";
+import type { PartitionRecords, Verification } from "./partition_records.ts";
 
 /** How long records wait until it is known which schemas there are, in milliseconds. */
 const SCHEMAS_MS_MAX = 10_000;

@@ -12,7 +12,7 @@ import { Produce } from "../../protocol/messages/00_produce.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { batchOf, NAMED_VERSION } from "../../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
-import type { PartitionRecords } from "./append_request.ts";
+import type { PartitionRecords } from "./partition_records.ts";
 import { ValidatedTopics } from "./validated_topics.ts";
 
 Deno.test("schemas that cannot be looked up hold a request up once, however many partitions it has", async () => {

@@ -16,20 +16,11 @@ import {
   type TransactionSupport,
 } from "../transactions/add_partitions_to_txn_manager.ts";
 import { verifyInRounds } from "../transactions/verification_rounds.ts";
-import type { PartitionRecords } from "./append_request.ts";
+import type { PartitionRecords, Verification, Verifications } from "./partition_records.ts";
 
 /** From these versions on clients know more of transactions. */
 const ABORTABLE_VERSION = 11;
 const ADD_VERSION = 12;
-
-/** What is found out about one partition's records before they are appended. */
-export type Verification =
-  | { readonly guard: VerificationGuard | null }
-  /** What the log would say if it looked at that itself. */
-  | { readonly error: KafkaError }
-  | { readonly refusal: number; readonly message: string | null };
-
-export type Verifications = ReadonlyMap<PartitionRecords, Verification>;
 
 export const NOTHING_VERIFIED: Verifications = new Map();
 

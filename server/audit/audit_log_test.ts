@@ -7,7 +7,7 @@ import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
-import { openAuditLog } from "../../broker/audit/audit_log.ts";
+import { AuditLog } from "../../broker/audit/audit_log.ts";
 import { fetchRecords } from "../../client/consumer/reader.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
@@ -153,7 +153,7 @@ Deno.test("audit topic: an event that the topic rejects is dropped, and the othe
 Deno.test("audit file: on a full disk, events are counted and changes go to the node's log", () => {
   const [files, logger] = [new MemoryFiles(), new LogRecorder()];
   const config = new BrokerConfig(new Map([["takhin.audit.log", "/log/audit.log"]]));
-  const audit = openAuditLog(config, { files, logger, clock: new ManualClock() });
+  const audit = new AuditLog(config, { files, logger, clock: new ManualClock(), topic: null });
   files.failure = (operation, path) =>
     operation === "write" ? new FileSystemError("ENOSPC", path) : null;
   audit.output.info("login refused", { client: "10.0.0.1:1" });

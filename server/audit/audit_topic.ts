@@ -11,6 +11,7 @@ import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { AuditBacklog, type AuditRecord } from "./audit_backlog.ts";
 import { AuditDrops } from "../../broker/audit/audit_drops.ts";
+import type { AuditSink } from "../../broker/audit/audit_log.ts";
 
 /** How long lines wait for others, and for another attempt where they could not be written, in milliseconds. */
 const LINGER_MS = 500;
@@ -52,7 +53,7 @@ export interface AuditTopicOptions {
   readonly onFinish?: () => void;
 }
 
-export class AuditTopic {
+export class AuditTopic implements AuditSink {
   readonly drops: AuditDrops;
   private readonly backlog = new AuditBacklog();
   private client: ClusterClient | null = null;

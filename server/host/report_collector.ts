@@ -15,7 +15,6 @@ import type {
   Reports,
   TopicHistory,
   TrafficReport,
-  TrafficSample,
 } from "../../services/host.ts";
 import { healthFacts } from "../monitoring/health_facts.ts";
 import { problemsOf } from "../monitoring/health_problems.ts";
@@ -32,7 +31,7 @@ const ANSWER_MS_MAX = 1_000;
 /** Every node would say these of the cluster. */
 const OF_THE_CLUSTER: ReadonlySet<string> = new Set(["noController", "withoutLeader"]);
 
-export class NodeReports implements ClusterReports {
+export class ReportCollector implements ClusterReports {
   /** @param connect Makes a client with the rights of a node. */
   constructor(
     private readonly view: NodeView,

@@ -5,7 +5,8 @@ import {
   DescribeConfigs,
   type DescribeConfigsRequest,
 } from "../../protocol/messages/32_describe_configs.ts";
-import { askForReport, reportAnswer, reportAskedBy } from "./report_exchange.ts";
+import { reportResponse, requestedReport } from "../../broker/configs/node_reports.ts";
+import { askForReport } from "./report_exchange.ts";
 import type { Reports } from "../../services/host.ts";
 
 const VERSION = 4;
@@ -13,8 +14,8 @@ const VERSION = 4;
 /** What comes of a report that goes over the wire. */
 function passed(report: Reports["problems"] | null) {
   const askNode = (_node: unknown, _api: unknown, request: DescribeConfigsRequest) => {
-    assertEquals(reportAskedBy(request), "problems");
-    const bytes = encodeBytes(DescribeConfigs.response, VERSION, reportAnswer(request, report));
+    assertEquals(requestedReport(request), "problems");
+    const bytes = encodeBytes(DescribeConfigs.response, VERSION, reportResponse(request, report));
     return decodeBytes(DescribeConfigs.response, VERSION, bytes);
   };
   const client = { askNode } as unknown as ClusterClient;

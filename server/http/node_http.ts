@@ -11,7 +11,7 @@ import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { ListenError } from "../../broker/network/server.ts";
 import type { HttpService, MountAddressKey } from "../../services/host.ts";
 import type { NodeServiceHost } from "../service_host.ts";
-import { NodeReports } from "../host/report_collector.ts";
+import { ReportCollector } from "../host/report_collector.ts";
 import { Admission } from "./authentication/authenticator.ts";
 import { Http2Server } from "./http2_server.ts";
 import { type HttpRules, httpRules } from "./http_policy.ts";
@@ -85,7 +85,7 @@ export class NodeHttp {
     const seen = this.seen = view();
     this.traffic = new TrafficHistory(seen.services.counts, this.options.clock);
     const { surface } = this.options;
-    const reports = new NodeReports(seen, this.traffic, () => surface.ownClient("reports"));
+    const reports = new ReportCollector(seen, this.traffic, () => surface.ownClient("reports"));
     surface.ownReports = reports;
     const admission = this.admission(seen);
     const metrics = forViewers(metricsRoutes(seen), admission);

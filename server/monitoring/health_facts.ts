@@ -74,7 +74,7 @@ export function* healthFacts(view: NodeView) {
     partitions,
     directories,
     missingKeys: [...logs.logEnvironment.cipher?.missing ?? []],
-    internalTopics: services.internalTopics.problems(),
+    internalTopics: view.internalTopics.problems(),
     toRecover: state.name === "recovering"
       ? Array.from(state.toRecover, ([path, left]) => ({ path, ...left }))
       : [],

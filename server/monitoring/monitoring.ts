@@ -12,6 +12,7 @@ import { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
 import type { NodeServiceHost } from "../service_host.ts";
 import type { Environment } from "../environment.ts";
+import type { InternalTopicMonitor } from "../internal_topic_monitor.ts";
 
 /** The parts of a node that are looked at. */
 export interface Observed {
@@ -20,6 +21,7 @@ export interface Observed {
   readonly brokers: Pick<PeerConnections, "ask">;
   readonly server: Server;
   readonly security: NodeSecurity;
+  readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   readonly loader: MetadataLoader;
   readonly surface: NodeServiceHost;
   /** For how many HTTP connections the process has descriptors. */
@@ -46,7 +48,7 @@ export class Observation {
   /** Serves HTTP, if it is to be. Throws `ListenError`. */
   open(observed: Observed): void {
     const { services, brokers, server, security, loader, surface } = observed;
-    const { httpConnections, advertisedNames } = observed;
+    const { internalTopics, httpConnections, advertisedNames } = observed;
     const { config, state, world } = this;
     const { files, clock, random, logger, httpAddress = null, mounts = [] } = world;
     const view = () => {
@@ -54,7 +56,17 @@ export class Observation {
       const metadata = new MetadataWatch(services.nodeId, clock);
       services.raft.addListener(metadata);
       loader.onImage((image, changes, before) => metadata.followImage(image, changes, before));
-      return { services, brokers, files, server, security, state, eventLoop, metadata };
+      return {
+        services,
+        brokers,
+        files,
+        server,
+        security,
+        internalTopics,
+        state,
+        eventLoop,
+        metadata,
+      };
     };
     const http = new NodeHttp({
       ...{ config, clock, random, logger, advertisedNames, view, surface, mounts },

@@ -7,6 +7,7 @@ import type { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
 import type { EventLoopWatch } from "./event_loop_monitor.ts";
 import type { MetadataWatch } from "./metadata_monitor.ts";
+import type { InternalTopicMonitor } from "../internal_topic_monitor.ts";
 
 export interface NodeView {
   readonly services: Services;
@@ -15,6 +16,7 @@ export interface NodeView {
   readonly files: FileSystem;
   readonly server: Server;
   readonly security: NodeSecurity;
+  readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   readonly state: NodeState;
   readonly eventLoop: EventLoopWatch;
   readonly metadata: MetadataWatch;

@@ -5,7 +5,7 @@ import { CONTENT_TYPES, type TextFormat } from "../../metrics/metrics_text.ts";
 import type { NodeView } from "./node_view.ts";
 import { type Pieces, Scrapes } from "./scrapes.ts";
 import { selectionOf } from "./selection.ts";
-import type { NodeReports } from "../host/report_collector.ts";
+import type { ReportCollector } from "../host/report_collector.ts";
 import type { Admission } from "../http/authentication/authenticator.ts";
 import { healthFacts, unreadiness, withoutNames } from "./health_facts.ts";
 import { problemsOf } from "./health_problems.ts";
@@ -75,7 +75,7 @@ function json(value: unknown): Response {
 }
 
 /** Who is connected is for those who may describe the cluster. */
-export function clientRoutes(reports: NodeReports, admission: Admission): HttpRoutes {
+export function clientRoutes(reports: ReportCollector, admission: Admission): HttpRoutes {
   const clients = forReading(async (request, place) => {
     const asker = await admission.admit(request, place);
     if (asker instanceof Response) return asker;

@@ -7,14 +7,10 @@ import {
   CreateTopics,
   type CreateTopicsRequest,
 } from "../../../protocol/messages/19_create_topics.ts";
-import { parseVersions } from "../../../protocol/schema/versions.ts";
-import type { RequestContext } from "../../dispatch/api_handler.ts";
-import { forward } from "../../dispatch/forwarding.ts";
+import type { Decoded } from "../../../protocol/schema/schema.ts";
 import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
 
 type CreatableTopic = CreateTopicsRequest["topics"][number];
-
-const { max: CREATE_TOPICS_VERSION } = parseVersions(CreateTopics.request.versions);
 
 /** Takes partition count and replication factor from the controller's own settings. */
 const CONTROLLER_DEFAULT = -1;
@@ -33,6 +29,11 @@ function autoTopic(name: string, config: BrokerConfig): CreatableTopic {
   };
 }
 
+/** Sends a CreateTopics request to the active controller. */
+export type SendCreateTopics = (
+  request: CreateTopicsRequest,
+) => Promise<Decoded<typeof CreateTopics.response>>;
+
 export interface AutoTopicsOptions {
   readonly controllerChannel: ControllerChannel;
   readonly config: BrokerConfig;
@@ -48,17 +49,15 @@ export class AutoTopics {
 
   constructor(private readonly options: AutoTopicsOptions) {}
 
-  /** Where a client is named, its quota counts, but it is neither told nor made to wait. */
-  create(names: readonly string[], client?: RequestContext): void {
+  /** Sends the request as this node, unless `send` is given. The caller never waits for the result. */
+  create(names: readonly string[], send?: SendCreateTopics): void {
     const { controllerChannel, config } = this.options;
     const missing = names.filter((name) => !this.underWay.has(name));
     if (missing.length === 0) return;
     const timeoutMs = config.number("request.timeout.ms");
     const topics = missing.map((name) => autoTopic(name, config));
     const request = { topics, timeoutMs, validateOnly: false };
-    const asked = client === undefined
-      ? controllerChannel.ask(CreateTopics, request, timeoutMs)
-      : forward(CreateTopics, request, { ...client, version: CREATE_TOPICS_VERSION });
+    const asked = send?.(request) ?? controllerChannel.ask(CreateTopics, request, timeoutMs);
     for (const name of missing) this.underWay.add(name);
     asked.then((answer) => {
       for (const { name, errorCode, errorMessage } of answer.topics) {

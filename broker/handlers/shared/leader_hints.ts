@@ -6,7 +6,7 @@ import {
   type MetadataImage,
   partitionOf,
 } from "../../../cluster/image/metadata_image.ts";
-import type { Services } from "../../dispatch/services.ts";
+import type { ReplicaManager } from "../../../cluster/replicas/replica_manager.ts";
 
 /** A node as clients of one listener reach it. */
 export interface NodeEndpoint {
@@ -29,14 +29,19 @@ export function nodeEndpoint(
   return { nodeId: brokerId, host: endpoint.host, port: endpoint.port, rack: broker.rack };
 }
 
+export interface LeaderSources {
+  readonly image: MetadataImage;
+  readonly replicas: Pick<ReplicaManager, "find">;
+}
+
 /** Collects the leaders that one answer names, and their addresses. */
 export class LeaderHints {
   private readonly nodes = new Map<number, NodeEndpoint>();
 
-  constructor(private readonly services: Services, private readonly listener: string) {}
+  constructor(private readonly sources: LeaderSources, private readonly listener: string) {}
 
   leaderOf(topic: string, index: number): { leaderId: number; leaderEpoch: number } {
-    const { image, replicas } = this.services;
+    const { image, replicas } = this.sources;
     const partition = replicas.find(topic, index)?.image ?? partitionOf(image, topic, index);
     const leaderId = partition?.leader ?? -1;
     const node = nodeEndpoint(image, leaderId, this.listener);

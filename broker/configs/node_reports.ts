@@ -1,0 +1,49 @@
+/**
+ * Serves a node's reports to other nodes. A report travels as a broker config key that DescribeConfigs never lists
+ * and returns only to a node that names it (ADR 23).
+ */
+import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
+import type {
+  DescribeConfigsRequest,
+  DescribeConfigsResponse,
+} from "../../protocol/messages/32_describe_configs.ts";
+
+const REPORT_KINDS = ["clients", "traffic", "problems"] as const;
+
+export type ReportKind = typeof REPORT_KINDS[number];
+
+/** The source of this node's reports. server/ implements it; the broker only passes them on as JSON. */
+export interface NodeReports {
+  /** Resolves to null if the node keeps no reports, because it has no HTTP listener. */
+  own(kind: ReportKind): Promise<object | null>;
+}
+
+/** A config value holds at most 32,767 bytes, so a longer report is split over several entries. */
+const VALUE_CHARACTERS_MAX = 32_000;
+
+export function reportKey(kind: ReportKind): string {
+  return `takhin.report.${kind}`;
+}
+
+/** Returns the kind of report that the request names, or undefined for an ordinary request. */
+export function requestedReport({ resources }: DescribeConfigsRequest): ReportKind | undefined {
+  if (resources.length !== 1 || resources[0].resourceType !== ConfigResourceType.BROKER) return;
+  const keys = resources[0].configurationKeys;
+  return keys?.length === 1 ? REPORT_KINDS.find((kind) => reportKey(kind) === keys[0]) : undefined;
+}
+
+/** Encodes a report as ASCII-only JSON, which can be split at any position. A null report has no entries. */
+export function reportResponse(
+  { resources: [{ resourceType, resourceName, configurationKeys }] }: DescribeConfigsRequest,
+  report: object | null,
+): DescribeConfigsResponse {
+  const escaped = (character: string) =>
+    `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  const text = report === null ? "" : JSON.stringify(report).replace(/[^ -~]/g, escaped);
+  const configs = [];
+  for (let at = 0; at < text.length; at += VALUE_CHARACTERS_MAX) {
+    const value = text.slice(at, at + VALUE_CHARACTERS_MAX);
+    configs.push({ name: configurationKeys![0], value, readOnly: true });
+  }
+  return { results: [{ resourceType, resourceName, configs }] };
+}
