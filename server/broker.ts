@@ -72,14 +72,14 @@ export class Broker {
     private readonly config: BrokerConfig,
     private readonly specs: readonly ListenerSpec[],
     private readonly directories: OpenDirectories,
-    private readonly world: Environment,
+    private readonly environment: Environment,
     private readonly security: NodeSecurity,
   ) {
-    const { clock, areas } = world;
+    const { clock, areas } = environment;
     const descriptors = shareDescriptors(descriptorLimit());
     this.pacer = new Pacer(clock, (run) => afterSockets(clock, run));
-    this.observation = new Observation(config, world);
-    this.encryption = new NodeEncryption(config, world);
+    this.observation = new Observation(config, environment);
+    this.encryption = new NodeEncryption(config, environment);
     // Each part may use the parts above it immediately, and the parts below it only in callbacks.
     this.logs = this.createLogManager(descriptors.segmentFiles);
     this.logs.onDirectoryOffline(() => this.followOffline());
@@ -115,7 +115,7 @@ export class Broker {
       nodeId: this.nodeId,
       config: this.config,
       directories: this.directories.logDirectories,
-      world: this.world,
+      environment: this.environment,
       state: this.observation.state,
       cipher: this.encryption.cipher,
       openFilesMax,
@@ -126,7 +126,7 @@ export class Broker {
     return new NodePeers({
       nodeId: this.nodeId,
       config: this.config,
-      world: this.world,
+      environment: this.environment,
       security: this.security,
       image: () => this.metadata.loader.image,
       controllerAddress: (id) => this.metadata.raft.addressOf(id),
@@ -137,7 +137,7 @@ export class Broker {
     return new NodeMetadata({
       config: this.config,
       directories: this.directories,
-      world: this.world,
+      environment: this.environment,
       pacer: this.pacer,
       logs: this.logs,
       controllers: this.peers.controllers,
@@ -150,7 +150,7 @@ export class Broker {
     return new NodeControl({
       config: this.config,
       directories: this.directories,
-      world: this.world,
+      environment: this.environment,
       metadata: this.metadata,
       peers: this.peers,
       answerHere: (api, body) => handleLocalRequest(api, body, this.services),
@@ -161,7 +161,7 @@ export class Broker {
   }
 
   private createReplicaManager(): ReplicaManager {
-    const { clock, areas } = this.world;
+    const { clock, areas } = this.environment;
     const { channel, lifecycle } = this.control;
     return new ReplicaManager({
       nodeId: this.nodeId,
@@ -184,7 +184,7 @@ export class Broker {
     return new NodeCoordinators({
       nodeId: this.nodeId,
       config: this.config,
-      world: this.world,
+      environment: this.environment,
       pacer: this.pacer,
       logs: this.logs,
       replicas: this.replicas,
@@ -199,7 +199,7 @@ export class Broker {
       nodeId: this.nodeId,
       clusterId: this.clusterId,
       config: this.config,
-      world: this.world,
+      environment: this.environment,
       pacer: this.pacer,
       logs: this.logs,
       replicas: this.replicas,
@@ -215,7 +215,7 @@ export class Broker {
   }
 
   private createServer(process: RequestProcessor, descriptors: number): Server {
-    const { clock, areas, listen } = this.world;
+    const { clock, areas, listen } = this.environment;
     return new Server({
       config: this.config,
       clock,
@@ -232,7 +232,7 @@ export class Broker {
 
   /** Binds, recovers, registers, and begins to serve. Called once, by `startBroker`. */
   async start(signal?: AbortSignal): Promise<void> {
-    const { clock, areas, connect } = this.world;
+    const { clock, areas, connect } = this.environment;
     const waiting = { clock, logger: areas.of("network"), connect, signal };
     this.bound = await listenWhenFree(() => this.server.bind(this.specs), waiting);
     this.observation.open(this.observed);
@@ -244,7 +244,7 @@ export class Broker {
     if (raft.leaderAndEpoch.leaderId !== this.nodeId) await this.catchUp(signal);
     requireNoneReplaced(loader.image, this.nodeId, this.logs.directories);
     this.applyConfigs(loader.image);
-    warnIfMinIsrOverridden(this.config, this.world.logger);
+    warnIfMinIsrOverridden(this.config, this.environment.logger);
     this.quotas.applyImage(loader.image);
     const { isBroker, isController } = membershipOf(this.config, this.nodeId);
     loader.onImage((image, changes) => {
@@ -294,7 +294,7 @@ export class Broker {
   }
 
   private catchUp(signal?: AbortSignal): Promise<void> {
-    const { config, control, metadata: { raft }, world: { areas } } = this;
+    const { config, control, metadata: { raft }, environment: { areas } } = this;
     const logger = areas.of("controller");
     return catchUp({ config, controller: control.channel, raft, logger, signal });
   }
@@ -341,7 +341,7 @@ export class Broker {
     if (this.failure !== null) return;
     this.failure = error;
     if (this.closing !== null) return;
-    this.world.logger.error("the node stops", { error: error.message });
+    this.environment.logger.error("the node stops", { error: error.message });
     // Whoever found out is to end first what it is doing.
     inLaterTurn(() => {
       this.abandon();
@@ -439,7 +439,7 @@ export class Broker {
 
   private release(): void {
     this.directories.release();
-    this.world.onReleased?.();
+    this.environment.onReleased?.();
   }
 
   /** Lets go of everything at once, as a crash would: for tests, and after a failed start. */

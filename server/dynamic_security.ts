@@ -23,15 +23,15 @@ const REASONS_LOGGED_MAX = 10;
 export function guardDynamicSecurity(
   config: BrokerConfig,
   specs: readonly ListenerSpec[],
-  world: Environment,
+  environment: Environment,
 ): void {
   config.onValidate(async (proposed, written) => {
     const [problem] = ineffective(proposed, specs, written);
     if (problem !== undefined) throw problem;
-    const error = await dryRun(proposed, specs, world);
+    const error = await dryRun(proposed, specs, environment);
     if (error === null) return;
     // Invalid stored settings can be deleted one at a time.
-    if (written.length > 0 || await dryRun(config, specs, world) === null) throw error;
+    if (written.length > 0 || await dryRun(config, specs, environment) === null) throw error;
   });
   let previous: ReadonlyMap<string, string> = new Map();
   config.onChange(() => {
@@ -44,10 +44,13 @@ export function guardDynamicSecurity(
     const unhonored = firstUnhonored(config, specs);
     const problems = [...ineffective(config, specs, changed), ...unhonored ? [unhonored] : []];
     if (problems.length === 0) return;
-    world.logger.warn("stored security settings have no effect; delete them with kafka-configs", {
-      count: problems.length,
-      reasons: problems.slice(0, REASONS_LOGGED_MAX).map(({ message }) => message),
-    });
+    environment.logger.warn(
+      "stored security settings have no effect; delete them with kafka-configs",
+      {
+        count: problems.length,
+        reasons: problems.slice(0, REASONS_LOGGED_MAX).map(({ message }) => message),
+      },
+    );
   });
 }
 
@@ -107,7 +110,7 @@ function firstUnhonored(config: BrokerConfig, specs: readonly ListenerSpec[]): C
 async function dryRun(
   config: BrokerConfig,
   specs: readonly ListenerSpec[],
-  world: Environment,
+  environment: Environment,
 ): Promise<ConfigError | null> {
   const unhonored = firstUnhonored(config, specs);
   if (unhonored !== null) return unhonored;
@@ -118,7 +121,7 @@ async function dryRun(
   copy.setDynamic(config.dynamicDefaults, config.dynamicOwn);
   try {
     const logger = { ...silentLog, level: "silent" } as const;
-    (await NodeSecurity.open(copy, specs, { ...world, logger })).stop();
+    (await NodeSecurity.open(copy, specs, { ...environment, logger })).stop();
     return null;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

@@ -17,7 +17,7 @@ import type { Environment } from "./environment.ts";
 export interface NodeControlOptions {
   readonly config: BrokerConfig;
   readonly directories: OpenDirectories;
-  readonly world: Environment;
+  readonly environment: Environment;
   readonly metadata: NodeMetadata;
   readonly peers: NodePeers;
   readonly answerHere: AnswerHere;
@@ -39,9 +39,9 @@ export class NodeControl {
   private readonly regularWork: RegularWork;
 
   constructor(options: NodeControlOptions) {
-    const { config, directories, world, metadata, peers, answerHere, onUnreported } = options;
+    const { config, directories, environment, metadata, peers, answerHere, onUnreported } = options;
     const { nodeId, clusterId, logDirectories } = directories;
-    const { clock, random, areas } = world;
+    const { clock, random, areas } = environment;
     const logger = areas.of("controller");
     const { raft, controller } = metadata;
     this.channel = new ControllerChannel({
@@ -52,7 +52,12 @@ export class NodeControl {
       clock,
     });
     this.lifecycle = new BrokerLifecycle({
-      ...{ config, nodeId, clusterId, clock, logger, onUnreported },
+      config,
+      nodeId,
+      clusterId,
+      clock,
+      logger,
+      onUnreported,
       onFatal: options.onFatal,
       controller: this.channel,
       activeController: () => raft.leaderAndEpoch.leaderId,
@@ -70,7 +75,10 @@ export class NodeControl {
     });
     this.producerIds = new ProducerIds(this.channel, nodeId, () => this.lifecycle.brokerEpoch);
     this.watch = new BrokerWatch({
-      ...{ nodeId, controller, clock, logger },
+      nodeId,
+      controller,
+      clock,
+      logger,
       sessionMs: () => config.number("broker.session.timeout.ms"),
       isRefused: (id) => peers.isRefused(id),
       askBroker: (id) => peers.brokers.ask(id, ApiVersions, {}),

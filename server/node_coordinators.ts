@@ -19,7 +19,7 @@ import type { Environment } from "./environment.ts";
 export interface NodeCoordinatorsOptions {
   readonly nodeId: number;
   readonly config: BrokerConfig;
-  readonly world: Environment;
+  readonly environment: Environment;
   readonly pacer: Pacer;
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
@@ -37,8 +37,9 @@ export class NodeCoordinators {
   readonly txnPartitions: AddPartitionsToTxnManager;
 
   constructor(options: NodeCoordinatorsOptions) {
-    const { nodeId, config, world, pacer, logs, replicas, image, producerIds, peers } = options;
-    const { clock, random, areas } = world;
+    const { nodeId, config, environment, pacer, logs, replicas, image, producerIds, peers } =
+      options;
+    const { clock, random, areas } = environment;
     const logger = areas.of("transaction");
     const both = { config, replicas, image, clock, random, logger, pacer, defer: inLaterTurn };
     this.groups = new GroupCoordinator({ ...both, logger: areas.of("group") });

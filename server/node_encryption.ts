@@ -23,8 +23,8 @@ export class NodeEncryption {
   private timer: Timer | null = null;
 
   /** Throws `ConfigError` for keys that cannot be used. */
-  constructor(private readonly config: BrokerConfig, private readonly world: Environment) {
-    const { random, logger, clock } = world;
+  constructor(private readonly config: BrokerConfig, private readonly environment: Environment) {
+    const { random, logger, clock } = environment;
     const message = "records are encrypted, and the key is not there";
     const warning = new RareWarning(message, logger, clock);
     const mismatch = new RareWarning(
@@ -48,7 +48,7 @@ export class NodeEncryption {
 
   /** Follows the file with the keys from now on. */
   start(): void {
-    if (this.hasFile) this.timer = every(this.world.clock, RENEWAL_MS, () => this.renew());
+    if (this.hasFile) this.timer = every(this.environment.clock, RENEWAL_MS, () => this.renew());
   }
 
   stop(): void {
@@ -60,7 +60,7 @@ export class NodeEncryption {
     const given = this.config.text(KEYS);
     if (path === null) return given?.split(",") ?? [];
     if (given !== null) refuse(KEYS, `set either it or ${KEYS_FILE}`);
-    const { files } = this.world;
+    const { files } = this.environment;
     try {
       if (files === systemFiles && isPublic(path)) {
         refuse(KEYS_FILE, `everybody on this machine may read ${path}: \`chmod 600\` it`);
@@ -83,7 +83,7 @@ export class NodeEncryption {
 
   /** Takes over keys that have changed; where they cannot be used, the old ones stay. */
   renew(): void {
-    const { logger } = this.world;
+    const { logger } = this.environment;
     try {
       const entries = this.read();
       if (entries.join("\n") === this.entries.join("\n")) return;

@@ -18,7 +18,7 @@ import type { Environment } from "./environment.ts";
 export interface NodeMetadataOptions {
   readonly config: BrokerConfig;
   readonly directories: OpenDirectories;
-  readonly world: Environment;
+  readonly environment: Environment;
   readonly pacer: Pacer;
   readonly logs: LogManager;
   /** To the listeners for controllers of the other voters. */
@@ -66,8 +66,8 @@ export class NodeMetadata {
   private hasFollowedLog = false;
 
   constructor(options: NodeMetadataOptions) {
-    const { config, directories, world, pacer, logs, controllers, onLost } = options;
-    const { files, clock, random, areas } = world;
+    const { config, directories, environment, pacer, logs, controllers, onLost } = options;
+    const { files, clock, random, areas } = environment;
     const logger = areas.of("controller");
     const { nodeId, clusterId, metadataDirectoryId, metadataLog, bootstrap } = directories;
     const { logEnvironment } = logs;

@@ -23,7 +23,7 @@ interface Address {
 export interface NodePeersOptions {
   readonly nodeId: number;
   readonly config: BrokerConfig;
-  readonly world: Environment;
+  readonly environment: Environment;
   readonly image: () => MetadataImage;
   readonly security: NodeSecurity;
   /** Where a controller is reached, as far as the metadata quorum knows. */
@@ -44,8 +44,8 @@ export class NodePeers {
   private readonly clientConnections: BrokerConnections;
 
   constructor(private readonly options: NodePeersOptions) {
-    const { nodeId, config, world, image, security, controllerAddress } = options;
-    const anyAddress = toAnyAddress(world.connect ?? Deno.connect);
+    const { nodeId, config, environment, image, security, controllerAddress } = options;
+    const anyAddress = toAnyAddress(environment.connect ?? Deno.connect);
     const opener = (kind: "brokers" | "controllers", timeoutMs: () => number) => {
       const connect = security.peers.connectTo(kind, anyAddress);
       return ({ host, port }: Address) =>
@@ -55,7 +55,7 @@ export class NodePeers {
           clientId: nodeClientId(nodeId),
           requestTimeoutMs: timeoutMs(),
           connectTimeoutMs: CONNECT_MS_MAX,
-          clock: world.clock,
+          clock: environment.clock,
           connect,
         });
     };
@@ -67,7 +67,7 @@ export class NodePeers {
     ) => {
       const open = opener(kind, timeoutMs);
       return new PeerConnections({
-        clock: world.clock,
+        clock: environment.clock,
         silenceMsMax,
         connect: (id) => {
           const address = addressOf(id);
@@ -101,7 +101,7 @@ export class NodePeers {
   async isRefused(brokerId: number): Promise<boolean> {
     const address = this.brokerAddress(brokerId);
     if (address === undefined) return false;
-    const { clock, connect = Deno.connect } = this.options.world;
+    const { clock, connect = Deno.connect } = this.options.environment;
     const late = new AbortController();
     const timer = clock.schedule(CONNECT_MS_MAX, () => late.abort());
     try {

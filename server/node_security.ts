@@ -81,9 +81,9 @@ export class NodeSecurity {
   private constructor(
     private readonly config: BrokerConfig,
     specs: readonly ListenerSpec[],
-    private readonly world: Environment,
+    private readonly environment: Environment,
   ) {
-    const { clock, random, files, logger } = world;
+    const { clock, random, files, logger } = environment;
     const image = () => this.image!();
     const hashes = new HashQueue(clock);
     const users = this.users = new MetadataScramUsers({ image, config, hashes, clock, random });
@@ -100,7 +100,7 @@ export class NodeSecurity {
     this.logins = new LoginLog(audit.output);
     const accessLog = new AccessLog(audit.output, clock);
     this.rights = { authorizer: makeAuthorizer(config), accessLog, audit };
-    this.peers = new PeerSecurity(config, world);
+    this.peers = new PeerSecurity(config, environment);
     const { authorizer } = this.rights;
     this.revoked = new RevokedConnections({
       config,
@@ -116,20 +116,20 @@ export class NodeSecurity {
   static async open(
     config: BrokerConfig,
     specs: readonly ListenerSpec[],
-    world: Environment,
+    environment: Environment,
   ): Promise<NodeSecurity> {
-    const security = new NodeSecurity(config, specs, world);
+    const security = new NodeSecurity(config, specs, environment);
     for (const spec of specs) {
       if (!hasTls(spec.securityProtocol)) continue;
       const own = ListenerConfig.of(config, spec.name);
-      security.tls.set(spec.name, await ListenerTls.open(spec, own, world, security.logins));
+      security.tls.set(spec.name, await ListenerTls.open(spec, own, environment, security.logins));
     }
     for (const { spec, protocols } of httpsListeners(config)) {
       const own = ListenerConfig.of(config, HTTP_LISTENER);
-      const tls = await ListenerTls.open(spec, own, world, security.logins, protocols);
+      const tls = await ListenerTls.open(spec, own, environment, security.logins, protocols);
       security.tls.set(spec.name, tls);
     }
-    await security.mechanisms.prepare(world.logger);
+    await security.mechanisms.prepare(environment.logger);
     if (isOfSeveral(config)) await security.peers.check();
     return security;
   }
@@ -147,12 +147,12 @@ export class NodeSecurity {
   /** The users that a new cluster begins with. */
   initialRecords(): MetadataRecord[] {
     const users = parseInitialUsers(this.config.string("initial.users"));
-    return initialUserRecords(users, this.world.random);
+    return initialUserRecords(users, this.environment.random);
   }
 
   /** Follows files with keys and certificates from now on, and removes tokens that expire. */
   start(controller: Controller): void {
-    const { clock } = this.world;
+    const { clock } = this.environment;
     if (this.tls.size > 0) {
       void this.renewKeys();
       this.timers.push(every(clock, RENEWAL_MS, () => void this.renewKeys()));
@@ -165,13 +165,13 @@ export class NodeSecurity {
   /** Follows keys that were altered at run time, and files that were. What cannot work changes nothing. */
   reconfigure(): void {
     this.nodeUsers.reconfigure();
-    this.mechanisms.reconfigure(this.world.logger);
+    this.mechanisms.reconfigure(this.environment.logger);
     void this.renewKeys();
   }
 
   private sweepTokens(controller: Controller): void {
     if (!controller.isActive) return;
-    const { clock, logger } = this.world;
+    const { clock, logger } = this.environment;
     controller.decide((context) => sweepTokens(clock.now(), context)).catch((error) => {
       logger.info("expired delegation tokens are still there", { error: String(error) });
     });
@@ -180,7 +180,7 @@ export class NodeSecurity {
   /** Takes over keys and certificates whose files have changed. */
   async renewKeys(): Promise<void> {
     this.peers.renew();
-    for (const tls of this.tls.values()) await tls.renew(this.world);
+    for (const tls of this.tls.values()) await tls.renew(this.environment);
   }
 
   /** When the certificates of listeners end, in milliseconds since 1970. */
@@ -214,7 +214,7 @@ export class NodeSecurity {
   gateOf(client: Client, process: RequestProcessor): RequestProcessor | null {
     const mechanisms = this.mechanisms.of(client.listener);
     if (mechanisms === undefined) return null;
-    const { config, logins, world: { clock } } = this;
+    const { config, logins, environment: { clock } } = this;
     const gate = new LoginGate({
       mechanisms,
       requestBytesMax: ListenerConfig.of(config, client.listener).number(

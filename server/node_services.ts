@@ -23,7 +23,7 @@ export interface NodeParts {
   readonly nodeId: number;
   readonly clusterId: string;
   readonly config: BrokerConfig;
-  readonly world: Environment;
+  readonly environment: Environment;
   readonly pacer: Pacer;
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
@@ -44,7 +44,7 @@ export function nodeServices(parts: NodeParts): Services {
   const { channel: controllerChannel, watch: brokerWatch, producerIds } = parts.control;
   const { loader, controller, raft } = parts.metadata;
   const { groups, transactions, writeMarker, txnPartitions } = parts.coordinators;
-  const { clock, random, areas, openSchemaValidator } = parts.world;
+  const { clock, random, areas, openSchemaValidator } = parts.environment;
   const logger = areas.of("request");
   const open = () => openSchemaValidator?.(parts.surface()) ?? null;
   const validatedTopics = new ValidatedTopics({ config, clock, open });
@@ -84,7 +84,9 @@ export function nodeServices(parts: NodeParts): Services {
     ...parts.rights,
     counts,
     telemetry: new ClientTelemetry({
-      ...{ image: () => loader.image, clock, random },
+      image: () => loader.image,
+      clock,
+      random,
       bytesMax: () => config.number("telemetry.max.bytes"),
     }),
     advertisedApis,

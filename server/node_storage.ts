@@ -26,7 +26,7 @@ export interface NodeStorageOptions {
   readonly nodeId: number;
   readonly config: BrokerConfig;
   readonly directories: readonly LogDirectory[];
-  readonly world: Environment;
+  readonly environment: Environment;
   /** How many segment files may be open at one time. */
   readonly openFilesMax: number;
   /** Hears of recovery. */
@@ -36,11 +36,14 @@ export interface NodeStorageOptions {
 }
 
 export function makeLogManager(
-  { nodeId, config, directories, world, openFilesMax, state, cipher }: NodeStorageOptions,
+  { nodeId, config, directories, environment, openFilesMax, state, cipher }: NodeStorageOptions,
 ): LogManager {
-  const { files, clock, random, areas } = world;
+  const { files, clock, random, areas } = environment;
   return new LogManager({
-    ...{ files, clock, random, cipher },
+    files,
+    clock,
+    random,
+    cipher,
     logger: areas.of("storage"),
     directories,
     defer: queueMicrotask,
@@ -58,7 +61,7 @@ export function makeLogManager(
     producerExpiryIntervalMs: config.number("producer.id.expiration.check.interval.ms"),
     cleaner: config.boolean("log.cleaner.enable")
       ? {
-        runner: cleaningRunner(world),
+        runner: cleaningRunner(environment),
         settings: () => cleanerSettingsOf(config),
         logger: areas.of("cleaner"),
       }

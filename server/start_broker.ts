@@ -70,12 +70,12 @@ export function startBroker(options: StartOptions = {}): Promise<Broker> {
  * Returns the settings that have no effect. Throws `ConfigError`.
  */
 export async function checkStart(options: StartOptions): Promise<readonly IgnoredKey[]> {
-  const { security, ignored } = await prepareNode(options.config ?? {}, worldOf(options));
+  const { security, ignored } = await prepareNode(options.config ?? {}, createEnvironment(options));
   security.stop();
   return ignored;
 }
 
-function worldOf(options: StartOptions, onReleased?: () => void): Environment {
+function createEnvironment(options: StartOptions, onReleased?: () => void): Environment {
   const { logger = SILENT } = options;
   return {
     files: options.files ?? systemFiles,
@@ -95,12 +95,15 @@ function worldOf(options: StartOptions, onReleased?: () => void): Environment {
 /** The part of a start that `config check` shares. Throws `ConfigError`. */
 async function prepareNode(
   configs: Readonly<Record<string, string>>,
-  world: Environment,
+  environment: Environment,
 ): Promise<NodeConfig & { readonly security: NodeSecurity }> {
   const checked = checkNodeConfig(configs);
   // The constructor reads and validates the encryption keys.
-  new NodeEncryption(checked.config, world);
-  return { ...checked, security: await NodeSecurity.open(checked.config, checked.specs, world) };
+  new NodeEncryption(checked.config, environment);
+  return {
+    ...checked,
+    security: await NodeSecurity.open(checked.config, checked.specs, environment),
+  };
 }
 
 async function startNode(
@@ -108,13 +111,13 @@ async function startNode(
   options: StartOptions,
   onReleased?: () => void,
 ): Promise<Broker> {
-  const world = worldOf(options, onReleased);
-  const { config, settings, specs, ignored, security } = await prepareNode(configs, world);
+  const environment = createEnvironment(options, onReleased);
+  const { config, settings, specs, ignored, security } = await prepareNode(configs, environment);
   for (const { key, reason, isNotable } of ignored) {
-    if (isNotable) world.logger.warn("a setting has no effect", { key, reason });
+    if (isNotable) environment.logger.warn("a setting has no effect", { key, reason });
   }
-  guardDynamicSecurity(config, specs, world);
-  const { files, clock, random } = world;
+  guardDynamicSecurity(config, specs, environment);
+  const { files, clock, random } = environment;
   const directories = openDirectories(settings, {
     files,
     random,
@@ -125,7 +128,7 @@ async function startNode(
   let broker: Broker | null = null;
   try {
     security.rights.audit.requireWritable();
-    broker = new Broker(config, specs, directories, world, security);
+    broker = new Broker(config, specs, directories, environment, security);
     await broker.start(options.signal);
     return broker;
   } catch (error) {

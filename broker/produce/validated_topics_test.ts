@@ -28,8 +28,12 @@ Deno.test("schemas that cannot be looked up hold a request up once, however many
   topics.follow({ ...EMPTY_IMAGE, configs }, { configs: new Set([key]) });
   const records = buildBatch([{ timestamp: 0, key: null, value: Uint8Array.of(0, 0, 0, 0, 1) }]);
   const wanted = Array.from({ length: 12 }, (_, index): PartitionRecords => ({
-    ...{ topic: "t", topicId: ZERO_UUID, index, records },
-    ...{ isTransactional: false, refusal: ErrorCode.NONE },
+    topic: "t",
+    topicId: ZERO_UUID,
+    index,
+    records,
+    isTransactional: false,
+    refusal: ErrorCode.NONE,
   }));
   assertEquals(topics.haveToAsk(wanted), true);
 

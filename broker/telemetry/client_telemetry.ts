@@ -96,7 +96,10 @@ export class ClientTelemetry {
     const isSame = known?.client === client &&
       known.wanted.subscriptionId === wanted.subscriptionId;
     const instance = isSame ? known : {
-      ...{ id, clientId, client, wanted },
+      id,
+      clientId,
+      client,
+      wanted,
       lastAskedMs: -Infinity,
       lastPushedMs: -Infinity,
       isTerminating: false,

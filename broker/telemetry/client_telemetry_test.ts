@@ -30,7 +30,9 @@ const {
 /** Sets a `client-metrics` config; a value of null removes the key. */
 async function subscribe(client: WireClient, configs: Record<string, string | null>) {
   const changes = Object.entries(configs).map(([name, value]) => ({
-    ...{ name, value, configOperation: value === null ? 1 : 0 },
+    name,
+    value,
+    configOperation: value === null ? 1 : 0,
   }));
   const resource = { resourceType: CLIENT_METRICS, resourceName: "all", configs: changes };
   const { responses } = await client.request(IncrementalAlterConfigs, 1, { resources: [resource] });
@@ -57,7 +59,9 @@ async function push(
   rest: { metrics?: Uint8Array; compressionType?: number; terminating?: boolean } = {},
 ): Promise<number> {
   const { errorCode } = await client.request(PushTelemetry, 0, {
-    ...{ clientInstanceId, subscriptionId, metrics: new Uint8Array(0) },
+    clientInstanceId,
+    subscriptionId,
+    metrics: new Uint8Array(0),
     ...rest,
   });
   return errorCode;
@@ -109,9 +113,16 @@ Deno.test("telemetry: what is pushed is shown, by client and by software", async
   assertEquals(await push(client, told, { metrics: compressed, compressionType }), NONE);
   const response = await fetch(`${node.broker.httpUrl}/clients`);
   assertEquals(await response.json(), [{
-    ...{ clientId: "billing", host: "127.0.0.1", listener: "PLAINTEXT", user: "ANONYMOUS" },
-    ...{ software: "test-client 1.2", connections: 1, nodeIds: [1], throttledMs: 0 },
-    ...{ produced: { bytes: 0, topics: [] }, fetched: { bytes: 0, topics: [] } },
+    clientId: "billing",
+    host: "127.0.0.1",
+    listener: "PLAINTEXT",
+    user: "ANONYMOUS",
+    software: "test-client 1.2",
+    connections: 1,
+    nodeIds: [1],
+    throttledMs: 0,
+    produced: { bytes: 0, topics: [] },
+    fetched: { bytes: 0, topics: [] },
     metrics: { requestLatencyMs: 7.25, recordsLag: 120 },
   }]);
   const scraped = await Scraped.from(node.broker.httpUrl!);

@@ -47,7 +47,9 @@ class Scene implements AsyncDisposable {
       return new Response(String((await request.arrayBuffer()).byteLength));
     };
     this.server = new HttpServer({
-      ...{ key: "takhin.http.address", address: { host: "127.0.0.1", port: 0 }, encrypt: null },
+      key: "takhin.http.address",
+      address: { host: "127.0.0.1", port: 0 },
+      encrypt: null,
       routes: new Map([["/", handler]]),
       rules: httpRules(config, () => [], limits),
       clock,

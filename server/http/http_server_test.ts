@@ -22,7 +22,9 @@ function serve(
   const logger = new LogRecorder();
   const config = new BrokerConfig(new Map(Object.entries(configs)));
   const limits = new ConnectionLimits({
-    ...{ config, logger, clock: systemClock },
+    config,
+    logger,
+    clock: systemClock,
     descriptors: connectionsMax,
     refused: () => 0,
   });

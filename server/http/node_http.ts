@@ -128,7 +128,9 @@ export class NodeHttp {
   private admission({ security, services, state }: NodeView): Admission {
     const { config, clock, random } = this.options;
     return new Admission({
-      ...{ config, clock, random },
+      config,
+      clock,
+      random,
       nodeId: services.nodeId,
       hasRights: services.authorizer !== null,
       storedKeys: new StoredKeys(services),

@@ -13,7 +13,10 @@ export function* connectionReports({ server, services }: NodeView): Iterable<Cli
   for (const client of [...server.clients]) {
     const { clientId, host, listener, software, activityIfAny: activity } = client;
     yield {
-      ...{ clientId, host, listener, nodeIds },
+      clientId,
+      host,
+      listener,
+      nodeIds,
       user: client.principal.name,
       software: software && `${software.name} ${software.version}`,
       connections: 1,

@@ -60,7 +60,9 @@ Deno.test("metrics: a group's lag counts partitions of which its coordinator has
   const partitions = [0, 1].map((partitionIndex) => ({ partitionIndex, committedOffset: 1 }));
   await until(async () => {
     const { topics } = await clients[coordinator - 1].request(OffsetCommit, 7, {
-      ...{ groupId: GROUP, generationIdOrMemberEpoch: -1, topics: [{ name: "a", partitions }] },
+      groupId: GROUP,
+      generationIdOrMemberEpoch: -1,
+      topics: [{ name: "a", partitions }],
     });
     return topics[0].partitions.every(({ errorCode }) => errorCode === ErrorCode.NONE) || null;
   });

@@ -56,19 +56,22 @@ Deno.test("health: who is not ready says why", () => {
 
 Deno.test("health: what is wrong comes with its remedy", () => {
   const sound: HealthFacts = {
-    ...{
-      state: "running",
-      since: "",
-      notReadyBecause: null,
-      version: "",
-      nodeId: 1,
-      clusterId: "",
-    },
+    state: "running",
+    since: "",
+    notReadyBecause: null,
+    version: "",
+    nodeId: 1,
+    clusterId: "",
     controller: { id: 1, epoch: 1 },
     brokers: { registered: 1, serving: 1 },
     partitions: {
-      ...{ ofCluster: 9, leaderless: 0, led: 3, underReplicated: 0, underMinIsr: 0 },
-      ...{ here: 3, offlineHere: 0 },
+      ofCluster: 9,
+      leaderless: 0,
+      led: 3,
+      underReplicated: 0,
+      underMinIsr: 0,
+      here: 3,
+      offlineHere: 0,
     },
     directories: [{ path: "/d", isOffline: false, cause: null, freeBytes: 50, sizeBytes: 100 }],
     missingKeys: [],

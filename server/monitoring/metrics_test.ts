@@ -30,11 +30,14 @@ async function commit(client: WireClient, groupId: string, offsets: readonly num
     if (errorCode === ErrorCode.NONE) break;
   }
   const partitions = offsets.map((committedOffset, partitionIndex) => ({
-    ...{ partitionIndex, committedOffset },
+    partitionIndex,
+    committedOffset,
   }));
   for (;;) {
     const { topics } = await client.request(OffsetCommit, 7, {
-      ...{ groupId, generationIdOrMemberEpoch: -1, topics: [{ name: "a", partitions }] },
+      groupId,
+      generationIdOrMemberEpoch: -1,
+      topics: [{ name: "a", partitions }],
     });
     const codes = topics[0].partitions.map(({ errorCode }) => errorCode);
     if (codes.every((code) => code === ErrorCode.NONE)) return;

@@ -36,8 +36,8 @@ export class Observation {
   private http: NodeHttp | null = null;
   private eventLoop: EventLoopWatch | null = null;
 
-  constructor(private readonly config: BrokerConfig, private readonly world: Environment) {
-    this.state = new NodeState(world.clock);
+  constructor(private readonly config: BrokerConfig, private readonly environment: Environment) {
+    this.state = new NodeState(environment.clock);
   }
 
   /** Where HTTP is served, or null. */
@@ -49,8 +49,8 @@ export class Observation {
   open(observed: Observed): void {
     const { services, brokers, server, security, loader, surface } = observed;
     const { internalTopics, httpConnections, advertisedNames } = observed;
-    const { config, state, world } = this;
-    const { files, clock, random, logger, httpAddress = null, mounts = [] } = world;
+    const { config, state, environment } = this;
+    const { files, clock, random, logger, httpAddress = null, mounts = [] } = environment;
     const view = () => {
       const eventLoop = this.eventLoop = new EventLoopWatch(clock);
       const metadata = new MetadataWatch(services.nodeId, clock);
@@ -69,7 +69,14 @@ export class Observation {
       };
     };
     const http = new NodeHttp({
-      ...{ config, clock, random, logger, advertisedNames, view, surface, mounts },
+      config,
+      clock,
+      random,
+      logger,
+      advertisedNames,
+      view,
+      surface,
+      mounts,
       defaultAddress: httpAddress,
       connectionsMax: httpConnections,
     });

@@ -29,8 +29,12 @@ Deno.test("traffic history: what went through, per second, for an hour", () => {
 Deno.test("traffic history: those of several nodes are added up, each by its nearest sample", () => {
   const of = (bytesIn: number, ...seconds: number[]) =>
     seconds.map((second) => ({
-      ...{ timestamp: second * 1000, bytesIn },
-      ...{ bytesOut: 0, recordsIn: 0, requests: 0, errors: 0 },
+      timestamp: second * 1000,
+      bytesIn,
+      bytesOut: 0,
+      recordsIn: 0,
+      requests: 0,
+      errors: 0,
     }));
   const sums = summedSamples([of(1, 33), of(10, 0, 10, 20, 30, 40), [], of(100, 4, 14, 24, 34)]);
   assertEquals(sums.map(({ bytesIn }) => bytesIn), [110, 110, 110, 111, 111]);
