@@ -1,0 +1,198 @@
+/** Sends the responses of one connection in request order, and records the total time of each request. */
+import { afterSockets, type Clock, inLaterTurn } from "../../lib/async/clock.ts";
+import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { PERCENT_PER_MS } from "../../quota/quota_managers.ts";
+import type { BufferPool } from "./buffer_pool.ts";
+import type { Client } from "./client.ts";
+import {
+  LARGE_PIECE_BYTES,
+  type OutgoingResponse,
+  type RequestTimes,
+  ResponseStream,
+  SMALL_PIECE_BYTES,
+} from "./response.ts";
+import type { Traffic } from "./traffic.ts";
+import type { Transport } from "./transport.ts";
+
+/** A fast consumer gets this many file chunks before other sockets are polled. */
+const FILE_CHUNKS_PER_ITERATION = 8;
+
+/** The result of a request: its response, or null if none is sent (Produce with acks=0). */
+export type Outcome = OutgoingResponse | null;
+
+interface PendingRequest {
+  /** Undefined while the request is being handled. */
+  outcome: Outcome | undefined;
+  /** When the request was received, on the monotonic clock. */
+  readonly receivedMs: number;
+}
+
+export interface ResponseWriterOptions {
+  readonly transport: Transport;
+  readonly client: Client;
+  readonly outputPool: BufferPool;
+  /** Records the total time of requests that have no response. */
+  readonly unanswered?: RequestTimes;
+  readonly clock: Clock;
+}
+
+/** The connection that a writer belongs to. */
+export interface ResponseWriterOwner {
+  readonly isClosed: boolean;
+  /** Called when a chunk has been sent, a request has completed, or the writer has stopped writing. */
+  progress(): void;
+  /** Called before the writer sends a response after which the connection must close. */
+  drain(): void;
+  /** Called if a handler rejects or a write fails. */
+  abort(error: unknown): void;
+}
+
+export class ResponseWriter {
+  private readonly stream: ResponseStream;
+  /** Requests whose responses have not started yet, in order. The connection bounds their number. */
+  private readonly pending: PendingRequest[] = [];
+  /** Requests that have left `pending`, but whose total time is not recorded yet, in order. */
+  private readonly sending: PendingRequest[] = [];
+  private writing = false;
+
+  constructor(
+    private readonly options: ResponseWriterOptions,
+    private readonly traffic: Traffic,
+    private readonly owner: ResponseWriterOwner,
+  ) {
+    this.stream = new ResponseStream(options.transport);
+  }
+
+  get pendingCount(): number {
+    return this.pending.length;
+  }
+
+  get isWriting(): boolean {
+    return this.writing;
+  }
+
+  /** Whether every request has completed and its response has been sent. */
+  get isIdle(): boolean {
+    return this.pending.length === 0 && !this.writing;
+  }
+
+  /** Queues the outcome of the next request. It is sent after those of all earlier requests. */
+  add(outcome: Outcome | Promise<Outcome>, receivedMs: number): void {
+    const request: PendingRequest = { outcome: undefined, receivedMs };
+    this.pending.push(request);
+    if (!(outcome instanceof Promise)) return this.complete(request, outcome);
+    outcome.then((settled) => {
+      this.complete(request, settled);
+      if (settled === null && !this.writing) this.recordTimes();
+    }, (error) => this.owner.abort(error));
+  }
+
+  /** Records the total time of all requests that are complete, reading the clock only once. */
+  recordTimes(): void {
+    const count = this.sending.length - (this.stream.isMidResponse ? 1 : 0);
+    if (count <= 0) return;
+    const nowMs = this.options.clock.monotonic();
+    for (let i = 0; i < count; i++) {
+      const { outcome, receivedMs } = this.sending.shift()!;
+      const times = outcome === null ? this.options.unanswered : outcome?.counts;
+      times?.took(nowMs - receivedMs);
+    }
+  }
+
+  private complete(request: PendingRequest, outcome: Outcome): void {
+    request.outcome = outcome;
+    if (this.writing || this.owner.isClosed || this.pending[0] !== request) return;
+    if (outcome === null) {
+      this.sending.push(this.pending.shift()!);
+      this.owner.progress();
+      return;
+    }
+    this.writing = true;
+    this.write().catch((error) => this.owner.abort(error));
+  }
+
+  /** Sends responses in order, until it reaches a request that is still being handled. */
+  private async write(): Promise<void> {
+    // Responses that complete in the same event loop iteration share one write.
+    await Promise.resolve();
+    const { outputPool, clock } = this.options;
+    let yieldAtMs: number | null = null;
+    const next = () => this.nextResponse();
+    const fill = () => this.stream.fill(chunk, next);
+    let chunk = outputPool.lend(SMALL_PIECE_BYTES);
+    try {
+      while (!this.owner.isClosed) {
+        const length = this.chargeToQuota(fill);
+        if (length === 0) break;
+        await this.send(chunk.subarray(0, length));
+        if (this.stream.isAtFile) await this.sendFiles();
+        this.recordTimes();
+        this.owner.progress();
+        const { isMidResponse, isAtFile } = this.stream;
+        const needsLargerChunk = isMidResponse && !isAtFile && chunk.length < LARGE_PIECE_BYTES;
+        if (needsLargerChunk && outputPool.isComfortable) {
+          outputPool.giveBack(chunk);
+          chunk = outputPool.lend(LARGE_PIECE_BYTES);
+        }
+        if (!isMidResponse) continue;
+        // A write to a socket with free buffer space completes without yielding to other sockets.
+        yieldAtMs ??= clock.monotonic() + STEP_MS_MAX;
+        if (clock.monotonic() < yieldAtMs) continue;
+        await new Promise<void>((resolve) => afterSockets(clock, resolve));
+        yieldAtMs = null;
+      }
+    } finally {
+      outputPool.giveBack(chunk);
+      this.recordTimes();
+      this.writing = false;
+      this.owner.progress();
+    }
+  }
+
+  /** Returns the next response if it is ready, skipping requests that have none. */
+  private nextResponse(): OutgoingResponse | null {
+    for (;;) {
+      const outcome = this.pending[0]?.outcome;
+      if (outcome === undefined) return null;
+      this.sending.push(this.pending.shift()!);
+      if (outcome === null) continue;
+      if (outcome.isLast) this.owner.drain();
+      return outcome;
+    }
+  }
+
+  /** Runs `work` and charges its duration to the client's request quota, if it has one. */
+  private chargeToQuota(work: () => number): number {
+    const { client, clock } = this.options;
+    const sensor = client.sensors?.request ?? null;
+    if (sensor === null) return work();
+    const startMs = clock.monotonic();
+    const bytes = work();
+    const endMs = clock.monotonic();
+    sensor.count((endMs - startMs) * PERCENT_PER_MS, Math.trunc(endMs));
+    return bytes;
+  }
+
+  private async send(bytes: Uint8Array): Promise<void> {
+    for (let sent = 0; sent < bytes.length;) {
+      const written = await this.options.transport.write(bytes.subarray(sent));
+      sent += written;
+      this.traffic.record(written);
+    }
+  }
+
+  /** Sends records with sendfile while the socket accepts them, yielding between chunks. */
+  private async sendFiles(): Promise<void> {
+    const sendFile = () => this.stream.sendFile();
+    for (let chunks = 1; !this.owner.isClosed; chunks++) {
+      const bytes = this.chargeToQuota(sendFile);
+      if (bytes <= 0) return;
+      this.traffic.record(bytes);
+      await new Promise<void>((resolve) =>
+        chunks % FILE_CHUNKS_PER_ITERATION === 0
+          ? afterSockets(this.options.clock, resolve)
+          : inLaterTurn(resolve)
+      );
+    }
+  }
+}
