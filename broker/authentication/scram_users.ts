@@ -1,4 +1,5 @@
 /** The users and delegation tokens that the cluster's metadata knows, as SCRAM asks for them. */
+import { LRUCache } from "lru-cache";
 import { tokenHmac } from "../../cluster/controller/delegation_tokens.ts";
 import { scramKey } from "../../cluster/image/access.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
@@ -45,7 +46,9 @@ export class MetadataScramUsers implements ScramUsers {
   /** The credentials that were looked up and are still in the metadata, by `scramKey`. */
   private readonly inUse = new Map<string, InUse>();
   private checked: MetadataImage["scramCredentials"] | null = null;
-  private readonly tokens = new Map<string, Promise<ScramCredential>>();
+  private readonly tokens = new LRUCache<string, Promise<ScramCredential>>({
+    max: KEPT_TOKENS_MAX,
+  });
 
   constructor(private readonly sources: Sources) {}
 
@@ -105,7 +108,6 @@ export class MetadataScramUsers implements ScramUsers {
     const key = `${mechanism.name}/${id}`;
     let credential = tokens.get(key);
     if (credential === undefined) {
-      if (tokens.size >= KEPT_TOKENS_MAX) tokens.delete(tokens.keys().next().value!);
       const password = tokenHmac(secret, id).toBase64();
       const salt = random.bytes(SALT_BYTES);
       credential = hashes.run(() => makeScramCredential(mechanism, password, salt));

@@ -2,6 +2,7 @@
  * Logs authorization failures in the terms of Kafka's authorizer, one line per request. Clients retry, so a
  * repeated line is logged once a minute, with a count.
  */
+import { LRUCache } from "lru-cache";
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { truncate } from "../../lib/logging/log_limits.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
@@ -47,7 +48,7 @@ interface Denials {
 }
 
 export class AccessLog {
-  private readonly told = new Map<string, Told>();
+  private readonly told = new LRUCache<string, Told>({ max: REMEMBERED_MAX });
   private readonly pending = new Map<Client, Denials>();
 
   constructor(private readonly logger: LogOutput, private readonly clock: Clock) {}
@@ -93,13 +94,11 @@ export class AccessLog {
   log(fields: LogFields): void {
     const key = JSON.stringify(fields);
     const nowMs = this.clock.monotonic();
-    const known = this.told.get(key);
+    const known = this.told.peek(key);
     if (known !== undefined && nowMs - known.atMs < PERIOD_MS) {
       known.again++;
       return;
     }
-    this.told.delete(key);
-    if (this.told.size >= REMEMBERED_MAX) this.told.delete(this.told.keys().next().value!);
     this.told.set(key, { atMs: nowMs, again: 0 });
     const repeats = known !== undefined && known.again > 0 ? { timesBefore: known.again } : {};
     this.logger.info("access refused", { ...fields, ...repeats });

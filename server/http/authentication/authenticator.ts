@@ -2,6 +2,7 @@
  * Who somebody is that comes by HTTP, and whether he may come at all: by an API key, by one of the cluster's own
  * logins, by a certificate, or because he is on the node's own machine.
  */
+import { LRUCache } from "lru-cache";
 import { apiKeyConfig } from "../../../config/api_keys.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import type { Clock, Timer } from "../../../lib/async/clock.ts";
@@ -69,7 +70,7 @@ export class Admission {
   /** Logins that are being checked: who shows the same at the same time waits for one check. */
   private readonly checking = new Map<string, Promise<Proven>>();
   /** Who came last, and when that was told. */
-  private readonly told = new Map<string, number>();
+  private readonly told = new LRUCache<string, number>({ max: TOLD_MAX });
 
   constructor(readonly options: AdmissionOptions) {
     const { config, clock, random } = options;
@@ -247,9 +248,7 @@ export class Admission {
   private tell(principal: Principal, how: string, visitor: Visitor): void {
     const key = `${visitor.host} ${principalText(principal)}`;
     const nowMs = this.options.clock.monotonic();
-    if (nowMs - (this.told.get(key) ?? -Infinity) < TOLD_MS) return;
-    this.told.delete(key);
-    if (this.told.size >= TOLD_MAX) this.told.delete(this.told.keys().next().value!);
+    if (nowMs - (this.told.peek(key) ?? -Infinity) < TOLD_MS) return;
     this.told.set(key, nowMs);
     this.options.log.loggedIn(this.clientOf(visitor, principal), how);
   }

@@ -1,4 +1,5 @@
 /** Who has logged in with a browser by name and password: the browser keeps an id in place of these. */
+import { LRUCache } from "lru-cache";
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { Random } from "../../../lib/random.ts";
 import type { Principal } from "../../../security/principal.ts";
@@ -27,9 +28,11 @@ export interface SessionsOptions {
 }
 
 export class Sessions {
-  private readonly known = new Map<string, Session>();
+  private readonly known = new LRUCache<string, Session>({ max: SESSIONS_MAX });
   /** Browsers that hold an API key in a cookie, by address and key name. They have no session ID. */
-  private readonly keyCookies = new Map<string, { hasLoggedOut: boolean }>();
+  private readonly keyCookies = new LRUCache<string, { hasLoggedOut: boolean }>({
+    max: SESSIONS_MAX,
+  });
 
   constructor(private readonly options: SessionsOptions) {}
 
@@ -37,7 +40,6 @@ export class Sessions {
   begin(principal: Principal, credential: RevocationCheck): string {
     const { clock, random } = this.options;
     const id = random.bytes(ID_BYTES).toHex();
-    if (this.known.size >= SESSIONS_MAX) this.end(this.known.keys().next().value!);
     const check = () => this.known.has(id) ? credential() : ENDED;
     const revocation = validityCheck(check, clock.now() + SESSION_MS_MAX, clock);
     this.known.set(id, { principal, revocation });
@@ -45,7 +47,7 @@ export class Sessions {
   }
 
   find(id: string): Session | null {
-    const session = this.known.get(id);
+    const session = this.known.peek(id);
     if (session?.revocation() === null) return session;
     this.end(id);
     return null;
@@ -60,8 +62,6 @@ export class Sessions {
     const { keyCookies } = this;
     const id = `${host} ${keyName}`;
     const state = keyCookies.get(id) ?? { hasLoggedOut: false };
-    keyCookies.delete(id);
-    if (keyCookies.size >= SESSIONS_MAX) keyCookies.delete(keyCookies.keys().next().value!);
     keyCookies.set(id, state);
     return () => state.hasLoggedOut ? ENDED : null;
   }
