@@ -1,0 +1,119 @@
+/**
+ * The architecture rules that `deno task check` enforces (ADR 24). A path names a file, or a directory with
+ * everything below it, relative to the repository root.
+ */
+
+export interface Layer {
+  readonly path: string;
+  /** The layers that its product code may import. All of them must be lower. */
+  readonly imports: readonly string[];
+  /** Paths from which it may import only types. */
+  readonly typeImports?: readonly string[];
+  /** Set if it must take the clock, randomness and timers as parameters. */
+  readonly isPure?: true;
+  /** Set if none of it is shipped. It then follows the rules for test code. */
+  readonly isDevelopment?: true;
+}
+
+const BASE = ["lib", "protocol", "config"];
+const CORE = [
+  ...BASE,
+  "quota",
+  "metrics",
+  "storage",
+  "peers",
+  "security",
+  "raft",
+  "cluster",
+  "coordinator",
+];
+const SERVICE_BASE = [...BASE, "client", "services/host.ts"];
+const SERVICES = ["services/host.ts", "services/registry", "services/proxy", "services/console"];
+
+/** Lowest first. A file belongs to the layer with the longest matching path. */
+export const LAYERS: readonly Layer[] = [
+  { path: "lib", imports: [] },
+  { path: "protocol", imports: ["lib"], isPure: true },
+  { path: "config", imports: ["lib"], isPure: true },
+  { path: "quota", imports: ["lib"], isPure: true },
+  { path: "metrics", imports: ["lib"], isPure: true },
+  { path: "storage", imports: BASE, isPure: true },
+  { path: "peers", imports: ["lib", "protocol"], isPure: true },
+  { path: "security", imports: [...BASE, "peers"], isPure: true },
+  { path: "raft", imports: [...BASE, "storage", "peers"], isPure: true },
+  {
+    path: "cluster",
+    imports: [...BASE, "metrics", "storage", "peers", "security", "raft"],
+    isPure: true,
+  },
+  { path: "coordinator", imports: [...BASE, "storage", "raft", "cluster"], isPure: true },
+  { path: "broker", imports: CORE },
+  { path: "client", imports: ["lib", "protocol", "peers", "security"] },
+  { path: "services/host", imports: [...BASE, "security", "cluster"] },
+  { path: "services/host.ts", imports: [...BASE, "storage", "cluster", "client", "services/host"] },
+  { path: "services/http", imports: SERVICE_BASE },
+  { path: "services/registry", imports: [...SERVICE_BASE, "services/http"] },
+  { path: "services/proxy", imports: [...SERVICE_BASE, "services/http", "services/registry"] },
+  { path: "services/console", imports: [...SERVICE_BASE, "services/http", "services/registry"] },
+  // The web app runs in a browser, so it must not bundle any server code.
+  { path: "services/console/web", imports: [], typeImports: ["services/console/api"] },
+  { path: "server", imports: [...CORE, "broker", "client", "services/host", ...SERVICES] },
+  { path: "cli", imports: [...CORE, "broker", "client", "services/http", ...SERVICES, "server"] },
+  { path: "mod.ts", imports: ["lib", "config", "broker", "server"] },
+  { path: "main.ts", imports: ["lib", "cli"] },
+  { path: "npm", imports: ["lib", "mod.ts"] },
+  { path: "tools", imports: [], isDevelopment: true },
+  { path: "tests", imports: [], isDevelopment: true },
+  { path: "bench", imports: [], isDevelopment: true },
+];
+
+/** Test code may import any lower layer, and also these, which start real or simulated nodes. */
+export const TEST_HARNESSES: readonly string[] = ["tests/support", "tests/sim", "server"];
+
+/** Any layer may import these, for the version number. */
+export const MANIFESTS: readonly string[] = ["deno.json", "package.json"];
+
+/** Each of these packages may be imported only by its wrapper, so that it can be replaced in one place. */
+export const WRAPPERS: Readonly<Record<string, string>> = {
+  "@eslint-community/regexpp": "lib/text/bounded_regexp.ts",
+  "@std/assert": "lib/testing/assert.ts",
+  "@std/cli/parse-args": "lib/text/args.ts",
+  "@std/yaml": "lib/text/yaml.ts",
+  "@mongodb-js/zstd": "lib/compression/zstd.ts",
+  "@node-rs/crc32": "lib/crypto/crc32c.ts",
+  "@node-rs/xxhash": "lib/crypto/xxh3.ts",
+  "axe-core": "tests/web/browser.ts",
+  esbuild: "tools/web.ts",
+  ajv: "services/registry/schemas/json/validation.ts",
+  "ajv/dist/2020.js": "services/registry/schemas/json/validation.ts",
+  "ajv-formats": "services/registry/schemas/json/validation.ts",
+  "fast-check": "lib/testing/fast_check.ts",
+  "hdr-histogram-js": "bench/histogram.ts",
+  jose: "lib/crypto/jwt.ts",
+  "node-forge": "lib/crypto/legacy_crypto.ts",
+  "lz4-napi": "lib/compression/lz4.ts",
+  pino: "lib/logging/log_output.ts",
+  "playwright-core": "tests/web/browser.ts",
+  re2js: "lib/text/re2.ts",
+  react: "services/console/web",
+  "react-dom/client": "services/console/web",
+  snappy: "lib/compression/snappy.ts",
+  uplot: "services/console/web/ui/plot.ts",
+};
+
+/** The globals that a pure layer must not use. */
+export const IMPURE_GLOBALS =
+  /\b(Date\.now|Math\.random|performance\.now|setTimeout|setInterval|randomUUID)\b/;
+
+/** The maximum number of source files directly in one directory, not counting `*_test.ts` files. */
+export const DIRECTORY_FILES_MAX = 30;
+
+/** Directories with one file per API, record type, config group or test suite. They may have any size. */
+export const CATALOGS: readonly string[] = [
+  "broker/handlers",
+  "config/broker",
+  "protocol/group_records",
+  "protocol/messages",
+  "protocol/metadata_records",
+  "tests/compat/parts",
+];

@@ -1,0 +1,104 @@
+/** Checks source files against the rules in `rules.ts`. */
+import { posix } from "node:path";
+import { findCrossDirectoryCycles } from "./cycles.ts";
+import { type Import, importGraph, type SourceFile } from "./import_graph.ts";
+import {
+  CATALOGS,
+  DIRECTORY_FILES_MAX,
+  IMPURE_GLOBALS,
+  type Layer,
+  LAYERS,
+  MANIFESTS,
+  TEST_HARNESSES,
+  WRAPPERS,
+} from "./rules.ts";
+
+const COMMENT_LINE = /^\s*(\*|\/\/|\/\*)/;
+
+/** Returns one message for each violation. */
+export function findViolations(files: readonly SourceFile[]): string[] {
+  return [...files.flatMap(checkFile), ...checkDirectorySizes(files), ...checkCycles(files)];
+}
+
+function isWithin(path: string, fileOrDirectory: string): boolean {
+  return path === fileOrDirectory || path.startsWith(`${fileOrDirectory}/`);
+}
+
+function layerOf(path: string): Layer | undefined {
+  return LAYERS.filter((layer) => isWithin(path, layer.path))
+    .sort((a, b) => b.path.length - a.path.length)[0];
+}
+
+function isTestFile(path: string): boolean {
+  return /_test\.tsx?$/.test(path);
+}
+
+function isTestCode(path: string, layer: Layer): boolean {
+  return layer.isDevelopment === true || isTestFile(path) || path.includes("/testing/");
+}
+
+function checkFile(file: SourceFile): string[] {
+  const { path, imports } = file;
+  const layer = layerOf(path);
+  if (layer === undefined) return [`${path}: not in any layer; add one to tools/layers/rules.ts`];
+  const violations = imports.flatMap((imported) => {
+    const reason = imported.isPackage
+      ? checkPackageImport(path, imported)
+      : checkFileImport(path, layer, imported);
+    return reason === null ? [] : [`${path}: imports ${imported.target}, but ${reason}`];
+  });
+  return layer.isPure && !isTestFile(path) ? [...violations, ...checkPurity(file)] : violations;
+}
+
+/** Returns the reason why the import is not allowed, or null. */
+function checkPackageImport(path: string, { target }: Import): string | null {
+  const wrapper = WRAPPERS[target];
+  if (wrapper === undefined || isWithin(path, wrapper)) return null;
+  return `only ${wrapper} may import this package`;
+}
+
+/** Returns the reason why the import is not allowed, or null. */
+function checkFileImport(path: string, layer: Layer, imported: Import): string | null {
+  const { target, isTypeOnly } = imported;
+  const targetLayer = layerOf(target);
+  if (targetLayer === undefined) {
+    return MANIFESTS.includes(target) ? null : "it is not in any layer";
+  }
+  if (isTestCode(path, layer)) {
+    if (LAYERS.indexOf(targetLayer) <= LAYERS.indexOf(layer)) return null;
+    if (TEST_HARNESSES.some((harness) => isWithin(target, harness))) return null;
+    return `tests in ${layer.path} must not import the higher layer ${targetLayer.path}`;
+  }
+  if (isTestCode(target, targetLayer)) return "product code must not import test code";
+  if (targetLayer === layer || layer.imports.includes(targetLayer.path)) return null;
+  const typeSource = layer.typeImports?.find((source) => isWithin(target, source));
+  if (typeSource === undefined) return `${layer.path} must not import ${targetLayer.path}`;
+  return isTypeOnly ? null : `${layer.path} may only use "import type" for ${typeSource}`;
+}
+
+function checkPurity({ path, text }: SourceFile): string[] {
+  return text.split("\n").flatMap((line, i) => {
+    const name = COMMENT_LINE.test(line) ? undefined : IMPURE_GLOBALS.exec(line)?.[0];
+    if (name === undefined) return [];
+    return [
+      `${path}:${i + 1}: uses ${name} in a pure layer; take a Clock or Random as a parameter`,
+    ];
+  });
+}
+
+function checkDirectorySizes(files: readonly SourceFile[]): string[] {
+  const sources = files.filter(({ path }) => !isTestFile(path));
+  return [...Map.groupBy(sources, ({ path }) => posix.dirname(path))]
+    .filter(([directory, { length }]) =>
+      length > DIRECTORY_FILES_MAX && !CATALOGS.includes(directory)
+    )
+    .map(([directory, { length }]) =>
+      `${directory}: has ${length} source files (maximum: ${DIRECTORY_FILES_MAX}); group them by subject`
+    );
+}
+
+function checkCycles(files: readonly SourceFile[]): string[] {
+  return findCrossDirectoryCycles(importGraph(files)).map(({ path, fileCount }) =>
+    `import cycle across directories (${fileCount} files involved):\n  ${path.join("\n  -> ")}`
+  );
+}
