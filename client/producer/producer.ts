@@ -1,47 +1,87 @@
 /**
- * Producing records: batched by partition, idempotent, so that a retry never writes twice. One batch
- * per partition is under way at a time.
+ * An idempotent producer for one topic, with acks=all: a retry never duplicates a record. Records are batched by
+ * partition, and each partition has at most one batch in flight, which preserves their order.
  */
-import type { KafkaError } from "../../protocol/errors.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { CompressionId } from "../../protocol/records/compression/compression.ts";
 import { BatchWriter } from "./batch_writer.ts";
 import type { ClusterClient } from "../cluster.ts";
 import { partitionForKey } from "./partitioner.ts";
-import { ProducerIdentity } from "./producer_identity.ts";
+import { ProducerIdentities, type ProducerIdentity } from "./producer_identity.ts";
 
-/** Records are sent once so many bytes of them wait, before compression. */
+/** A batch is full once its records have this many bytes, before compression (`batch.size`). */
 const BATCH_BYTES = 512 * 1024;
+
+/** A record starts a new batch instead of growing one beyond this, which fits the default `max.message.bytes`. */
+const BATCH_BYTES_MAX = 1_000_000;
+
+/** Callers must wait while this many bytes are queued or in flight, over all partitions (`buffer.memory`). */
+const BUFFER_BYTES_MAX = 8 * 1024 * 1024;
+
+/** The minimum size of a record's lengths, attributes and deltas. */
+const RECORD_OVERHEAD_BYTES = 7;
 
 export interface ProducerOptions {
   readonly topic: string;
   readonly compression?: CompressionId;
+  /** Whether `start` requests that the topic be created, and waits for it (default: true). */
+  readonly allowAutoTopicCreation?: boolean;
   /**
-   * Called with each record that the broker will never take; the others are written. Without it, the
-   * first one ends the work.
+   * Awaited before each batch, which is then sent even if it is not full (compare `linger.ms`). By default, a batch
+   * waits until it is full or flushed.
    */
-  readonly onRefused?: (record: RecordInput, error: KafkaError) => void;
+  readonly linger?: () => Promise<void>;
+  /** Limits how long building a batch and running its callbacks blocks the event loop (default: no limit). */
+  readonly batchRecordsMax?: number;
+  /** A pool of producer IDs, for short-lived producers (default: request a new ID). */
+  readonly identities?: ProducerIdentities;
+  /** Returns a number in [0, 1) that selects the first partition for records without a key (default: 0). */
+  readonly random?: () => number;
+  /**
+   * Called for each record from `send` that the broker rejects permanently; the rest of its batch is written.
+   * By default, such a record fails the producer.
+   */
+  readonly onRejected?: (record: RecordInput, error: KafkaError) => void;
 }
 
-/** Where a record was written. */
+export interface RecordMetadata {
+  readonly partition: number;
+  readonly offset: number;
+  /** Unix time in milliseconds; the broker's time if the topic uses LogAppendTime. */
+  readonly timestamp: number;
+}
+
+/** Called exactly once for a record. */
+export type SendCallback = (result: RecordMetadata | Error) => void;
+
+/** An acknowledged batch. */
 export interface Delivery {
   readonly partition: number;
   readonly baseOffset: number;
   readonly count: number;
 }
 
-interface PartitionQueue {
-  /** What waits to be sent, and how many bytes that are. */
-  records: RecordInput[];
-  bytes: number;
-  /** The batch under way, if any. */
-  sending: Promise<void> | null;
+interface PendingRecord extends RecordInput {
+  readonly original: RecordInput;
+  readonly callback: SendCallback | null;
+  isComplete: boolean;
 }
 
-/** What a record takes besides its contents, at least: lengths, attributes, differences. */
-const RECORD_OVERHEAD_BYTES = 7;
+interface Batch {
+  readonly records: PendingRecord[];
+  bytes: number;
+  /** Only an open batch accepts records. */
+  state: "open" | "full" | "flushed";
+}
 
-/** About the bytes that a record takes in a batch. */
+interface PartitionQueue {
+  /** The batches that are not in flight yet, oldest first. Only the last can be open. */
+  readonly batches: Batch[];
+  isDraining: boolean;
+}
+
+/** Estimates the size of a record in an uncompressed batch, in bytes. */
 export function sizeOf({ key, value, headers = [] }: Omit<RecordInput, "timestamp">): number {
   const inHeaders = headers.reduce(
     (sum, [name, value]) => sum + name.length + (value?.length ?? 0),
@@ -50,95 +90,211 @@ export function sizeOf({ key, value, headers = [] }: Omit<RecordInput, "timestam
   return RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0) + inHeaders;
 }
 
-export class Producer {
-  private readonly queues: PartitionQueue[] = [];
-  private writer: BatchWriter | null = null;
-  /** Where records without a key go until their batch is full. */
-  private keyless = 0;
+export class Producer implements AsyncDisposable {
+  private queues: readonly PartitionQueue[] = [];
+  private readonly identities: ProducerIdentities;
+  private identity: ProducerIdentity | null = null;
+  /** Records without a key go to this partition until the next batch is sent (KIP-480). */
+  private stickyPartition = 0;
+  private bufferedBytes = 0;
+  private drainingCount = 0;
+  /** The first failure of a record without a callback. No batch is sent after it, so that no gap arises. */
+  private failure: Error | null = null;
+  private progress: PromiseWithResolvers<void> | null = null;
 
   constructor(
     private readonly cluster: ClusterClient,
     private readonly options: ProducerOptions,
     private readonly onDelivery: (delivery: Delivery) => void = () => {},
-  ) {}
-
-  /** Asks for a producer id and the topic's partitions. Throws `KafkaError`. */
-  async start(): Promise<void> {
-    const { topic } = this.options;
-    const { partitions } = await this.cluster.retrying(() => this.findTopic(topic));
-    for (let i = 0; i < partitions.length; i++) {
-      this.queues.push({ records: [], bytes: 0, sending: null });
-    }
-    const { cluster, options } = this;
-    this.writer = new BatchWriter({
-      ...options,
-      cluster,
-      identity: await ProducerIdentity.create(cluster),
-    });
+  ) {
+    this.identities = options.identities ?? new ProducerIdentities(cluster);
   }
 
-  /** The topic; where the broker makes topics by itself, this one is asked for so that it is made. */
-  private async findTopic(topic: string) {
-    await this.cluster.metadata([topic], true);
-    return this.cluster.topic(topic);
+  /** Fetches the topic's metadata and a producer ID. Throws `KafkaError`. */
+  async start(): Promise<void> {
+    const { cluster, options: { topic, allowAutoTopicCreation = true, random } } = this;
+    const findOrCreate = async () => {
+      await cluster.metadata([topic], true);
+      return await cluster.topic(topic);
+    };
+    const { partitions } =
+      await (allowAutoTopicCreation ? cluster.retrying(findOrCreate) : cluster.topic(topic));
+    this.identity = await this.identities.take();
+    this.queues = partitions.map(() => ({ batches: [], isDraining: false }));
+    this.stickyPartition = Math.floor((random?.() ?? 0) * partitions.length);
   }
 
   get partitionCount(): number {
     return this.queues.length;
   }
 
-  /** Takes a record in; fulfils at once unless earlier batches of its partition hold it up. */
+  /**
+   * Queues a record, and resolves once the producer can accept another. If the record cannot be written, the
+   * producer fails: `flush` and every later `send` throw the error.
+   */
   async send(record: RecordInput, partition?: number): Promise<void> {
-    const target = partition ?? this.partitionFor(record);
-    const queue = this.queues[target];
-    if (queue === undefined) {
-      throw new RangeError(
-        `${this.options.topic} has ${this.queues.length} partitions, not a partition ${target}`,
-      );
+    this.throwIfFailed();
+    const { batches } = this.append(record, partition, null);
+    while (batches.length > 0 && batches[0].state !== "open") await this.nextProgress();
+    if (this.isFull) await this.waitForCapacity();
+    this.throwIfFailed();
+  }
+
+  /**
+   * Queues a record without waiting, so the caller must call `waitForCapacity` whenever `isFull`. A failure is
+   * reported only to `callback`, and later batches are still sent.
+   */
+  enqueue(record: RecordInput, partition: number | undefined, callback: SendCallback): void {
+    this.append(record, partition, callback);
+  }
+
+  get isFull(): boolean {
+    return this.bufferedBytes >= BUFFER_BYTES_MAX;
+  }
+
+  async waitForCapacity(): Promise<void> {
+    while (this.isFull) {
+      // With many partitions, the buffer can fill up before any batch does.
+      if (this.options.linger === undefined) this.closeBatches();
+      await this.nextProgress();
     }
-    queue.records.push(record);
-    queue.bytes += sizeOf(record);
-    if (queue.bytes < BATCH_BYTES) return;
-    await this.dispatch(target);
-    this.keyless = (this.keyless + 1) % this.queues.length;
   }
 
-  private partitionFor({ key }: RecordInput): number {
-    return key == null ? this.keyless : partitionForKey(key, this.queues.length);
-  }
-
-  /** Sends what waits for a partition, after the batch that is under way. */
-  private async dispatch(partition: number): Promise<void> {
-    const queue = this.queues[partition];
-    const { records } = queue;
-    if (records.length === 0) return;
-    queue.records = [];
-    queue.bytes = 0;
-    await queue.sending;
-    queue.sending = this.deliver(partition, records);
-    // Whoever waits for the batch learns of its failure; until then it is nobody's unhandled one.
-    queue.sending.catch(() => {});
-  }
-
-  private async deliver(partition: number, records: readonly RecordInput[]): Promise<void> {
-    const { onRefused } = this.options;
-    await this.writer!.write(partition, records, {
-      written: ({ length: count }, baseOffset) => this.onDelivery({ partition, baseOffset, count }),
-      refused(record, error) {
-        if (onRefused === undefined) throw error;
-        onRefused(record, error);
-      },
-    });
+  /** Sends all queued records and waits for their results. Throws if the producer has failed. */
+  async flush(): Promise<void> {
+    this.closeBatches();
+    await this.settle();
+    this.throwIfFailed();
   }
 
   /** Waits for the batches in flight, so that the deliveries are final after a failure. */
   async settle(): Promise<void> {
-    await Promise.allSettled(this.queues.map(({ sending }) => sending));
+    while (this.drainingCount > 0) await this.nextProgress();
   }
 
-  /** Sends everything that waits. Throws the first failure. */
-  async flush(): Promise<void> {
-    for (let i = 0; i < this.queues.length; i++) await this.dispatch(i);
-    await Promise.all(this.queues.map(({ sending }) => sending));
+  /** Flushes, and returns the producer ID to its pool. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.flush();
+    if (this.identity !== null) this.identities.giveBack(this.identity);
+    this.identity = null;
+  }
+
+  private throwIfFailed(): void {
+    if (this.failure !== null) throw this.failure;
+  }
+
+  /** Resolves when a batch is next sent or completed. */
+  private nextProgress(): Promise<void> {
+    return (this.progress ??= Promise.withResolvers()).promise;
+  }
+
+  private notifyProgress(): void {
+    this.progress?.resolve();
+    this.progress = null;
+  }
+
+  private append(
+    record: RecordInput,
+    partition: number | undefined,
+    callback: SendCallback | null,
+  ): PartitionQueue {
+    const { topic, batchRecordsMax = Infinity } = this.options;
+    if (this.identity === null) throw new Error(`the producer for ${topic} is not running`);
+    const { key, value, headers, timestamp } = record;
+    const count = this.queues.length;
+    const target = partition ?? (key == null ? this.stickyPartition : partitionForKey(key, count));
+    const queue = this.queues[target];
+    if (queue === undefined) {
+      throw new RangeError(`${topic} has ${count} partitions, not a partition ${target}`);
+    }
+    const bytes = sizeOf(record);
+    let batch = queue.batches.at(-1);
+    if (batch?.state === "open" && batch.bytes + bytes > BATCH_BYTES_MAX) batch.state = "full";
+    if (batch?.state !== "open") {
+      batch = { records: [], bytes: 0, state: "open" };
+      queue.batches.push(batch);
+    }
+    const { records } = batch;
+    records.push({ key, value, headers, timestamp, original: record, callback, isComplete: false });
+    batch.bytes += bytes;
+    this.bufferedBytes += bytes;
+    if (batch.bytes >= BATCH_BYTES || records.length >= batchRecordsMax) batch.state = "full";
+    this.startDraining(target);
+    return queue;
+  }
+
+  private closeBatches(): void {
+    for (const [partition, { batches }] of this.queues.entries()) {
+      const last = batches.at(-1);
+      if (last?.state === "open") last.state = "flushed";
+      this.startDraining(partition);
+    }
+  }
+
+  private hasReadyBatch({ batches }: PartitionQueue): boolean {
+    return batches.length > 0 && (batches[0].state !== "open" || this.options.linger !== undefined);
+  }
+
+  private startDraining(partition: number): void {
+    const queue = this.queues[partition];
+    if (!queue.isDraining && this.hasReadyBatch(queue)) void this.drain(partition);
+  }
+
+  /** Sends a partition's ready batches, one at a time. */
+  private async drain(partition: number): Promise<void> {
+    const { linger } = this.options;
+    const queue = this.queues[partition];
+    queue.isDraining = true;
+    this.drainingCount++;
+    while (this.hasReadyBatch(queue)) {
+      if (linger !== undefined) await linger();
+      const { records, bytes, state } = queue.batches.shift()!;
+      if (state !== "flushed") {
+        this.stickyPartition = (this.stickyPartition + 1) % this.queues.length;
+      }
+      this.notifyProgress();
+      try {
+        await this.sendBatch(partition, records);
+      } catch (error) {
+        this.fail(records, error instanceof Error ? error : new KafkaError("UNKNOWN_SERVER_ERROR"));
+      }
+      this.bufferedBytes -= bytes;
+      this.notifyProgress();
+    }
+    queue.isDraining = false;
+    this.drainingCount--;
+  }
+
+  private async sendBatch(partition: number, batch: readonly PendingRecord[]): Promise<void> {
+    this.throwIfFailed();
+    const { cluster, options: { topic, compression, onRejected } } = this;
+    // The next sequence number is unknown after a batch whose outcome is unknown.
+    if (this.identity!.isSpoilt) this.identity = await this.identities.take();
+    const writer = new BatchWriter({ cluster, topic, compression, identity: this.identity! });
+    await writer.write(partition, batch, {
+      written: (records, baseOffset, logAppendTimeMs) => {
+        this.onDelivery({ partition, baseOffset, count: records.length });
+        let offset = baseOffset;
+        for (const record of records) {
+          record.isComplete = true;
+          const timestamp = logAppendTimeMs < 0 ? record.timestamp : logAppendTimeMs;
+          record.callback?.({ partition, offset, timestamp });
+          offset++;
+        }
+      },
+      refused(record, error) {
+        if (record.callback === null && onRejected === undefined) throw error;
+        record.isComplete = true;
+        if (record.callback === null) onRejected!(record.original, error);
+        else record.callback(error);
+      },
+    });
+  }
+
+  private fail(records: readonly PendingRecord[], error: Error): void {
+    for (const { callback, isComplete } of records) {
+      if (callback === null) this.failure ??= error;
+      else if (!isComplete) callback(error);
+    }
   }
 }

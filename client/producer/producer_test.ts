@@ -73,8 +73,8 @@ async function producing({ partitions = 1, ...options }: Partial<ProducerOptions
   };
   const cluster = new ClusterClient({ bootstrapServers: broker.address, clock });
   const deliveries: Delivery[] = [];
-  const { compression, onRefused } = options;
-  const producer = new Producer(cluster, { topic: "t", compression, onRefused }, (delivery) => {
+  const { compression, onRejected } = options;
+  const producer = new Producer(cluster, { topic: "t", compression, onRejected }, (delivery) => {
     deliveries.push(delivery);
   });
   await producer.start();
@@ -163,16 +163,16 @@ Deno.test("producer: an error that stays is thrown by flush, with the broker's m
 /** What a record was refused for, by its value. */
 const refusals = () => {
   const refused: [value: string | null, message: string][] = [];
-  const onRefused: ProducerOptions["onRefused"] = ({ value }, error) => {
+  const onRejected: ProducerOptions["onRejected"] = ({ value }, error) => {
     refused.push([text(value!), `${error.errorName}: ${error.message}`]);
   };
-  return { refused, onRefused };
+  return { refused, onRejected };
 };
 
 Deno.test("producer: a record that is too large fails alone", async () => {
-  const { refused, onRefused } = refusals();
+  const { refused, onRejected } = refusals();
   await using made = await producing({
-    onRefused,
+    onRejected,
     outcome: ({ values }) =>
       values.join("").length <= 4
         ? {}
@@ -189,9 +189,9 @@ Deno.test("producer: a record that is too large fails alone", async () => {
 });
 
 Deno.test("producer: records that the broker names fail, the rest of their batch is written", async () => {
-  const { refused, onRefused } = refusals();
+  const { refused, onRejected } = refusals();
   await using made = await producing({
-    onRefused,
+    onRejected,
     outcome: ({ values }) => {
       const recordErrors = values.flatMap((value, batchIndex) =>
         value === "bad" ? [{ batchIndex, batchIndexErrorMessage: "no key" }] : []
@@ -207,9 +207,9 @@ Deno.test("producer: records that the broker names fail, the rest of their batch
 });
 
 Deno.test("producer: an error that is about no single record ends the work", async () => {
-  const { refused, onRefused } = refusals();
+  const { refused, onRejected } = refusals();
   await using made = await producing({
-    onRefused,
+    onRejected,
     outcome: () => ({ errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }),
   });
   for (const value of ["a", "b"]) await made.producer.send(record(value));

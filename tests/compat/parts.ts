@@ -125,7 +125,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: proxy,
     lane: "beside",
     seconds: { small: 15, full: 15 },
-    protects: ["services/proxy/", "client/producer/record_writer.ts", "client/group_member"],
+    protects: ["services/proxy/", "client/producer/", "client/consumer/"],
   },
   serializers: {
     run: serializers,

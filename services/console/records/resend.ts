@@ -207,7 +207,7 @@ export class Resending {
       await client.topic(topic);
       producer = new Producer(client, {
         topic,
-        onRefused: (record, error) => {
+        onRejected: (record, error) => {
           const { partition, offset } = this.places.get(record)!;
           this.counts.set(topic, this.counts.get(topic)! - 1);
           this.refuse(partition, offset, `${topic}: ${error.message}`);

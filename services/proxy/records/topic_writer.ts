@@ -1,17 +1,20 @@
 /** Writes records to a topic for somebody who only gives its name. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { RecordWriter, type Tell } from "../../../client/producer/record_writer.ts";
+import { Producer, type SendCallback } from "../../../client/producer/producer.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { notInMetadata } from "../http/errors.ts";
 import type { Services } from "../services.ts";
+
+/** A batch is built and acknowledged in one event loop iteration, which other requests must wait for. */
+const BATCH_RECORDS_MAX = 250;
 
 function isUnknownTopic(error: unknown): boolean {
   return error instanceof KafkaError && error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 export class TopicWriter implements AsyncDisposable {
-  private writer: RecordWriter | null = null;
+  private producer: Producer | null = null;
 
   constructor(
     private readonly services: Services,
@@ -30,7 +33,7 @@ export class TopicWriter implements AsyncDisposable {
 
   /** Looks the topic up, once. Throws an `HttpError` or `KafkaError` where there is none. */
   async open(): Promise<void> {
-    if (this.writer !== null) return;
+    if (this.producer !== null) return;
     const { cluster, topic, services: { identities, surface: { pacer } } } = this;
     try {
       await cluster.topic(topic);
@@ -38,41 +41,45 @@ export class TopicWriter implements AsyncDisposable {
       if (!isUnknownTopic(error)) throw error;
       await this.makeTopic();
     }
-    this.writer = await RecordWriter.open({
-      cluster,
+    const producer = new Producer(cluster, {
       topic,
       identities,
-      rest: () => pacer.rest(),
+      allowAutoTopicCreation: false,
+      linger: () => pacer.rest(),
+      batchRecordsMax: BATCH_RECORDS_MAX,
+      random: Math.random,
     });
+    await producer.start();
+    this.producer = producer;
   }
 
   /** Takes a record, once the topic is open. */
-  write(record: RecordInput, partition: number | undefined, tell: Tell): void {
-    const { partitionCount: count } = this.writer!;
+  write(record: RecordInput, partition: number | undefined, callback: SendCallback): void {
+    const { partitionCount: count } = this.producer!;
     if (partition !== undefined && (partition < 0 || partition >= count)) {
       const what = `Partition ${partition} of topic ${this.topic} with partition count ${count} is`;
-      return tell(notInMetadata(what));
+      return callback(notInMetadata(what));
     }
-    this.writer!.write(record, partition, tell);
+    this.producer!.enqueue(record, partition, callback);
   }
 
   /** Whether the topic was looked up. */
   get isOpen(): boolean {
-    return this.writer !== null;
+    return this.producer !== null;
   }
 
   /** Whether whoever writes has to wait for `room`. */
   get isFull(): boolean {
-    return this.writer !== null && this.writer.isFull;
+    return this.producer !== null && this.producer.isFull;
   }
 
   /** Fulfils once more may be written. */
   async room(): Promise<void> {
-    await this.writer?.room();
+    await this.producer?.waitForCapacity();
   }
 
   /** Fulfils once all records are told of. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.writer?.[Symbol.asyncDispose]();
+    await this.producer?.[Symbol.asyncDispose]();
   }
 }

@@ -1,6 +1,6 @@
 /** `POST /topics/{topic}`: several records at once, and an offset for each. */
 import type { RecordInput } from "../../../protocol/records/builder.ts";
-import type { Written } from "../../../client/producer/record_writer.ts";
+import type { RecordMetadata } from "../../../client/producer/producer.ts";
 import { Answer, type Operation, type Route } from "../http/app.ts";
 import { readBody } from "../http/body.ts";
 import type { Call } from "../http/call.ts";
@@ -52,7 +52,7 @@ function failureData(error: Error) {
   return { partition: null, offset: null, error_code: errorCode, error: message };
 }
 
-function offsetData(outcome: Written | Error) {
+function offsetData(outcome: RecordMetadata | Error) {
   if (outcome instanceof Error) return failureData(outcome);
   const { partition, offset } = outcome;
   return { partition, offset, error_code: null, error: null };
@@ -77,12 +77,12 @@ async function produce(services: Services, call: Call, partition?: number): Prom
     if (inputs.length % SERIALIZED_AT_ONCE === 0) await call.surface.pacer.rest();
   }
   await using writer = new TopicWriter(services, call.client, topic);
-  let outcomes: (Written | Error)[];
+  let outcomes: (RecordMetadata | Error)[];
   try {
     await writer.open();
     outcomes = await Promise.all(
       inputs.map(({ record, partition }) =>
-        new Promise<Written | Error>((resolve) => writer.write(record, partition, resolve))
+        new Promise<RecordMetadata | Error>((resolve) => writer.write(record, partition, resolve))
       ),
     );
   } catch (error) {

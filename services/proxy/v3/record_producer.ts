@@ -1,7 +1,7 @@
 /** Writes records of version 3 of the API, and says what became of each. */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { Caller } from "../../host.ts";
-import type { Written } from "../../../client/producer/record_writer.ts";
+import type { RecordMetadata } from "../../../client/producer/producer.ts";
 import { httpErrorOf, internalError, partitionNotFound } from "../http/errors.ts";
 import { plainBytes } from "../records/plain.ts";
 import { RecordSchemas } from "../records/schemas.ts";
@@ -81,7 +81,7 @@ export class RecordProducer implements AsyncDisposable {
     return schemaBytes(this.schemas, data, isKey, record.headers);
   }
 
-  private success(written: Written, key: Serialized, value: Serialized): Success {
+  private success(written: RecordMetadata, key: Serialized, value: Serialized): Success {
     const { clusterId, topic } = this.options;
     const { timestamp } = written;
     if (timestamp !== this.time.milliseconds) {
