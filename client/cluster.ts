@@ -71,7 +71,7 @@ export class ClusterClient {
   private readonly handshakes = new Set<PeerConnection>();
   /** The broker that last responded to a request that any broker can serve. */
   private preferred: Address | null = null;
-  private readonly clock: Clock;
+  readonly clock: Clock;
   private readonly stalls: StallWatch | null;
 
   constructor(private readonly options: ClusterOptions) {

@@ -1,6 +1,7 @@
 /** Reading partitions of a topic, once to their end or on and on. */
 import { type ClusterClient, mayPass } from "../../client/cluster.ts";
-import type { FetchedBatches, Isolation } from "../../client/consumer/fetch.ts";
+import type { FetchedBatches, FetchPosition, Isolation } from "../../client/consumer/fetch.ts";
+import { Fetcher } from "../../client/consumer/fetcher.ts";
 import {
   LATEST,
   listOffsets,
@@ -9,10 +10,12 @@ import {
 } from "../../client/consumer/reader.ts";
 import type { CompactRecord } from "../../client/record_files/write_compact.ts";
 import { fetchExisting, unreadableError } from "../../services/console/records/complete_read.ts";
-import { fetchStored } from "../../client/consumer/transactions.ts";
 import { storedBatches } from "../../services/console/records/stored_records.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
+
+/** An outage is reported after this many consecutive failures, so that a leader change causes no warning. */
+const FAILURES_BEFORE_WARNING = 20;
 
 export interface ReadingOptions {
   /** The maximum number of records, over all partitions. */
@@ -31,6 +34,7 @@ export class Reading {
   count = 0;
   /** The partitions in which `read` stopped at an open transaction. */
   readonly blocked: number[] = [];
+  private isOutageReported = false;
 
   constructor(
     private readonly cluster: ClusterClient,
@@ -109,68 +113,55 @@ export class Reading {
 
   /** Reads partitions side by side, on and on, however long the broker is away meanwhile. */
   async follow(partitions: readonly number[], position: StartPosition): Promise<void> {
-    const offsets = new Map<number, number>();
-    for (const partition of partitions) {
-      offsets.set(partition, (await this.range(partition, position)).start);
-    }
-    while (!this.isEnough) {
-      const fetched = await this.persistently(() => this.fetchAll(offsets))
-        .catch(async (error) => {
-          const isGone = error instanceof KafkaError && error.errorName === "OFFSET_OUT_OF_RANGE";
-          if (!isGone) throw error;
-          await this.persistently(() => this.returnIntoLogs(offsets));
-          return [];
-        });
-      for (const [partition, batches] of fetched) {
-        if (batches.bytes.length === 0) continue;
-        const nextOffset = await this.emit(partition, batches, offsets.get(partition)!, Infinity);
-        // Who had something comes last the next time, so that the byte limit starves nobody.
-        offsets.delete(partition);
-        offsets.set(partition, nextOffset);
-      }
-      this.options.onProgress();
-    }
-  }
-
-  /** Sends one fetch request to each leader. */
-  private fetchAll(offsets: ReadonlyMap<number, number>): Promise<[number, FetchedBatches][]> {
-    const { cluster, topic, options: { isolation } } = this;
-    return cluster.retrying(async () => {
-      const leaders = await cluster.leaders(topic, [...offsets.keys()]);
-      const responses = await Promise.all(Array.from(leaders.values(), (partitions) => {
-        const led = new Map(partitions.map((partition) => [partition, offsets.get(partition)!]));
-        return fetchStored(cluster, topic, led, { isolation });
-      }));
-      return responses.flatMap((response) => [...response]);
+    const { cluster, topic, options: { isolation, onProgress, warn } } = this;
+    using fetcher = new Fetcher({
+      cluster,
+      isolation,
+      includeAborted: true,
+      shouldRetry: (error, failures) => {
+        if (failures >= FAILURES_BEFORE_WARNING) this.reportOutage(error);
+        return true;
+      },
     });
-  }
-
-  /** Tries for as long as the error may pass, and says once that it waits. */
-  private async persistently<T>(run: () => Promise<T>): Promise<T> {
-    for (let isWaiting = false;;) {
-      try {
-        const result = await run();
-        if (isWaiting) this.options.warn("the broker answers again");
-        return result;
-      } catch (error) {
-        if (!mayPass(error)) throw error;
-        if (!isWaiting) this.options.warn(`${error.message}; waiting until it is back`);
-        isWaiting = true;
+    const positions: FetchPosition[] = [];
+    for (const partition of partitions) {
+      positions.push({ topic, partition, offset: (await this.range(partition, position)).start });
+    }
+    fetcher.assign(positions);
+    while (!this.isEnough) {
+      const { fetched, outOfRange } = await fetcher.poll();
+      if (this.isOutageReported && !fetcher.isRetrying) {
+        this.isOutageReported = false;
+        warn("the broker answers again");
       }
+      for (const each of outOfRange) await this.resetOffset(fetcher, each);
+      for (const each of fetched) {
+        fetcher.advance(each, await this.emit(each.partition, each.batches, each.offset, Infinity));
+      }
+      onProgress();
     }
   }
 
-  /** Retention has passed a reader that was away, or the topic was made anew: both go on at its start. */
-  private async returnIntoLogs(offsets: Map<number, number>): Promise<void> {
-    const { cluster, topic } = this;
-    for (const [partition, offset] of offsets) {
-      const start = await resolvePosition(cluster, topic, partition, "beginning");
-      const end = await resolvePosition(cluster, topic, partition, "end");
-      if (offset >= start && offset <= end) continue;
+  private reportOutage(error: Error): void {
+    if (!this.isOutageReported) this.options.warn(`${error.message}; waiting until it is back`);
+    this.isOutageReported = true;
+  }
+
+  /** Continues at the log start offset, after retention deleted the position or the topic was recreated. */
+  private async resetOffset(fetcher: Fetcher, position: FetchPosition): Promise<void> {
+    const { topic, partition, offset } = position;
+    try {
+      const start = await resolvePosition(this.cluster, topic, partition, "beginning");
+      const end = await resolvePosition(this.cluster, topic, partition, "end");
+      if (offset >= start && offset <= end) return;
       this.options.warn(
         `partition ${partition} has no offset ${offset} any more; it goes on at ${start}`,
       );
-      offsets.set(partition, start);
+      fetcher.seek(position, start);
+    } catch (error) {
+      // The fetcher reports the position again once the leader is back.
+      if (!mayPass(error)) throw error;
+      this.reportOutage(error);
     }
   }
 }

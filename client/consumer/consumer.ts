@@ -15,9 +15,10 @@ import {
   partitionName,
 } from "../admin/group_offsets.ts";
 import { ClassicSession } from "./classic_session.ts";
-import { Fetcher, type Position } from "./fetcher.ts";
+import type { FetchPosition, Isolation, TopicPartition } from "./fetch.ts";
+import { type FetchedPartition, Fetcher } from "./fetcher.ts";
 import { type Assigned, ConsumerSession, NOTHING, type Session } from "./group_session.ts";
-import { resolvePosition, type StartPosition } from "./reader.ts";
+import { decodeRecords, resolvePosition, type StartPosition } from "./reader.ts";
 
 export type { Assigned };
 
@@ -27,16 +28,26 @@ const PATTERN_MS = 60_000;
 /** How long to wait after the coordinator could not be asked, in milliseconds. */
 const RETRY_MS = 1_000;
 
+/** The size limit of a fetch response, unless its first batch is larger (`fetch.max.bytes`). */
+const FETCH_BYTES_MAX = 1024 * 1024;
+
+const FETCH_BACKOFF_MS = 100;
+
+/** How often a waiting poll checks for a new assignment or a failed heartbeat, in milliseconds. */
+const POLL_CHECK_MS = 100;
+
 /** How often a commit is tried again that came while the group changed. */
 const COMMIT_ATTEMPTS_MAX = 5;
 
 /** The cluster or the group does not speak the new protocol. */
 const NEEDS_CLASSIC: readonly ErrorName[] = ["UNSUPPORTED_VERSION", "GROUP_ID_NOT_FOUND"];
 
-export interface GroupMemberOptions {
+export interface ConsumerOptions {
   readonly cluster: ClusterClient;
   readonly groupId: string;
   readonly clock?: Clock;
+  /** `isolation.level`: "committed" omits aborted transactions and stops at open ones (default: "uncommitted"). */
+  readonly isolation?: Isolation;
   /** Where to begin in partitions that the group has committed nothing for; null where that is an error. */
   readonly initial: () => StartPosition | null;
   /**
@@ -65,7 +76,17 @@ export class SubscriptionError extends Error {
   override name = "SubscriptionError";
 }
 
-export class GroupMember implements AsyncDisposable {
+function partitionsIn(assigned: Assigned): TopicPartition[] {
+  return [...assigned].flatMap(([topic, partitions]) =>
+    partitions.map((partition) => ({ topic, partition }))
+  );
+}
+
+function includes(assigned: Assigned, { topic, partition }: TopicPartition): boolean {
+  return assigned.get(topic)?.includes(partition) === true;
+}
+
+export class Consumer implements AsyncDisposable {
   private wanted: Subscription = { kind: "none" };
   private topics: readonly string[] = [];
   private matchedMs = -Infinity;
@@ -74,33 +95,22 @@ export class GroupMember implements AsyncDisposable {
   private wake: (() => void) | null = null;
   private failure: Error | null = null;
   private assigned: Assigned = NOTHING;
-  /** By `partitionName`, once they are known. */
-  private readonly positions = new Map<string, Position>();
   /** Partitions whose last position is not in the log: what is committed leads nowhere, either. */
   private readonly lost = new Set<string>();
-  /** What the member keeps, while the rest is given away: nothing more is read of that. */
-  private keeping: Assigned | null = null;
+  /** Has the assigned partitions whose position is known. */
   private readonly fetcher: Fetcher;
   private readonly clock: Clock;
 
-  constructor(private readonly options: GroupMemberOptions) {
-    const { cluster, clock = systemClock } = options;
+  constructor(private readonly options: ConsumerOptions) {
+    const { cluster, clock = systemClock, isolation } = options;
     this.clock = clock;
-    const onOutOfRange = (position: Position) => {
-      const name = partitionName(position.topic, position.partition);
-      // Another one may have been set meanwhile.
-      if (this.positions.get(name) !== position) return;
-      this.positions.delete(name);
-      this.lost.add(name);
-    };
-    this.fetcher = new Fetcher({ cluster, clock, onOutOfRange });
-  }
-
-  /** Whether what is read from there is still the member's to give out. */
-  private isOwn(position: Position): boolean {
-    const { topic, partition } = position;
-    return this.positions.get(partitionName(topic, partition)) === position &&
-      (this.keeping === null || this.keeping.get(topic)?.includes(partition) === true);
+    this.fetcher = new Fetcher({
+      cluster,
+      clock,
+      isolation,
+      bytesMax: FETCH_BYTES_MAX,
+      retryBackoffMs: FETCH_BACKOFF_MS,
+    });
   }
 
   /** The topics that are subscribed to, in order. */
@@ -114,8 +124,8 @@ export class GroupMember implements AsyncDisposable {
   }
 
   /** Where it goes on in each partition that it has begun to read. */
-  get fetchedTo(): readonly Readonly<Position>[] {
-    return [...this.positions.values()];
+  get fetchedTo(): readonly FetchPosition[] {
+    return this.fetcher.positions;
   }
 
   private choose(kind: Subscription["kind"]): void {
@@ -155,8 +165,8 @@ export class GroupMember implements AsyncDisposable {
   private take(assigned: Assigned): void {
     this.assigned = assigned;
     this.lost.clear();
-    for (const [name, { topic, partition }] of this.positions) {
-      if (!assigned.get(topic)?.includes(partition)) this.positions.delete(name);
+    for (const position of this.fetcher.positions) {
+      if (!includes(assigned, position)) this.fetcher.unassign(position);
     }
   }
 
@@ -193,13 +203,12 @@ export class GroupMember implements AsyncDisposable {
     if (this.wanted.kind === "pattern") await this.matchTopics(this.wanted.pattern);
     if (this.session !== null || this.topics.length === 0) return;
     const onAssignment = async (assigned: Assigned) => {
-      const isLess = [...this.assigned].some(([topic, partitions]) =>
-        partitions.some((partition) => !assigned.get(topic)?.includes(partition))
-      );
-      if (isLess) {
-        this.keeping = assigned;
+      const revoked = partitionsIn(this.assigned).filter((each) => !includes(assigned, each));
+      if (revoked.length > 0) {
+        // The positions must not move while the listener commits them.
+        for (const partition of revoked) this.fetcher.pause(partition);
         await this.options.onRevoked?.(assigned).catch((error) => this.failure = error);
-        this.keeping = null;
+        for (const partition of revoked) this.fetcher.resume(partition);
       }
       this.take(assigned);
     };
@@ -262,26 +271,35 @@ export class GroupMember implements AsyncDisposable {
     for (;;) {
       await this.findPositions();
       const leftMs = Math.max(0, endMs - this.clock.monotonic());
-      // What the member has may change at any time.
-      const own = [...this.positions.values()].filter((each) => this.isOwn(each));
-      const fetched = (await this.fetcher.next(own, Math.min(leftMs, 100)))
-        .filter(({ position }) => this.isOwn(position));
-      this.throwFailure();
-      if (fetched.length === 0 && leftMs > 0) continue;
-      return fetched.flatMap(({ position, records, nextOffset }) => {
-        const { topic, partition } = position;
-        position.offset = nextOffset;
-        return records.map((record) => ({ topic, partition, record }));
-      });
+      const { fetched, outOfRange } = await this.fetcher.poll(Math.min(leftMs, POLL_CHECK_MS));
+      for (const position of outOfRange) {
+        // A seek may have replaced the position meanwhile.
+        if (this.fetcher.position(position) !== position.offset) continue;
+        this.fetcher.unassign(position);
+        this.lost.add(partitionName(position.topic, position.partition));
+      }
+      const records = await this.consume(fetched);
+      // After an empty response, polling again sends the next request, even if no time is left.
+      if (records.length > 0 || (leftMs === 0 && fetched.length === 0)) return records;
     }
+  }
+
+  /** Decodes fetched batches, and advances the positions of the partitions that are still assigned afterward. */
+  private async consume(fetched: readonly FetchedPartition[]): Promise<Polled[]> {
+    const decoded = [];
+    for (const { batches, offset } of fetched) decoded.push(await decodeRecords(batches, offset));
+    this.throwFailure();
+    return decoded.flatMap(({ records, nextOffset }, i) => {
+      if (!this.fetcher.advance(fetched[i], nextOffset)) return [];
+      const { topic, partition } = fetched[i];
+      return records.map((record) => ({ topic, partition, record }));
+    });
   }
 
   /** Finds out where to read what was assigned since. */
   private async findPositions(): Promise<void> {
-    const missing = [...this.assigned].flatMap(([topic, partitions]) =>
-      partitions.filter((partition) => !this.positions.has(partitionName(topic, partition)))
-        .map((partition) => ({ topic, partition }))
-    );
+    const isMissing = (each: TopicPartition) => this.fetcher.position(each) === undefined;
+    const missing = partitionsIn(this.assigned).filter(isMissing);
     if (missing.length === 0) return;
     const committed = await this.committed();
     const found = await Promise.all(missing.map(async ({ topic, partition }) => {
@@ -290,18 +308,17 @@ export class GroupMember implements AsyncDisposable {
       return { topic, partition, offset: known ?? await this.initialOffset(topic, partition) };
     }));
     for (const position of found) {
-      const { topic, partition } = position;
-      const name = partitionName(topic, partition);
       // It may be gone, or have been set meanwhile.
-      const isWanted = this.assigned.get(topic)?.includes(partition) && !this.positions.has(name);
-      if (isWanted) this.positions.set(name, position);
+      const isWanted = includes(this.assigned, position) && isMissing(position);
+      if (isWanted) this.fetcher.seek(position, position.offset);
     }
   }
 
   private async initialOffset(topic: string, partition: number): Promise<number> {
+    const { cluster, isolation } = this.options;
     const position = this.options.initial();
     if (position !== null) {
-      return await resolvePosition(this.options.cluster, topic, partition, position);
+      return await resolvePosition(cluster, topic, partition, position, isolation);
     }
     const name = partitionName(topic, partition);
     throw new KafkaError(
@@ -320,8 +337,8 @@ export class GroupMember implements AsyncDisposable {
     const isTold = typeof to === "object" && "offset" in to && to.offset >= 0;
     const offset = isTold
       ? to.offset
-      : await resolvePosition(this.options.cluster, topic, partition, to);
-    this.positions.set(name, { topic, partition, offset });
+      : await resolvePosition(this.options.cluster, topic, partition, to, this.options.isolation);
+    this.fetcher.seek({ topic, partition }, offset);
   }
 
   /** All that the group has committed, by `partitionName`. */
@@ -351,6 +368,10 @@ export class GroupMember implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.unsubscribe();
+    try {
+      await this.unsubscribe();
+    } finally {
+      this.fetcher.close();
+    }
   }
 }

@@ -1,7 +1,8 @@
 /** Reading partitions as they are stored: whole batches, and what is known beside them. */
-import { pause, systemClock } from "../../lib/async/clock.ts";
-import { ErrorCode } from "../../protocol/errors.ts";
+import { pause } from "../../lib/async/clock.ts";
+import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import type { Decoded } from "../../protocol/schema/schema.ts";
 import { type ClusterClient, requireNoError } from "../cluster.ts";
 
 const FETCH_BYTES_MAX = 8 * 1024 * 1024;
@@ -18,6 +19,17 @@ export interface FetchOptions {
   /** Of all partitions together; the first batch comes whatever its size. */
   readonly bytesMax?: number;
 }
+
+export interface TopicPartition {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+export interface FetchPosition extends TopicPartition {
+  readonly offset: number;
+}
+
+type TopicResponse = Decoded<typeof Fetch.response>["responses"][number];
 
 /** Where a transaction begins that was aborted. */
 export interface AbortedTransaction {
@@ -36,6 +48,60 @@ export interface FetchedBatches {
   readonly aborted: readonly AbortedTransaction[];
 }
 
+export function offsetOutOfRangeError({ topic, partition, offset }: FetchPosition): KafkaError {
+  const message = `offset ${offset} is not in partition ${partition} of ${topic}`;
+  return new KafkaError("OFFSET_OUT_OF_RANGE", message);
+}
+
+/** Sends a Fetch request for partitions that have the same leader. The caller checks the partitions' error codes. */
+export async function sendFetch(
+  cluster: ClusterClient,
+  positions: readonly FetchPosition[],
+  topicIds: ReadonlyMap<string, { readonly topicId: string }>,
+  { isolation = "uncommitted", maxWaitMs = FETCH_WAIT_MS, bytesMax = FETCH_BYTES_MAX }:
+    FetchOptions,
+): Promise<readonly TopicResponse[]> {
+  const topics = Array.from(Map.groupBy(positions, ({ topic }) => topic), ([topic, own]) => ({
+    topic,
+    topicId: topicIds.get(topic)!.topicId,
+    partitions: own.map(({ partition, offset }) => ({
+      partition,
+      fetchOffset: offset,
+      partitionMaxBytes: bytesMax,
+    })),
+  }));
+  const [{ topic, partition }] = positions;
+  for (;;) {
+    const { errorCode, responses, throttleTimeMs } = await cluster.askLeader(
+      topic,
+      partition,
+      Fetch,
+      {
+        maxWaitMs,
+        minBytes: 1,
+        maxBytes: bytesMax,
+        isolationLevel: ISOLATION[isolation],
+        topics,
+      },
+    );
+    requireNoError(errorCode);
+    // A client that exceeds its quota gets a response without any partition (KIP-219).
+    if (responses.length > 0 || throttleTimeMs <= 0) return responses;
+    await pause(cluster.clock, throttleTimeMs);
+  }
+}
+
+export function batchesIn(data: TopicResponse["partitions"][number]): FetchedBatches {
+  const { records, highWatermark, lastStableOffset, logStartOffset, abortedTransactions } = data;
+  return {
+    bytes: records ?? new Uint8Array(0),
+    highWatermark,
+    lastStableOffset,
+    logStartOffset,
+    aborted: abortedTransactions ?? [],
+  };
+}
+
 /**
  * What comes next in partitions that one node leads, each from its offset on: as soon as there is something
  * in one of them. Throws `KafkaError`, such as OFFSET_OUT_OF_RANGE; after one that may pass, the leaders are
@@ -45,51 +111,19 @@ export async function fetchBatches(
   cluster: ClusterClient,
   topic: string,
   offsets: ReadonlyMap<number, number>,
-  { isolation = "uncommitted", maxWaitMs = FETCH_WAIT_MS, bytesMax = FETCH_BYTES_MAX }:
-    FetchOptions = {},
+  options: FetchOptions = {},
 ): Promise<Map<number, FetchedBatches>> {
-  const [first] = offsets.keys();
-  const { topicId } = await cluster.topic(topic);
-  const request = () =>
-    cluster.askLeader(topic, first, Fetch, {
-      maxWaitMs,
-      minBytes: 1,
-      maxBytes: bytesMax,
-      isolationLevel: ISOLATION[isolation],
-      topics: [{
-        topic,
-        topicId,
-        partitions: Array.from(offsets, ([partition, fetchOffset]) => ({
-          partition,
-          fetchOffset,
-          partitionMaxBytes: bytesMax,
-        })),
-      }],
-    });
-  let answer = await request();
-  // A client that exceeds its quota gets a response without any partition (KIP-219).
-  while (answer.errorCode === 0 && answer.responses.length === 0 && answer.throttleTimeMs > 0) {
-    await pause(systemClock, answer.throttleTimeMs);
-    answer = await request();
-  }
-  requireNoError(answer.errorCode);
+  const positions = Array.from(offsets, ([partition, offset]) => ({ topic, partition, offset }));
+  const topics = new Map([[topic, await cluster.topic(topic)]]);
+  const responses = await sendFetch(cluster, positions, topics, options);
   const fetched = new Map<number, FetchedBatches>();
-  for (const result of answer.responses.flatMap(({ partitions }) => partitions)) {
-    const { partitionIndex: partition, errorCode, records, abortedTransactions } = result;
-    requireNoError(
-      errorCode,
-      errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
-        ? `offset ${offsets.get(partition)} is not in partition ${partition} of ${topic}`
-        : null,
-    );
-    const { highWatermark, lastStableOffset, logStartOffset } = result;
-    fetched.set(partition, {
-      bytes: records ?? new Uint8Array(0),
-      highWatermark,
-      lastStableOffset,
-      logStartOffset,
-      aborted: abortedTransactions ?? [],
-    });
+  for (const data of responses.flatMap(({ partitions }) => partitions)) {
+    const { partitionIndex: partition, errorCode } = data;
+    if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
+      throw offsetOutOfRangeError({ topic, partition, offset: offsets.get(partition)! });
+    }
+    requireNoError(errorCode);
+    fetched.set(partition, batchesIn(data));
   }
   return fetched;
 }

@@ -1,183 +1,318 @@
-/** Fetches what comes next in partitions of any topics: one request to each of their leaders at a time. */
-import { type Clock, pause } from "../../lib/async/clock.ts";
-import { type ErrorName, errorName, isRetriable, KafkaError } from "../../protocol/errors.ts";
-import { Fetch } from "../../protocol/messages/01_fetch.ts";
-import type { Record } from "../../protocol/records/read.ts";
-import { type ClusterClient, mayPass } from "../cluster.ts";
-import { decodeRecords } from "./reader.ts";
+/**
+ * Fetches continuously from assigned partitions of any topics. Each leader has at most one request in flight, and a
+ * slow leader does not delay the others. Requests are sent only during `poll`, and a partition is not fetched again
+ * until its response has been returned, so a caller that stops polling stops the traffic.
+ */
+import type { Clock, Timer } from "../../lib/async/clock.ts";
+import { ErrorCode, errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
+import { partitionName } from "../admin/group_offsets.ts";
+import { type ClusterClient, mayPass, type TopicMetadata } from "../cluster.ts";
+import {
+  batchesIn,
+  type FetchedBatches,
+  type FetchOptions,
+  type FetchPosition,
+  sendFetch,
+  type TopicPartition,
+} from "./fetch.ts";
+import { withAbortedTransactions } from "./transactions.ts";
 
-/** One answer brings so many bytes, unless a single batch is larger. */
-const FETCH_BYTES_MAX = 1024 * 1024;
+const RETRY_BACKOFF_MS = 250;
+const NO_LEADER = -1;
 
-/** How long a leader waits for something to come, in milliseconds. */
-const FETCH_WAIT_MS = 500;
-
-/** How long to wait after a failure that may pass, in milliseconds. */
-const RETRY_MS = 100;
-
-/** Where a partition is read. */
-export interface Position {
-  readonly topic: string;
-  readonly partition: number;
-  offset: number;
-}
-
-/** What came of a partition, from its position on. */
-export interface Fetched {
-  readonly position: Position;
-  readonly offset: number;
-  readonly records: readonly Record[];
-  readonly nextOffset: number;
-}
-
-export interface FetcherOptions {
+export interface FetcherOptions extends FetchOptions {
   readonly cluster: ClusterClient;
-  readonly clock: Clock;
-  /** The log begins after the position, or ends before it. */
-  readonly onOutOfRange: (position: Position) => void;
+  /** Default: the cluster client's clock. */
+  readonly clock?: Clock;
+  /** Lists aborted transactions under read_uncommitted too, which can cost a second request. */
+  readonly includeAborted?: boolean;
+  readonly retryBackoffMs?: number;
+  /**
+   * Called after a retriable error, with the number of consecutive failures. If it returns false, `poll` throws the
+   * error. By default, the fetcher retries indefinitely.
+   */
+  readonly shouldRetry?: (error: Error, failures: number) => boolean;
+  /** Wraps each request, for example to abandon it if the leader is unresponsive. */
+  readonly guard?: <T>(leader: number, request: () => Promise<T>) => Promise<T>;
 }
 
-const OUT_OF_RANGE: ErrorName = "OFFSET_OUT_OF_RANGE";
+/** A leader's response for one partition, from `offset` on. It may contain no batch. */
+export interface FetchedPartition extends FetchPosition {
+  readonly topicId: string;
+  readonly batches: FetchedBatches;
+}
 
-export class Fetcher {
-  /** Partitions that are asked for at present, each by its position. */
-  private readonly asked = new Set<Position>();
-  /** Positions that are not in the log: they are not asked for again. */
-  private readonly gone = new WeakSet<Position>();
-  private readonly arrived: Fetched[] = [];
-  private failure: Error | null = null;
-  private onArrival: (() => void) | null = null;
+export interface PollResult {
+  /** Call `advance` for each; otherwise the same records are fetched again. */
+  readonly fetched: readonly FetchedPartition[];
+  /** Positions that are not in the log. Call `seek` or `unassign` for each. */
+  readonly outOfRange: readonly FetchPosition[];
+}
 
-  constructor(private readonly options: FetcherOptions) {}
+const OUT_OF_RANGE = Symbol("out of range");
+
+type Outcome = FetchedPartition | typeof OUT_OF_RANGE | { readonly error: unknown };
+
+/** `seek` replaces this object, which discards the response to any request that is in flight. */
+interface PartitionState extends FetchPosition {
+  readonly name: string;
+  /** Set while a request is in flight, and during the backoff after it failed. */
+  isBusy: boolean;
+  failures: number;
+  /** The outcome of the last request, until `poll` returns it. */
+  outcome: Outcome | null;
+}
+
+type Topics = ReadonlyMap<string, TopicMetadata>;
+
+export class Fetcher implements Disposable {
+  /** By `partitionName`, in request order. */
+  private readonly partitions = new Map<string, PartitionState>();
+  private readonly paused = new Set<string>();
+  private readonly busyLeaders = new Set<number>();
+  private readonly origins = new WeakMap<FetchedPartition, PartitionState>();
+  private readonly backoffs = new Set<Timer>();
+  /** Resolves when `poll` has something new to check. */
+  private changed = Promise.withResolvers<void>();
+  private isClosed = false;
+  private readonly clock: Clock;
+
+  constructor(private readonly options: FetcherOptions) {
+    this.clock = options.clock ?? options.cluster.clock;
+  }
+
+  /** Replaces the assignment. */
+  assign(positions: Iterable<FetchPosition>): void {
+    this.partitions.clear();
+    for (const position of positions) this.seek(position, position.offset);
+  }
+
+  unassign({ topic, partition }: TopicPartition): void {
+    this.partitions.delete(partitionName(topic, partition));
+  }
+
+  /** Sets the next offset to fetch, and assigns the partition if necessary. */
+  seek({ topic, partition }: TopicPartition, offset: number): void {
+    const name = partitionName(topic, partition);
+    const state = { topic, partition, offset, name, isBusy: false, failures: 0, outcome: null };
+    this.partitions.set(name, state);
+    this.changed.resolve();
+  }
+
+  /** The next offset to fetch; undefined if the partition is not assigned. */
+  position({ topic, partition }: TopicPartition): number | undefined {
+    return this.partitions.get(partitionName(topic, partition))?.offset;
+  }
+
+  get positions(): FetchPosition[] {
+    return Array.from(
+      this.partitions.values(),
+      ({ topic, partition, offset }) => ({ topic, partition, offset }),
+    );
+  }
+
+  /** Stops fetching a partition, but keeps its position. This lasts until `resume`, even across assignments. */
+  pause({ topic, partition }: TopicPartition): void {
+    this.paused.add(partitionName(topic, partition));
+  }
+
+  resume({ topic, partition }: TopicPartition): void {
+    if (this.paused.delete(partitionName(topic, partition))) this.changed.resolve();
+  }
+
+  /** Whether the last request for any partition failed. */
+  get isRetrying(): boolean {
+    return this.partitions.values().some(({ failures }) => failures > 0);
+  }
 
   /**
-   * Returns what has come for the positions, which must be the same objects each time, as soon as there is
-   * something; nothing where nothing comes within `waitMs`. Throws what will not pass.
+   * Moves the position past records that the caller has processed. Returns false, and does nothing, if the
+   * partition was unassigned, paused or repositioned after they were fetched.
    */
-  async next(positions: readonly Position[], waitMs: number): Promise<Fetched[]> {
-    const { clock } = this.options;
-    const endMs = clock.monotonic() + waitMs;
-    for (;;) {
-      if (this.failure !== null) {
-        const { failure } = this;
-        this.failure = null;
-        throw failure;
-      }
-      const wanted = new Set(positions);
-      const fetched = this.arrived.splice(0)
-        // Whoever has set another position since has no use for it.
-        .filter(({ position, offset, nextOffset }) =>
-          wanted.has(position) && offset === position.offset && nextOffset > offset
-        );
-      if (fetched.length > 0) return fetched;
-      await this.ask(positions.filter((each) => !this.asked.has(each) && !this.gone.has(each)));
-      const leftMs = endMs - clock.monotonic();
-      if (leftMs <= 0) return [];
-      await this.arrival(Math.min(leftMs, FETCH_WAIT_MS));
-    }
-  }
-
-  private async arrival(waitMs: number): Promise<void> {
-    await new Promise<void>((resolve) => {
-      const timer = this.options.clock.schedule(waitMs, resolve);
-      this.onArrival = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
-    this.onArrival = null;
-  }
-
-  /** Sends a request to each leader that has partitions nobody asks for yet. */
-  private async ask(positions: readonly Position[]): Promise<void> {
-    const byLeader = new Map<number, Position[]>();
-    for (const position of positions) {
-      const { topic, partition } = position;
-      try {
-        const [leader] = (await this.options.cluster.leaders(topic, [partition])).keys();
-        byLeader.set(leader, [...byLeader.get(leader) ?? [], position]);
-      } catch (error) {
-        // Without a leader, or gone: it is looked for again with the next call.
-        if (!mayPass(error)) throw error;
-        this.options.cluster.forget(topic);
-      }
-    }
-    for (const own of byLeader.values()) {
-      for (const position of own) this.asked.add(position);
-      void this.fetch(own).catch((error) => this.failure = error).finally(() => {
-        for (const position of own) this.asked.delete(position);
-        this.onArrival?.();
-      });
-    }
-  }
-
-  private async fetch(positions: readonly Position[]): Promise<void> {
-    const { cluster, clock } = this.options;
-    const offsets = new Map(positions.map((position) => [position, position.offset]));
-    try {
-      const answer = await this.request(positions);
-      for (const { topic, topicId, partitions } of answer.responses) {
-        for (const { partitionIndex, errorCode, records } of partitions) {
-          const position = await this.find(positions, topic, topicId, partitionIndex);
-          if (position === undefined || this.isFailed(position, errorCode)) continue;
-          const offset = offsets.get(position)!;
-          const decoded = await decodeRecords(records ?? new Uint8Array(0), offset);
-          this.arrived.push({ position, offset, ...decoded });
-        }
-      }
-    } catch (error) {
-      if (!mayPass(error)) throw error;
-      for (const { topic } of positions) cluster.forget(topic);
-      await pause(clock, RETRY_MS);
-    }
-  }
-
-  private async request(positions: readonly Position[]) {
-    const { cluster } = this.options;
-    const byTopic = Map.groupBy(positions, ({ topic }) => topic);
-    const topics = await Promise.all([...byTopic].map(async ([topic, own]) => ({
-      topic,
-      topicId: (await cluster.topic(topic)).topicId,
-      partitions: own.map(({ partition, offset }) => ({
-        partition,
-        fetchOffset: offset,
-        partitionMaxBytes: FETCH_BYTES_MAX,
-      })),
-    })));
-    const [{ topic, partition }] = positions;
-    return await cluster.askLeader(topic, partition, Fetch, {
-      maxWaitMs: FETCH_WAIT_MS,
-      minBytes: 1,
-      maxBytes: FETCH_BYTES_MAX,
-      topics,
-    });
-  }
-
-  /** Answers name topics by id, older ones by name. */
-  private async find(
-    positions: readonly Position[],
-    topic: string,
-    topicId: string,
-    partition: number,
-  ): Promise<Position | undefined> {
-    for (const position of positions) {
-      if (position.partition !== partition) continue;
-      if (position.topic === topic) return position;
-      if (topic === "" && (await this.options.cluster.topic(position.topic)).topicId === topicId) {
-        return position;
-      }
-    }
-  }
-
-  /** Whether the answer for a partition is an error. Throws one that will not pass. */
-  private isFailed(position: Position, errorCode: number): boolean {
-    if (errorCode === 0) return false;
-    const name = errorName(errorCode);
-    if (name === OUT_OF_RANGE) {
-      this.gone.add(position);
-      this.options.onOutOfRange(position);
-    } else if (isRetriable(errorCode)) throw new KafkaError(name);
-    else throw new KafkaError(name, `topic ${position.topic}: ${new KafkaError(name).message}`);
+  advance(fetched: FetchedPartition, nextOffset: number): boolean {
+    const state = this.origins.get(fetched);
+    if (state === undefined || !this.isActive(state)) return false;
+    // A partition that had records moves to the end of the request, so that the size limit starves no other.
+    if (nextOffset > state.offset) this.partitions.delete(state.name);
+    this.seek(state, nextOffset);
     return true;
+  }
+
+  /**
+   * Returns as soon as any leader has responded. The result is empty after `timeoutMs` or `close`; requests that are
+   * still in flight then are returned by a later call. Calls must not overlap. Throws errors that are not retried.
+   */
+  async poll(timeoutMs = Infinity): Promise<PollResult> {
+    const deadlineMs = this.clock.monotonic() + timeoutMs;
+    while (!this.isClosed) {
+      const changed = this.changed = Promise.withResolvers();
+      const result = this.collect();
+      if (result.fetched.length > 0 || result.outOfRange.length > 0) return result;
+      await this.sendFetches();
+      const remainingMs = deadlineMs - this.clock.monotonic();
+      if (remainingMs <= 0) break;
+      const timer = timeoutMs < Infinity ? this.clock.schedule(remainingMs, changed.resolve) : null;
+      await changed.promise;
+      timer?.cancel();
+    }
+    return { fetched: [], outOfRange: [] };
+  }
+
+  /** Ends a pending `poll`. The cluster client stays open. */
+  close(): void {
+    this.isClosed = true;
+    this.partitions.clear();
+    for (const timer of this.backoffs) timer.cancel();
+    this.changed.resolve();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  private isActive(state: PartitionState): boolean {
+    return this.partitions.get(state.name) === state && !this.paused.has(state.name);
+  }
+
+  /** Takes the outcomes of completed requests. An error is thrown first, and the rest stay for the next call. */
+  private collect(): PollResult {
+    const fetched: FetchedPartition[] = [];
+    const outOfRange: FetchPosition[] = [];
+    const states = [...this.partitions.values()];
+    for (const state of states) {
+      if (!this.isActive(state)) state.outcome = null;
+      const { topic, partition, offset, outcome } = state;
+      if (outcome === null) continue;
+      if (outcome === OUT_OF_RANGE) outOfRange.push({ topic, partition, offset });
+      else if ("batches" in outcome) fetched.push(outcome);
+      else {
+        for (const each of states) if (each.outcome === outcome) each.outcome = null;
+        throw outcome.error;
+      }
+    }
+    for (const state of states) state.outcome = null;
+    return { fetched, outOfRange };
+  }
+
+  /** Sends a request to each leader that has fetchable partitions and no request in flight. */
+  private async sendFetches(): Promise<void> {
+    const fetchable = [...this.partitions.values()]
+      .filter((state) => !state.isBusy && state.outcome === null && this.isActive(state));
+    const topics = new Map<string, TopicMetadata>();
+    const leaders = new Map<string, number>();
+    for (const [topic, states] of Map.groupBy(fetchable, ({ topic }) => topic)) {
+      try {
+        const metadata = await this.options.cluster.topic(topic);
+        topics.set(topic, metadata);
+        for (const { partitionIndex, leaderId } of metadata.partitions) {
+          leaders.set(partitionName(topic, partitionIndex), leaderId);
+        }
+      } catch (error) {
+        this.fail(states, error);
+      }
+    }
+    const ready = fetchable.filter((state) => topics.has(state.topic) && this.isActive(state));
+    const byLeader = Map.groupBy(ready, ({ name }) => leaders.get(name) ?? NO_LEADER);
+    for (const [leader, states] of byLeader) {
+      if (!this.busyLeaders.has(leader)) void this.fetchFrom(leader, states, topics);
+    }
+  }
+
+  private async fetchFrom(leader: number, states: PartitionState[], topics: Topics): Promise<void> {
+    const { cluster, guard } = this.options;
+    this.busyLeaders.add(leader);
+    for (const state of states) state.isBusy = true;
+    try {
+      // This throws the specific error if the partition has no leader or does not exist.
+      if (leader === NO_LEADER) await cluster.leaders(states[0].topic, [states[0].partition]);
+      const request = () => this.request(states, topics);
+      this.complete(states, await (guard?.(leader, request) ?? request()), topics);
+    } catch (error) {
+      this.fail(states, error);
+    }
+    this.busyLeaders.delete(leader);
+    this.changed.resolve();
+  }
+
+  /** Returns each partition's batches or error code. It changes no state, because `guard` may abandon it. */
+  private async request(states: readonly PartitionState[], topics: Topics) {
+    const { cluster, isolation, includeAborted } = this.options;
+    const byName = new Map(states.map((state) => [state.name, state]));
+    const names = new Map(Array.from(topics, ([name, { topicId }]) => [topicId, name]));
+    const results = new Map<PartitionState, FetchedBatches | number>();
+    const responses = await sendFetch(cluster, states, topics, this.options);
+    for (const { topic, topicId, partitions } of responses) {
+      // Version 13 and later identify a topic only by its ID.
+      const name = topic || (names.get(topicId) ?? "");
+      for (const data of partitions) {
+        const state = byName.get(partitionName(name, data.partitionIndex));
+        if (state !== undefined) results.set(state, data.errorCode || batchesIn(data));
+      }
+    }
+    if (!includeAborted || isolation === "committed") return results;
+    await Promise.all(Array.from(results, async ([state, batches]) => {
+      if (typeof batches === "number") return;
+      try {
+        results.set(state, await withAbortedTransactions(cluster, state, batches));
+      } catch (error) {
+        const code = ErrorCode.OFFSET_OUT_OF_RANGE;
+        if (!(error instanceof KafkaError) || error.code !== code) throw error;
+        results.set(state, code);
+      }
+    }));
+    return results;
+  }
+
+  private complete(
+    states: readonly PartitionState[],
+    results: ReadonlyMap<PartitionState, FetchedBatches | number>,
+    topics: Topics,
+  ): void {
+    const failed: PartitionState[] = [];
+    for (const state of states) {
+      const { topic, partition, offset } = state;
+      const result = results.get(state);
+      if (typeof result === "number" && result !== ErrorCode.OFFSET_OUT_OF_RANGE) {
+        failed.push(state);
+        continue;
+      }
+      state.isBusy = false;
+      state.failures = 0;
+      if (typeof result === "number") state.outcome = OUT_OF_RANGE;
+      else if (result !== undefined) {
+        const { topicId } = topics.get(topic)!;
+        state.outcome = { topic, topicId, partition, offset, batches: result };
+        this.origins.set(state.outcome, state);
+      }
+    }
+    for (const [code, same] of Map.groupBy(failed, (state) => results.get(state) as number)) {
+      const message = `topic ${same[0].topic}: ${errorMessage(code)}`;
+      this.fail(same, new KafkaError(errorName(code), message));
+    }
+  }
+
+  /** Retries the partitions after a backoff, with fresh metadata, or leaves the error for `poll` to throw. */
+  private fail(states: readonly PartitionState[], error: unknown): void {
+    if (this.isClosed) return;
+    const { cluster, shouldRetry = () => true, retryBackoffMs = RETRY_BACKOFF_MS } = this.options;
+    let failures = 0;
+    for (const state of states) {
+      cluster.forget(state.topic);
+      state.isBusy = true;
+      failures = Math.max(failures, ++state.failures);
+    }
+    const release = (outcome: Outcome | null) => {
+      for (const state of states) {
+        state.isBusy = false;
+        state.outcome = outcome;
+      }
+      this.changed.resolve();
+    };
+    if (!mayPass(error) || !shouldRetry(error, failures)) return release({ error });
+    const timer = this.clock.schedule(retryBackoffMs, () => {
+      this.backoffs.delete(timer);
+      release(null);
+    });
+    this.backoffs.add(timer);
   }
 }

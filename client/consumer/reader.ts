@@ -11,7 +11,8 @@ import {
   recordsOf,
 } from "../../protocol/records/read.ts";
 import { type ClusterClient, requireNoError } from "../cluster.ts";
-import { fetchBatches, ISOLATION, type Isolation } from "./fetch.ts";
+import { fetchBatches, type FetchedBatches, ISOLATION, type Isolation } from "./fetch.ts";
+import { TransactionOutcomes } from "./transactions.ts";
 
 const CONSUMER_REPLICA_ID = -1;
 /** Timestamps that stand for the ends of a partition. */
@@ -134,20 +135,27 @@ async function fetchFromLeader(
 ): Promise<[partition: number, FetchedRecords][]> {
   const own = new Map(partitions.map((partition) => [partition, offsets.get(partition)!]));
   const fetched: [number, FetchedRecords][] = [];
-  for (const [partition, { bytes, highWatermark }] of await fetchBatches(cluster, topic, own)) {
-    const decoded = await decodeRecords(bytes, own.get(partition)!);
-    fetched.push([partition, { ...decoded, highWatermark }]);
+  for (const [partition, batches] of await fetchBatches(cluster, topic, own)) {
+    const decoded = await decodeRecords(batches, own.get(partition)!);
+    fetched.push([partition, { ...decoded, highWatermark: batches.highWatermark }]);
   }
   return fetched;
 }
 
-/** The records of a Fetch's answer from an offset on, and where to go on. Those of transactions count, too. */
-export async function decodeRecords(bytes: Uint8Array, offset: number) {
+/**
+ * Decodes the records from `offset` on, and returns them with the next offset to fetch. Omits control records and
+ * the aborted transactions that the response lists, which it does only under read_committed.
+ */
+export async function decodeRecords(
+  { bytes, aborted, lastStableOffset }: FetchedBatches,
+  offset: number,
+): Promise<{ records: Record[]; nextOffset: number }> {
+  const outcomes = new TransactionOutcomes(aborted, lastStableOffset);
   const records: Record[] = [];
   let nextOffset = offset;
   for (const batch of batchesOf(bytes)) {
     nextOffset = Math.max(nextOffset, batch.nextOffset);
-    if (batch.isControl) continue;
+    if (outcomes.of(batch) === "aborted" || batch.isControl) continue;
     const stored = batch.bytes.subarray(batch.recordsStart, batch.end);
     const compression = batch.compression as CompressionId;
     const data = await decompressAsync(compression, stored, MAX_DECOMPRESSED_BATCH_BYTES);

@@ -1,12 +1,36 @@
-/** Reads partitions for those who want to see all that is there, with what became of transactions. */
+/** Determines whether fetched batches belong to committed, aborted or open transactions. */
 import type { ClusterClient } from "../cluster.ts";
 import {
   type AbortedTransaction,
   fetchBatches,
   type FetchedBatches,
   type FetchOptions,
+  type FetchPosition,
 } from "./fetch.ts";
+import type { BatchView } from "../../protocol/records/batch.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
+
+/** Determines the outcome of each batch's transaction (KIP-98). Pass every batch of a response, in order. */
+export class TransactionOutcomes {
+  private readonly left: AbortedTransaction[];
+  private readonly aborted = new Set<number>();
+
+  constructor(aborted: readonly AbortedTransaction[], private readonly stableOffset: number) {
+    this.left = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
+  }
+
+  of(batch: BatchView): "committed" | "aborted" | "pending" | null {
+    while (this.left.length > 0 && this.left[0].firstOffset <= batch.lastOffset) {
+      this.aborted.add(this.left.shift()!.producerId);
+    }
+    if (!batch.isTransactional) return null;
+    const { producerId } = batch;
+    if (batch.baseOffset >= this.stableOffset) return "pending";
+    const state = this.aborted.has(producerId) ? "aborted" : "committed";
+    if (batch.isControl) this.aborted.delete(producerId);
+    return state;
+  }
+}
 
 /** Whether a batch is part of a transaction that has ended: it may have been aborted. */
 function hasEndedTransaction({ bytes, lastStableOffset }: FetchedBatches): boolean {
@@ -30,25 +54,24 @@ export async function fetchStored(
   if (options.isolation === "committed") return fetched;
   await Promise.all(
     Array.from(fetched, async ([partition, found]) => {
-      if (!hasEndedTransaction(found)) return;
-      const aborted = await abortedFrom(client, topic, partition, offsets.get(partition)!, found);
-      fetched.set(partition, { ...found, aborted });
+      const position = { topic, partition, offset: offsets.get(partition)! };
+      fetched.set(partition, await withAbortedTransactions(client, position, found));
     }),
   );
   return fetched;
 }
 
-async function abortedFrom(
+/** Adds the aborted transactions to a read_uncommitted response, which does not list them. */
+export async function withAbortedTransactions(
   client: ClusterClient,
-  topic: string,
-  partition: number,
-  offset: number,
-  { bytes }: FetchedBatches,
-): Promise<readonly AbortedTransaction[]> {
-  const answer = await fetchBatches(client, topic, new Map([[partition, offset]]), {
+  { topic, partition, offset }: FetchPosition,
+  batches: FetchedBatches,
+): Promise<FetchedBatches> {
+  if (!hasEndedTransaction(batches)) return batches;
+  const response = await fetchBatches(client, topic, new Map([[partition, offset]]), {
     isolation: "committed",
     maxWaitMs: 0,
-    bytesMax: bytes.length,
+    bytesMax: batches.bytes.length,
   });
-  return answer.get(partition)!.aborted;
+  return { ...batches, aborted: response.get(partition)!.aborted };
 }

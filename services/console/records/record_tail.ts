@@ -4,11 +4,15 @@
  * nevertheless, and was at the end before, goes on near the end and is told how much he has missed.
  */
 import { type ClusterClient, mayPass } from "../../../client/cluster.ts";
-import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
+import {
+  type FetchedBatches,
+  type FetchPosition,
+  offsetOutOfRangeError,
+} from "../../../client/consumer/fetch.ts";
+import { type FetchedPartition, Fetcher } from "../../../client/consumer/fetcher.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
-import { type Clock, pause, type Timer } from "../../../lib/async/clock.ts";
+import { type Clock, pause } from "../../../lib/async/clock.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
-import { fetchStored } from "../../../client/consumer/transactions.ts";
 
 /** Of one Fetch, in bytes; what is shown of it may be several times as large. */
 const FETCH_BYTES_MAX = 1024 * 1024;
@@ -30,7 +34,6 @@ const UNKNOWN_MAX = 3;
 const PARTITIONS_MS = 30_000;
 /** How often unavailable partitions are checked, in milliseconds. */
 const UNAVAILABLE_MS = 1_000;
-const LOOK_AGAIN = Symbol();
 
 export interface TailPiece {
   readonly partition: number;
@@ -63,100 +66,91 @@ export interface RecordTailOptions {
 }
 
 export class RecordTail {
-  private readonly offsets: Map<number, number>;
+  private readonly fetcher: Fetcher;
   private readonly leftOut = new Map<number, number>();
   /** Partitions of which somebody has seen the end. */
   private readonly live = new Set<number>();
   private closed = false;
-  /** Set once the leaders have to be asked for again, or the tail ends. */
-  private failure: unknown = null;
   private failures = 0;
 
   constructor(private readonly options: RecordTailOptions) {
-    this.offsets = new Map(options.offsets);
+    const { client, clock, topic, isolation, offsets, availability } = options;
+    this.fetcher = new Fetcher({
+      cluster: client,
+      clock,
+      isolation,
+      bytesMax: FETCH_BYTES_MAX,
+      includeAborted: true,
+      guard: availability?.fetchFrom,
+      // `run` retries, because the subscriber must first learn which partitions are unavailable.
+      shouldRetry: () => false,
+    });
+    this.fetcher.assign(
+      Array.from(offsets, ([partition, offset]) => ({ topic, partition, offset })),
+    );
   }
 
   /** Ends when it is closed. Throws what does not pass, such as UNKNOWN_TOPIC_OR_PARTITION. */
   async run(): Promise<void> {
     const { client, clock, topic } = this.options;
     while (!this.closed) {
-      this.failure = null;
-      let look: Timer | undefined;
       try {
-        if (this.options.takesNewPartitions) await this.findNew();
-        const all = [...this.offsets.keys()];
-        const unavailable = new Set(await this.options.availability?.check(all));
-        const lookMs = unavailable.size > 0 ? UNAVAILABLE_MS : PARTITIONS_MS;
-        look = clock.schedule(lookMs, () => this.failure ??= LOOK_AGAIN);
-        const leaders = await client.leaders(topic, all.filter((each) => !unavailable.has(each)));
-        await Promise.all(Array.from(leaders, ([leader, led]) => this.follow(leader, led)));
-        if (leaders.size === 0) {
-          await pause(clock, UNAVAILABLE_MS);
-          this.failure = LOOK_AGAIN;
-        }
-      } catch (error) {
-        this.failure = error;
-      }
-      look?.cancel();
-      client.forget(topic);
-      if (this.closed || this.failure === LOOK_AGAIN) continue;
-      const isUnknown = isError(this.failure, "UNKNOWN_TOPIC_OR_PARTITION");
-      const failuresMax = isUnknown ? UNKNOWN_MAX : FAILURES_MAX;
-      if (!mayPass(this.failure) || ++this.failures > failuresMax) throw this.failure;
-      await pause(clock, RETRY_MS);
-    }
-  }
-
-  /** Partitions that have come about are read from their beginning. */
-  private async findNew(): Promise<void> {
-    const { partitions } = await this.options.client.topic(this.options.topic);
-    for (const { partitionIndex } of partitions) {
-      if (!this.offsets.has(partitionIndex)) this.offsets.set(partitionIndex, 0);
-    }
-  }
-
-  /** Reads what one node leads, until something fails there or with another one. */
-  private async follow(leader: number, partitions: readonly number[]): Promise<void> {
-    const { client, topic, isolation, availability } = this.options;
-    // Whoever was read last comes last.
-    const order = new Set(partitions);
-    const isOver = () => this.closed || this.failure !== null;
-    while (!isOver()) {
-      try {
-        const wanted = new Map(Array.from(order, (each) => [each, this.offsets.get(each)!]));
-        const fetch = () =>
-          fetchStored(client, topic, wanted, { isolation, bytesMax: FETCH_BYTES_MAX });
-        const fetched = await (availability?.fetchFrom(leader, fetch) ?? fetch());
-        this.failures = 0;
-        for (const [partition, found] of fetched) {
-          if (isOver()) return;
-          if (found.bytes.length > 0) {
-            order.delete(partition);
-            order.add(partition);
-          }
-          await this.give(partition, found);
-        }
+        await this.follow(await this.refreshAssignment());
       } catch (error) {
         if (this.closed) return;
-        if (isError(error, "OFFSET_OUT_OF_RANGE") && await this.returnToLog(partitions)) continue;
-        this.failure ??= error;
+        const isUnknown = isError(error, "UNKNOWN_TOPIC_OR_PARTITION");
+        const failuresMax = isUnknown ? UNKNOWN_MAX : FAILURES_MAX;
+        if (!mayPass(error) || ++this.failures > failuresMax) throw error;
+        await pause(clock, RETRY_MS);
       }
+      client.forget(topic);
     }
   }
 
-  private async give(partition: number, fetched: FetchedBatches): Promise<void> {
-    const offset = this.offsets.get(partition)!;
-    const end = this.endOf(fetched);
-    if (fetched.bytes.length === 0) {
+  /** Adds new partitions and pauses unavailable ones. Returns the milliseconds until the next refresh. */
+  private async refreshAssignment(): Promise<number> {
+    const { fetcher, options: { client, topic, takesNewPartitions, availability } } = this;
+    if (takesNewPartitions) {
+      for (const { partitionIndex: partition } of (await client.topic(topic)).partitions) {
+        const added = { topic, partition };
+        if (fetcher.position(added) === undefined) fetcher.seek(added, 0);
+      }
+    }
+    const { positions } = fetcher;
+    const unavailable = new Set(await availability?.check(positions.map((each) => each.partition)));
+    for (const position of positions) {
+      if (unavailable.has(position.partition)) fetcher.pause(position);
+      else fetcher.resume(position);
+    }
+    // This throws if the topic was deleted, even if all partitions are paused.
+    await client.topic(topic);
+    return unavailable.size > 0 ? UNAVAILABLE_MS : PARTITIONS_MS;
+  }
+
+  private async follow(durationMs: number): Promise<void> {
+    const { clock } = this.options;
+    const endMs = clock.monotonic() + durationMs;
+    while (!this.closed && clock.monotonic() < endMs) {
+      const { fetched, outOfRange } = await this.fetcher.poll(endMs - clock.monotonic());
+      if (fetched.length > 0) this.failures = 0;
+      if (outOfRange.length > 0) await this.resetOffsets(outOfRange);
+      for (const each of fetched) if (!this.closed) await this.deliver(each);
+    }
+  }
+
+  private async deliver(fetched: FetchedPartition): Promise<void> {
+    const { partition, offset, batches } = fetched;
+    const end = this.endOf(batches);
+    if (batches.bytes.length === 0) {
       if (offset >= end) this.live.add(partition);
       return;
     }
     const { clock, take } = this.options;
     const beginMs = clock.monotonic();
     const leftOut = this.leftOut.get(partition) ?? 0;
-    const next = await take({ partition, fetched, offset, leftOut });
+    const next = await take({ partition, fetched: batches, offset, leftOut });
     this.leftOut.delete(partition);
-    this.offsets.set(partition, next);
+    this.fetcher.advance(fetched, next);
     const isSlow = clock.monotonic() - beginMs > SLOW_MS;
     if (isSlow && this.live.has(partition)) await this.goNearEnd(partition, next);
     else if (next >= end) this.live.add(partition);
@@ -171,7 +165,7 @@ export class RecordTail {
     const end = (await listOffsets(client, topic, [partition], LATEST)).get(partition)!;
     if (end - next <= BEHIND_MAX) return;
     this.missed(partition, end - KEPT_BEHIND - next);
-    this.offsets.set(partition, end - KEPT_BEHIND);
+    this.fetcher.seek({ topic, partition }, end - KEPT_BEHIND);
   }
 
   private missed(partition: number, count: number): void {
@@ -179,25 +173,26 @@ export class RecordTail {
   }
 
   /** Goes on where the log begins if records were deleted, or at its end if it is shorter than it was. */
-  private async returnToLog(partitions: readonly number[]): Promise<boolean> {
+  private async resetOffsets(positions: readonly FetchPosition[]): Promise<void> {
     const { client, topic } = this.options;
+    const partitions = positions.map(({ partition }) => partition);
     const [begins, ends] = await Promise.all(
       [EARLIEST, LATEST].map((time) => listOffsets(client, topic, partitions, time)),
     );
     let moved = false;
-    for (const partition of partitions) {
-      const offset = this.offsets.get(partition)!;
+    for (const { partition, offset } of positions) {
       const [begin, end] = [begins.get(partition)!, ends.get(partition)!];
       if (offset >= begin && offset <= end) continue;
       if (offset < begin) this.missed(partition, begin - offset);
-      this.offsets.set(partition, offset < begin ? begin : end);
+      this.fetcher.seek({ topic, partition }, offset < begin ? begin : end);
       moved = true;
     }
-    return moved;
+    if (!moved) throw offsetOutOfRangeError(positions[0]);
   }
 
   close(): void {
     this.closed = true;
+    this.fetcher.close();
   }
 }
 

@@ -1,5 +1,6 @@
 /** The records in what a Fetch has brought, with what their batches tell of them. */
-import type { AbortedTransaction, FetchedBatches } from "../../../client/consumer/fetch.ts";
+import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
+import { TransactionOutcomes } from "../../../client/consumer/transactions.ts";
 import { ControlType } from "../../../protocol/control_records/mod.ts";
 import { type BatchView, MAGIC_V2 } from "../../../protocol/records/batch.ts";
 import {
@@ -47,28 +48,6 @@ const CONTROL_NAMES = new Map(Object.entries(ControlType).map(([name, type]) => 
 function controlName(key: Uint8Array | null): string {
   const type = key !== null && key.length >= 4 ? (key[2] << 8) | key[3] : -1;
   return CONTROL_NAMES.get(type as never) ?? `type ${type}`;
-}
-
-/** Which transactions have come to nothing, batch by batch (KIP-98). */
-class Outcomes {
-  private readonly left: AbortedTransaction[];
-  private readonly aborted = new Set<number>();
-
-  constructor(aborted: readonly AbortedTransaction[], private readonly stableOffset: number) {
-    this.left = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
-  }
-
-  of(batch: BatchView): TransactionState | null {
-    while (this.left.length > 0 && this.left[0].firstOffset <= batch.lastOffset) {
-      this.aborted.add(this.left.shift()!.producerId);
-    }
-    if (!batch.isTransactional) return null;
-    const { producerId } = batch;
-    if (batch.baseOffset >= this.stableOffset) return "pending";
-    const state = this.aborted.has(producerId) ? "aborted" : "committed";
-    if (batch.isControl) this.aborted.delete(producerId);
-    return state;
-  }
 }
 
 /** Spares looking at records that nobody wants. */
@@ -122,7 +101,7 @@ export function* storedBatches(
   wanted: Wanted | null = null,
   batchBytesMax = BATCH_BYTES_MAX,
 ): Generator<StoredBatch> {
-  const outcomes = new Outcomes(aborted, lastStableOffset);
+  const outcomes = new TransactionOutcomes(aborted, lastStableOffset);
   for (const batch of batchesOf(bytes)) {
     const { nextOffset, size } = batch;
     const transaction = batch.magic === MAGIC_V2 ? outcomes.of(batch) : null;

@@ -1,6 +1,6 @@
 /** A consumer that lives on the node between requests, for clients that cannot keep one themselves. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { type Assigned, GroupMember, type Polled } from "../../../client/consumer/consumer.ts";
+import { type Assigned, Consumer, type Polled } from "../../../client/consumer/consumer.ts";
 import { originTopics } from "../../../client/dead_letters.ts";
 import { type NotedOffset, partitionName } from "../../../client/admin/group_offsets.ts";
 import type { StartPosition } from "../../../client/consumer/reader.ts";
@@ -64,7 +64,7 @@ function bytesOf({ record: { key, value } }: Polled): number {
 }
 
 export class ConsumerInstance implements AsyncDisposable {
-  readonly member: GroupMember;
+  readonly member: Consumer;
   private readonly client: ClusterClient;
   private readonly masks: readonly Mask[];
   private readonly turns = new OneAtATime();
@@ -84,7 +84,7 @@ export class ConsumerInstance implements AsyncDisposable {
     const { surface, asker, groupId, settings: { initial } } = options;
     this.client = surface.clientOf(asker);
     this.masks = masksForRole(surface.config, asker.role);
-    this.member = new GroupMember({
+    this.member = new Consumer({
       cluster: this.client,
       groupId,
       clock: surface.clock,

@@ -4,7 +4,8 @@
  * that was there before it (docs/adr/0009-registry-writes.md).
  */
 import { type ClusterClient, mayPass, requireNoError } from "../../../client/cluster.ts";
-import { fetchBatches } from "../../../client/consumer/fetch.ts";
+import { offsetOutOfRangeError } from "../../../client/consumer/fetch.ts";
+import { Fetcher } from "../../../client/consumer/fetcher.ts";
 import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { RECHECK_MS } from "../../../client/stall_watch.ts";
 import { CLEANUP_POLICY, SCHEMAS, SCHEMAS_TOPIC } from "../../../config/internal_topics.ts";
@@ -134,10 +135,18 @@ export class SchemasTopic {
   private isClosed = false;
   private readonly cluster: ClusterClient;
   private readonly readerCluster: ClusterClient;
+  private readonly fetcher: Fetcher;
 
   constructor(private readonly options: SchemasTopicOptions) {
     this.cluster = options.connect();
     this.readerCluster = options.connect();
+    this.fetcher = new Fetcher({
+      cluster: this.readerCluster,
+      clock: options.clock,
+      maxWaitMs: FETCH_WAIT_MS,
+      // The topic may have been recreated, so `read` decides at which offset to retry.
+      shouldRetry: () => false,
+    });
   }
 
   /** Begins to read once the topic is there, and anew where it was deleted and made again. Returns whether it is. */
@@ -304,17 +313,15 @@ export class SchemasTopic {
   }
 
   private async readNext(): Promise<void> {
-    const { readerCluster: cluster, options: { pacer } } = this;
-    const { topicId } = await cluster.topic(SCHEMAS_TOPIC);
-    const offsets = new Map([[PARTITION, this.position]]);
-    const fetched = await fetchBatches(cluster, SCHEMAS_TOPIC, offsets, {
-      maxWaitMs: FETCH_WAIT_MS,
-    });
-    // Meanwhile it may have become clear that this is another topic.
-    if (topicId !== this.topicId) return;
-    const { bytes, logStartOffset } = fetched.get(PARTITION)!;
-    this.logStartOffset = logStartOffset;
-    await pacer.run(this.apply(bytes));
+    this.fetcher.seek({ topic: SCHEMAS_TOPIC, partition: PARTITION }, this.position);
+    const { fetched, outOfRange } = await this.fetcher.poll();
+    if (outOfRange.length > 0) throw offsetOutOfRangeError(outOfRange[0]);
+    for (const { topicId, batches } of fetched) {
+      // Meanwhile it may have become clear that this is another topic.
+      if (topicId !== this.topicId) return;
+      this.logStartOffset = batches.logStartOffset;
+      await this.options.pacer.run(this.apply(batches.bytes));
+    }
   }
 
   private *apply(bytes: Uint8Array): Steps<void> {
@@ -359,6 +366,7 @@ export class SchemasTopic {
 
   close(): void {
     this.isClosed = true;
+    this.fetcher.close();
     this.cluster.close();
     this.readerCluster.close();
     for (const { reject } of this.waiters) {

@@ -1,9 +1,5 @@
 import { ClusterClient } from "../../../client/cluster.ts";
-import {
-  type Assigned,
-  GroupMember,
-  SubscriptionError,
-} from "../../../client/consumer/consumer.ts";
+import { type Assigned, Consumer, SubscriptionError } from "../../../client/consumer/consumer.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
@@ -17,7 +13,7 @@ const LONG_MS = 20_000;
 
 /** A node with a topic of two partitions, and members of a group that read it. */
 class Site implements AsyncDisposable {
-  private readonly members: { member: GroupMember; cluster: ClusterClient }[] = [];
+  private readonly members: { member: Consumer; cluster: ClusterClient }[] = [];
 
   private constructor(readonly node: TestBroker, private readonly cluster: ClusterClient) {}
 
@@ -31,9 +27,9 @@ class Site implements AsyncDisposable {
     return new ClusterClient({ bootstrapServers: `127.0.0.1:${port}` });
   }
 
-  member(onRevoked?: (member: GroupMember, kept: Assigned) => Promise<void>): GroupMember {
+  member(onRevoked?: (member: Consumer, kept: Assigned) => Promise<void>): Consumer {
     const cluster = Site.client(this.node);
-    const member: GroupMember = new GroupMember({
+    const member: Consumer = new Consumer({
       cluster,
       groupId: "g",
       initial: () => "beginning",
@@ -65,7 +61,7 @@ class Site implements AsyncDisposable {
 }
 
 /** Polls until so many records have come. */
-async function read(member: GroupMember, count: number): Promise<string[]> {
+async function read(member: Consumer, count: number): Promise<string[]> {
   const values: string[] = [];
   while (values.length < count) {
     const polled = await member.poll(LONG_MS);
@@ -76,7 +72,7 @@ async function read(member: GroupMember, count: number): Promise<string[]> {
 }
 
 /** Polls both until each has a partition. */
-async function untilShared(a: GroupMember, b: GroupMember): Promise<void> {
+async function untilShared(a: Consumer, b: Consumer): Promise<void> {
   while (a.assignment.get("t")?.length !== 1 || b.assignment.get("t")?.length !== 1) {
     await Promise.all([a.poll(50), b.poll(50)]);
   }
@@ -95,7 +91,7 @@ for (const protocol of ["consumer", "classic"]) {
   Deno.test(`members share partitions by the ${protocol} protocol`, async () => {
     await using site = await Site.start(configs);
     await site.produce({ 0: ["a", "b"], 1: ["c"] });
-    const commitAll = (member: GroupMember) =>
+    const commitAll = (member: Consumer) =>
       member.commit([{ topic: "t", partition: 0, offset: 2 }, {
         topic: "t",
         partition: 1,
@@ -146,7 +142,7 @@ Deno.test("a member subscribes to all topics that a pattern fits", async () => {
 Deno.test("a member that may not begin anywhere says so", async () => {
   await using site = await Site.start();
   using cluster = new ClusterClient({ bootstrapServers: `127.0.0.1:${site.node.port}` });
-  const member = new GroupMember({ cluster, groupId: "g", initial: () => null });
+  const member = new Consumer({ cluster, groupId: "g", initial: () => null });
   member.assign(new Map([["t", [0]]]));
   await assertRejects(() => member.poll(LONG_MS), KafkaError, "no reset policy");
 });
