@@ -66,6 +66,43 @@ function useTargets(wanted: string): readonly Target[] {
   ];
 }
 
+interface ResultListProps {
+  readonly id: string;
+  readonly targets: readonly Target[];
+  /** The highlighted result. */
+  readonly index: number;
+  readonly onHighlight: (index: number) => void;
+  readonly onOpen: (target: Target) => void;
+}
+
+function ResultList({ id, targets, index, onHighlight, onOpen }: ResultListProps) {
+  const text = useText();
+  return (
+    <ul id={id} role="listbox" aria-label={text.title}>
+      {targets.map((target, i) => (
+        <li
+          key={target.link}
+          id={`${id}-${i}`}
+          ref={(item) => {
+            if (i === index) item?.scrollIntoView({ block: "nearest" });
+          }}
+          className="choice"
+          role="option"
+          aria-selected={i === index}
+          data-highlighted={i === index || undefined}
+          onPointerMove={() => onHighlight(i)}
+          onClick={() => onOpen(target)}
+        >
+          <Icon name={target.icon} />
+          {target.name}
+          {target.kind && <span className="muted">{target.kind}</span>}
+        </li>
+      ))}
+      {targets.length === 0 && <li className="choice muted">{text.nothing}</li>}
+    </ul>
+  );
+}
+
 export function Palette({ onClose }: { readonly onClose: () => void }) {
   const text = useText();
   const id = useId();
@@ -126,28 +163,7 @@ export function Palette({ onClose }: { readonly onClose: () => void }) {
         }}
         onKeyDown={onKeyDown}
       />
-      <ul id={id} role="listbox" aria-label={text.title}>
-        {targets.map((target, i) => (
-          <li
-            key={target.link}
-            id={`${id}-${i}`}
-            ref={(item) => {
-              if (i === index) item?.scrollIntoView({ block: "nearest" });
-            }}
-            className="choice"
-            role="option"
-            aria-selected={i === index}
-            data-highlighted={i === index || undefined}
-            onPointerMove={() => setActive(i)}
-            onClick={() => open(target)}
-          >
-            <Icon name={target.icon} />
-            {target.name}
-            {target.kind && <span className="muted">{target.kind}</span>}
-          </li>
-        ))}
-        {targets.length === 0 && <li className="choice muted">{text.nothing}</li>}
-      </ul>
+      <ResultList id={id} targets={targets} index={index} onHighlight={setActive} onOpen={open} />
     </dialog>
   );
 }

@@ -1,14 +1,10 @@
-/** Where one can go: the pages in their order. */
+/** The console's sections, in navigation order. */
 import type { ComponentType } from "react";
 import Groups from "./pages/groups.tsx";
 import Overview from "./pages/overview.tsx";
 import Topics from "./pages/topics.tsx";
+import type { RouteProps } from "./router.ts";
 import { later } from "./ui/later.ts";
-
-export interface PageProps {
-  /** What follows the page's own name in the address. */
-  readonly rest: readonly string[];
-}
 
 export type PlaceId =
   | "overview"
@@ -23,7 +19,7 @@ export type PlaceId =
 export interface Place {
   /** Its icon, and the first part of its address; the overview has none. */
   readonly id: PlaceId;
-  readonly Page: ComponentType<PageProps>;
+  readonly Page: ComponentType<RouteProps>;
   /** On a phone it stands in the menu. */
   readonly isRare?: boolean;
 }

@@ -10,6 +10,11 @@ export interface Route {
   readonly query: URLSearchParams;
 }
 
+export interface RouteProps {
+  /** The path segments after the section's name. */
+  readonly rest: readonly string[];
+}
+
 export type Query = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
 const listeners = new Listeners();

@@ -27,26 +27,31 @@ const useText = texts({
   logIn: "登录",
 });
 
-export function SignIn() {
-  const text = useText();
-  const [kind, setKind] = useState<Login["kind"]>("key");
-  const [key, setKey] = useState("");
-  const [name, setName] = useState("");
-  const [password, setPassword] = useState("");
+function useLogIn() {
   const [error, setError] = useState<RequestError | null>(null);
   const [isSending, setSending] = useState(false);
-
-  const send = async () => {
+  const submit = async (login: Login) => {
     setSending(true);
     setError(null);
     try {
-      await logIn(kind === "key" ? { kind, key } : { kind, name, password });
+      await logIn(login);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       setError(error);
       setSending(false);
     }
   };
+  return { error, isSending, submit };
+}
+
+export function SignIn() {
+  const text = useText();
+  const [kind, setKind] = useState<Login["kind"]>("key");
+  const [key, setKey] = useState("");
+  const [name, setName] = useState("");
+  const [password, setPassword] = useState("");
+  const { error, isSending, submit } = useLogIn();
+  const send = () => submit(kind === "key" ? { kind, key } : { kind, name, password });
   return (
     <main className="sign-in">
       <form

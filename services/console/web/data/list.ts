@@ -2,7 +2,7 @@
  * A long list, of which only those pages are asked for that somebody looks at. The node sorts and filters,
  * so that thousands of entries cost the browser nothing.
  */
-import { useCallback, useEffect, useMemo, useRef, useState } from "react";
+import { type RefObject, useCallback, useEffect, useMemo, useRef, useState } from "react";
 import type { List } from "../../api/common.ts";
 import { request, RequestError, type RequestOptions } from "./request.ts";
 
@@ -51,6 +51,66 @@ function sizeOf(page: number): number {
   return page === 0 ? FIRST_PAGE : PAGE;
 }
 
+interface Loader<T> {
+  readonly key: string;
+  readonly path: string;
+  readonly query: RequestOptions["query"];
+  readonly signal: AbortSignal;
+  readonly known: RefObject<Pages<T> | null>;
+  /** The indexes of the first and last rows in view. */
+  readonly seen: RefObject<{ first: number; last: number }>;
+  /** Must update `known`. */
+  readonly onLoaded: (pages: Pages<T>) => void;
+}
+
+/** Loads the next page, or reloads an earlier one. */
+async function loadPage<T>(loader: Loader<T>, index: number): Promise<void> {
+  const { key, path, query, signal, known, onLoaded } = loader;
+  const before = known.current?.key === key ? known.current : null;
+  const cursor = index === 0 ? null : before!.cursors[index] ?? before!.next;
+  const response = await request<List<T> & Incomplete>(path, {
+    query: { ...query, limit: sizeOf(index), after: cursor ?? undefined },
+    signal,
+  });
+  const { items, total, next, unavailableCoordinators, missingNodes } = response;
+  const start = startOf(index);
+  const kept = before?.items ?? [];
+  const isLast = before === null || index >= before.cursors.length - 1;
+  onLoaded({
+    key,
+    // A page that has become shorter ends the list.
+    items: [
+      ...kept.slice(0, start),
+      ...items,
+      ...(isLast ? [] : kept.slice(start + sizeOf(index))),
+    ],
+    total,
+    missingBrokers: unavailableCoordinators ?? missingNodes ?? [],
+    cursors: before === null
+      ? [null]
+      : isLast
+      ? [...before.cursors.slice(0, index), cursor]
+      : before.cursors,
+    next: isLast ? next : before.next,
+  });
+}
+
+/** Loads the missing pages up to the last visible row. If `isDue`, reloads the visible pages first. */
+async function loadVisible<T>(loader: Loader<T>, isDue: boolean): Promise<void> {
+  const { key, known, seen } = loader;
+  if (known.current?.key !== key) await loadPage(loader, 0);
+  else if (isDue) {
+    const loaded = known.current!.cursors.length;
+    const [from, to] = [seen.current.first, seen.current.last].map(pageOf);
+    for (let index = from; index <= Math.min(to, loaded - 1); index++) {
+      await loadPage(loader, index);
+    }
+  }
+  while (known.current!.next !== null && known.current!.items.length <= seen.current.last) {
+    await loadPage(loader, known.current!.cursors.length);
+  }
+}
+
 /**
  * The entries below a path, kept up to date while somebody looks. `everyMs` is the pause until they are asked for
  * again, or tells it by what is there: the same function each time.
@@ -72,63 +132,18 @@ export function useList<T>(
     const abort = new AbortController();
     let timer = 0;
     let isLoading = false;
-
-    const ask = (after: string | null, limit: number) =>
-      request<List<T> & Incomplete>(path, {
-        query: { ...query, limit, after: after ?? undefined },
-        signal: abort.signal,
-      });
-    const keep = (next: Pages<T>) => {
+    const onLoaded = (next: Pages<T>) => {
       known.current = next;
       setPages(next);
       setError(null);
     };
-
-    /** Asks for a page that follows what is there, or again for one of those. */
-    const loadPage = async (index: number) => {
-      const before = known.current?.key === key ? known.current : null;
-      const cursor = index === 0 ? null : before!.cursors[index] ?? before!.next;
-      const { items, total, next, unavailableCoordinators, missingNodes } = await ask(
-        cursor,
-        sizeOf(index),
-      );
-      const start = startOf(index);
-      const kept = before?.items ?? [];
-      const isLast = before === null || index >= before.cursors.length - 1;
-      keep({
-        key,
-        // A page that has become shorter ends the list.
-        items: [
-          ...kept.slice(0, start),
-          ...items,
-          ...(isLast ? [] : kept.slice(start + sizeOf(index))),
-        ],
-        total,
-        missingBrokers: unavailableCoordinators ?? missingNodes ?? [],
-        cursors: before === null
-          ? [null]
-          : isLast
-          ? [...before.cursors.slice(0, index), cursor]
-          : before.cursors,
-        next: isLast ? next : before.next,
-      });
-    };
-
+    const loader = { key, path, query, signal: abort.signal, known, seen, onLoaded };
     const run = async (isDue: boolean) => {
       if (isLoading) return;
       isLoading = true;
       clearTimeout(timer);
       try {
-        const isNew = known.current?.key !== key;
-        if (isNew) await loadPage(0);
-        else if (isDue) {
-          const loaded = known.current!.cursors.length;
-          const [from, to] = [seen.current.first, seen.current.last].map(pageOf);
-          for (let index = from; index <= Math.min(to, loaded - 1); index++) await loadPage(index);
-        }
-        while (known.current!.next !== null && known.current!.items.length <= seen.current.last) {
-          await loadPage(known.current!.cursors.length);
-        }
+        await loadVisible(loader, isDue);
       } catch (error) {
         if (abort.signal.aborted) return;
         if (!(error instanceof RequestError)) throw error;

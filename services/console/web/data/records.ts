@@ -45,6 +45,35 @@ function canGoOn({ items, next, isAtEnd }: State): boolean {
   return next !== null && !isAtEnd && items.length < RECORDS_MAX;
 }
 
+/** Returns `known` with the next page appended, or the first page if `known` is null. */
+async function readNextPage(
+  { key, topic, filter }: { key: string; topic: string; filter: RecordsFilter },
+  known: State | null,
+  signal: AbortSignal,
+): Promise<State> {
+  const { partitions, from, offset, time } = filter;
+  const start = offset !== undefined ? { offset } : time !== undefined ? { time } : { from };
+  const found = await request<Records>(path("topics", topic, "records"), {
+    query: {
+      partition: partitions,
+      limit: known === null ? FIRST_PAGE : PAGE,
+      ...start,
+      after: known?.next ?? undefined,
+    },
+    signal,
+  });
+  return {
+    key,
+    items: known === null ? found.items : known.items.concat(found.items),
+    unreadable: [...(known?.unreadable ?? []), ...found.unreadable],
+    next: found.next,
+    unavailablePartitions: found.unavailablePartitions,
+    // Without this, the same cursor would be requested in a loop until the outage ends.
+    isAtEnd: found.isAtEnd ||
+      (found.items.length === 0 && found.unavailablePartitions.length > 0),
+  };
+}
+
 export function useRecords(topic: string, filter: RecordsFilter | null): RecordsRead {
   const key = JSON.stringify([topic, filter]);
   const [state, setState] = useState<State | null>(null);
@@ -59,31 +88,11 @@ export function useRecords(topic: string, filter: RecordsFilter | null): Records
     if (filter === null) return;
     const mine = new AbortController();
     abort.current = mine;
-    const { partitions, from, offset, time } = filter;
-    const start = offset !== undefined ? { offset } : time !== undefined ? { time } : { from };
     let known = before;
     let shownAt = -Infinity;
     try {
       do {
-        const found: Records = await request<Records>(path("topics", topic, "records"), {
-          query: {
-            partition: partitions,
-            limit: known === null ? FIRST_PAGE : PAGE,
-            ...start,
-            after: known?.next ?? undefined,
-          },
-          signal: mine.signal,
-        });
-        known = {
-          key,
-          items: known === null ? found.items : known.items.concat(found.items),
-          unreadable: [...(known?.unreadable ?? []), ...found.unreadable],
-          next: found.next,
-          unavailablePartitions: found.unavailablePartitions,
-          // Without this, the same cursor would be requested in a loop until the outage ends.
-          isAtEnd: found.isAtEnd ||
-            (found.items.length === 0 && found.unavailablePartitions.length > 0),
-        };
+        known = await readNextPage({ key, topic, filter }, known, mine.signal);
         if (performance.now() - shownAt > SHOWN_MS || !wantsAll.current || !canGoOn(known)) {
           setState(known);
           shownAt = performance.now();

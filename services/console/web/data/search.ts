@@ -22,6 +22,14 @@ interface State {
   readonly items: readonly Record[];
 }
 
+/** Deletes the search job when it is replaced or the component unmounts. */
+function useSearchCleanup(id: string | undefined): void {
+  useEffect(() => {
+    if (id === undefined) return;
+    return () => void request(path("searches", id), { method: "DELETE" }).catch(() => {});
+  }, [id]);
+}
+
 /** Null searches nothing. */
 export function useSearch(topic: string, wanted: SearchRequest | null): Found {
   const key = JSON.stringify([topic, wanted]);
@@ -77,12 +85,7 @@ export function useSearch(topic: string, wanted: SearchRequest | null): Found {
     };
   }, [key, turn]);
 
-  /** Ends what nobody waits for any more. */
-  const id = state?.search.id;
-  useEffect(() => {
-    if (id === undefined) return;
-    return () => void request(path("searches", id), { method: "DELETE" }).catch(() => {});
-  }, [id]);
+  useSearchCleanup(state?.search.id);
 
   const search = state?.search ?? null;
   const isStopped = turn % 2 === 1;

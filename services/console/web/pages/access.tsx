@@ -1,6 +1,5 @@
 /** Who may do what, and how much. */
-import type { PageProps } from "../places.ts";
-import { linkTo } from "../router.ts";
+import { linkTo, type RouteProps } from "../router.ts";
 import { texts } from "../text.ts";
 import { Page, Tabs } from "../ui/page.tsx";
 import { Acls } from "./access/acls.tsx";
@@ -21,7 +20,7 @@ const useText = texts({
 
 const TABS = ["acls", "users", "quotas"] as const;
 
-export default function Access({ rest: [tab] }: PageProps) {
+export default function Access({ rest: [tab] }: RouteProps) {
   const text = useText();
   const current = TABS.find((each) => each === tab) ?? "acls";
   return (

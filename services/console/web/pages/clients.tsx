@@ -1,6 +1,5 @@
 /** Who is connected, and which transactions are open. */
-import type { PageProps } from "../places.ts";
-import { linkTo } from "../router.ts";
+import { linkTo, type RouteProps } from "../router.ts";
 import { texts } from "../text.ts";
 import { Page, Tabs } from "../ui/page.tsx";
 import { Connections } from "./clients/connections.tsx";
@@ -18,7 +17,7 @@ const useText = texts({
 
 const TABS = ["connections", "transactions"] as const;
 
-export default function Clients({ rest: [tab] }: PageProps) {
+export default function Clients({ rest: [tab] }: RouteProps) {
   const text = useText();
   const current = TABS.find((each) => each === tab) ?? "connections";
   return (

@@ -3,8 +3,7 @@ import type { Cluster } from "../../api/cluster.ts";
 import type { ConfigEntity } from "../../api/configs.ts";
 import { path } from "../data/request.ts";
 import { refresh, useResource } from "../data/resource.ts";
-import type { PageProps } from "../places.ts";
-import { linkTo } from "../router.ts";
+import { linkTo, type RouteProps } from "../router.ts";
 import { texts } from "../text.ts";
 import { Problem } from "../ui/notice.tsx";
 import { Page, Tabs } from "../ui/page.tsx";
@@ -45,7 +44,7 @@ function Entity({ name }: { readonly name: string }) {
   );
 }
 
-export default function Configuration({ rest: [place] }: PageProps) {
+export default function Configuration({ rest: [place] }: RouteProps) {
   const text = useText();
   const { data: cluster } = useResource<Cluster>("cluster");
   const nodes = cluster?.nodes.filter(({ isBroker }) => isBroker).map(({ id }) => String(id)) ?? [];

@@ -1,7 +1,7 @@
-import type { PageProps } from "../places.ts";
+import type { RouteProps } from "../router.ts";
 import { GroupPage } from "./groups/group.tsx";
 import { GroupList } from "./groups/list.tsx";
 
-export default function Groups({ rest: [id] }: PageProps) {
+export default function Groups({ rest: [id] }: RouteProps) {
   return id === undefined ? <GroupList /> : <GroupPage id={id} />;
 }

@@ -1,6 +1,7 @@
 import { type ComponentProps, type ReactNode, useEffect, useId, useState } from "react";
 import { texts } from "../text.ts";
 import { Icon } from "./icon.tsx";
+import { Select, type SelectProps } from "./select.tsx";
 
 const useText = texts({ filter: "Filter" }, { filter: "筛选" });
 
@@ -53,6 +54,11 @@ export function TextField({ label, hint, error, value, onChange, ...others }: Te
       )}
     </Field>
   );
+}
+
+/** A dropdown in a form, with its label above it. */
+export function SelectField<V extends string>(props: Omit<SelectProps<V>, "id" | "hidesLabel">) {
+  return <Field label={props.label}>{({ id }) => <Select {...props} id={id} hidesLabel />}</Field>;
 }
 
 type CheckProps = {

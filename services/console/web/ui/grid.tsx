@@ -5,6 +5,7 @@
 import { useVirtualizer } from "@tanstack/react-virtual";
 import {
   type KeyboardEvent,
+  type MouseEvent,
   type ReactNode,
   useEffect,
   useId,
@@ -79,13 +80,10 @@ function useWidth(element: React.RefObject<HTMLElement | null>): number {
   return width;
 }
 
-export function Grid<T>(props: GridProps<T>) {
-  const { label, columns, rows, total = rows.length, keyOf, sort, onSort, onOpen, onLook } = props;
-  const { grown = 0, opened, opensOnMove = false, chosen, onChoose } = props;
-  const text = useText();
-  const id = useId();
+/** Virtualizes the rows, and tracks the active row as the user moves and as rows are added. */
+function useRows<T>(props: GridProps<T>, total: number) {
+  const { rows, onOpen, onLook, grown = 0, opened, opensOnMove = false } = props;
   const scroller = useRef<HTMLDivElement>(null);
-  const width = useWidth(scroller);
   const [active, setActive] = useState(0);
 
   const virtualizer = useVirtualizer({
@@ -111,10 +109,6 @@ export function Grid<T>(props: GridProps<T>) {
     setActive((active) => active + more);
   }, [grown]);
 
-  const shown = columns.filter(({ from = 0 }) => width >= from);
-  const template = [onChoose && "42px", ...shown.map((column) => column.width)]
-    .filter(Boolean).join(" ");
-
   const move = (to: number) => {
     const index = Math.max(0, Math.min(total - 1, to));
     staysAtEnd.current = to === Infinity;
@@ -125,34 +119,55 @@ export function Grid<T>(props: GridProps<T>) {
   useEffect(() => {
     if (staysAtEnd.current) move(Infinity);
   }, [total]);
-  const toggle = (row: T) => {
-    const next = new Set(chosen);
-    if (!next.delete(keyOf(row))) next.add(keyOf(row));
-    onChoose?.(next);
-  };
-  const page = Math.max(1, Math.floor((scroller.current?.clientHeight ?? 0) / ROW_PX) - 2);
-  const onKeyDown = (event: KeyboardEvent) => {
-    // Links and boxes within a row have keys of their own.
-    if (event.target !== event.currentTarget || event.ctrlKey || event.metaKey || event.altKey) {
-      return;
-    }
-    const steps: Record<string, () => void> = {
-      ArrowDown: () => move(active + 1),
-      ArrowUp: () => move(active - 1),
-      PageDown: () => move(active + page),
-      PageUp: () => move(active - page),
-      Home: () => move(0),
-      End: () => move(Infinity),
-      Enter: () => rows[active] !== undefined && onOpen?.(rows[active]),
-      " ": () => rows[active] !== undefined && onChoose && toggle(rows[active]),
-    };
-    if (steps[event.key] === undefined) return;
-    event.preventDefault();
-    steps[event.key]();
-  };
 
-  const isAllChosen = rows.length > 0 && chosen !== undefined &&
-    rows.every((row) => chosen.has(keyOf(row)));
+  const releaseEnd = () => {
+    staysAtEnd.current = false;
+  };
+  const height = virtualizer.getTotalSize();
+  return { scroller, items, height, active, setActive, move, releaseEnd };
+}
+
+function toggleRow<T>({ keyOf, chosen, onChoose }: GridProps<T>, row: T): void {
+  const next = new Set(chosen);
+  if (!next.delete(keyOf(row))) next.add(keyOf(row));
+  onChoose?.(next);
+}
+
+function handleKey<T>(
+  event: KeyboardEvent,
+  grid: GridProps<T>,
+  { scroller, active, move }: ReturnType<typeof useRows>,
+): void {
+  // Links and checkboxes inside a row handle their own keys.
+  if (event.target !== event.currentTarget || event.ctrlKey || event.metaKey || event.altKey) {
+    return;
+  }
+  const { rows, onOpen, onChoose } = grid;
+  const page = Math.max(1, Math.floor((scroller.current?.clientHeight ?? 0) / ROW_PX) - 2);
+  const steps: Record<string, () => void> = {
+    ArrowDown: () => move(active + 1),
+    ArrowUp: () => move(active - 1),
+    PageDown: () => move(active + page),
+    PageUp: () => move(active - page),
+    Home: () => move(0),
+    End: () => move(Infinity),
+    Enter: () => rows[active] !== undefined && onOpen?.(rows[active]),
+    " ": () => rows[active] !== undefined && onChoose && toggleRow(grid, rows[active]),
+  };
+  if (steps[event.key] === undefined) return;
+  event.preventDefault();
+  steps[event.key]();
+}
+
+export function Grid<T>(props: GridProps<T>) {
+  const { label, columns, rows, total = rows.length, keyOf, onChoose } = props;
+  const id = useId();
+  const state = useRows(props, total);
+  const { scroller, items, height, active, setActive, releaseEnd } = state;
+  const width = useWidth(scroller);
+  const shown = columns.filter(({ from = 0 }) => width >= from);
+  const template = [onChoose && "42px", ...shown.map((column) => column.width)]
+    .filter(Boolean).join(" ");
   return (
     <div
       ref={scroller}
@@ -162,90 +177,132 @@ export function Grid<T>(props: GridProps<T>) {
       aria-rowcount={total + 1}
       aria-activedescendant={total > 0 ? `${id}-${active}` : undefined}
       tabIndex={0}
-      onKeyDown={onKeyDown}
-      onWheel={() => staysAtEnd.current = false}
-      onPointerDown={() => staysAtEnd.current = false}
+      onKeyDown={(event) => handleKey(event, props, state)}
+      onWheel={releaseEnd}
+      onPointerDown={releaseEnd}
     >
       <div role="rowgroup">
-        <div
-          className="grid-head"
-          role="row"
-          aria-rowindex={1}
-          style={{ gridTemplateColumns: template }}
-        >
-          {onChoose && (
-            <div className="cell" role="columnheader">
-              <input
-                type="checkbox"
-                aria-label={text.chooseAll}
-                checked={isAllChosen}
-                onChange={() => onChoose(new Set(isAllChosen ? [] : rows.map(keyOf)))}
-              />
-            </div>
-          )}
-          {shown.map((column) => (
-            <Head key={column.id} column={column} sort={sort} onSort={onSort} />
-          ))}
+        <HeaderRow grid={props} columns={shown} template={template} />
+      </div>
+      <div role="rowgroup" style={{ height, position: "relative" }}>
+        {items.map(({ index, start }) => (
+          <Row
+            key={rows[index] === undefined ? index : keyOf(rows[index])}
+            id={`${id}-${index}`}
+            grid={props}
+            columns={shown}
+            template={template}
+            index={index}
+            top={start}
+            isActive={index === active}
+            onActivate={setActive}
+          />
+        ))}
+      </div>
+    </div>
+  );
+}
+
+interface RowLayout<T> {
+  readonly grid: GridProps<T>;
+  /** The columns that fit the current width. */
+  readonly columns: readonly Column<T>[];
+  /** The value of `grid-template-columns`. */
+  readonly template: string;
+}
+
+function HeaderRow<T>({ grid, columns, template }: RowLayout<T>) {
+  const { rows, keyOf, sort, onSort, chosen, onChoose } = grid;
+  const text = useText();
+  const isAllChosen = rows.length > 0 && chosen !== undefined &&
+    rows.every((row) => chosen.has(keyOf(row)));
+  return (
+    <div
+      className="grid-head"
+      role="row"
+      aria-rowindex={1}
+      style={{ gridTemplateColumns: template }}
+    >
+      {onChoose && (
+        <div className="cell" role="columnheader">
+          <input
+            type="checkbox"
+            aria-label={text.chooseAll}
+            checked={isAllChosen}
+            onChange={() => onChoose(new Set(isAllChosen ? [] : rows.map(keyOf)))}
+          />
         </div>
-      </div>
-      <div
-        role="rowgroup"
-        style={{ height: virtualizer.getTotalSize(), position: "relative" }}
-      >
-        {items.map(({ index, start }) => {
-          const row = rows[index];
-          const key = row === undefined ? null : keyOf(row);
-          return (
-            <div
-              key={key ?? index}
-              id={`${id}-${index}`}
-              className="grid-row"
-              role="row"
-              aria-rowindex={index + 2}
-              aria-selected={key !== null && (chosen?.has(key) || key === opened) || undefined}
-              data-active={index === active || undefined}
-              data-opens={onOpen !== undefined || undefined}
-              style={{ gridTemplateColumns: template, transform: `translateY(${start}px)` }}
-              onClick={(event) => {
-                if (row === undefined || event.defaultPrevented) return;
-                if ((event.target as Element).closest("a, button, input") !== null) {
-                  return;
-                }
-                // Whoever marks text does not want to leave.
-                if (getSelection()?.type === "Range") {
-                  return;
-                }
-                setActive(index);
-                onOpen?.(row);
-              }}
-            >
-              {onChoose && (
-                <div className="cell" role="gridcell">
-                  {row !== undefined && (
-                    <input
-                      type="checkbox"
-                      tabIndex={-1}
-                      aria-label={text.choose(keyOf(row))}
-                      checked={chosen?.has(keyOf(row)) ?? false}
-                      onChange={() => toggle(row)}
-                    />
-                  )}
-                </div>
-              )}
-              {shown.map((column) => (
-                <div
-                  key={column.id}
-                  className="cell"
-                  role="gridcell"
-                  data-end={column.isNumber || undefined}
-                >
-                  {row === undefined ? <span className="ghost" /> : column.cell(row, index)}
-                </div>
-              ))}
-            </div>
-          );
-        })}
-      </div>
+      )}
+      {columns.map((column) => (
+        <Head
+          key={column.id}
+          column={column}
+          sort={sort}
+          onSort={onSort}
+        />
+      ))}
+    </div>
+  );
+}
+
+interface RowProps<T> extends RowLayout<T> {
+  readonly id: string;
+  readonly index: number;
+  /** The distance from the first row, in pixels. */
+  readonly top: number;
+  readonly isActive: boolean;
+  readonly onActivate: (index: number) => void;
+}
+
+/** Shows placeholders until the row is loaded. */
+function Row<T>({ id, grid, columns, template, index, top, isActive, onActivate }: RowProps<T>) {
+  const { rows, keyOf, opened, chosen, onOpen, onChoose } = grid;
+  const text = useText();
+  const row = rows[index];
+  const key = row === undefined ? null : keyOf(row);
+  const onClick = (event: MouseEvent) => {
+    if (row === undefined || event.defaultPrevented) return;
+    if ((event.target as Element).closest("a, button, input") !== null) return;
+    // Selecting text must not navigate away.
+    if (getSelection()?.type === "Range") return;
+    onActivate(index);
+    onOpen?.(row);
+  };
+  return (
+    <div
+      id={id}
+      className="grid-row"
+      role="row"
+      aria-rowindex={index + 2}
+      aria-selected={key !== null && (chosen?.has(key) || key === opened) || undefined}
+      data-active={isActive || undefined}
+      data-opens={onOpen !== undefined || undefined}
+      style={{ gridTemplateColumns: template, transform: `translateY(${top}px)` }}
+      onClick={onClick}
+    >
+      {onChoose && (
+        <div className="cell" role="gridcell">
+          {row !== undefined && (
+            <input
+              type="checkbox"
+              tabIndex={-1}
+              aria-label={text.choose(keyOf(row))}
+              checked={chosen?.has(keyOf(row)) ?? false}
+              onChange={() => toggleRow(grid, row)}
+            />
+          )}
+        </div>
+      )}
+      {columns.map((column) => (
+        <div
+          key={column.id}
+          className="cell"
+          role="gridcell"
+          data-end={column.isNumber || undefined}
+        >
+          {row === undefined ? <span className="ghost" /> : column.cell(row, index)}
+        </div>
+      ))}
     </div>
   );
 }

@@ -7,6 +7,11 @@ export interface Choice<V extends string> {
   readonly label: ReactNode;
 }
 
+/** Returns choices whose labels are their values. */
+export function plainChoices<V extends string>(values: readonly V[]): Choice<V>[] {
+  return values.map((value) => ({ value, label: value }));
+}
+
 export interface SelectProps<V extends string> {
   /** What is chosen here; it stands before the value. */
   readonly label: string;

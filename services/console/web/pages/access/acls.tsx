@@ -6,11 +6,11 @@ import { useResource } from "../../data/resource.ts";
 import { counted, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
-import { Field, TextField } from "../../ui/field.tsx";
+import { SelectField, TextField } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
 import { Empty, Notice } from "../../ui/notice.tsx";
 import { say } from "../../ui/said.tsx";
-import { Select } from "../../ui/select.tsx";
+import { plainChoices } from "../../ui/select.tsx";
 import { ListView } from "../list_view.tsx";
 
 const useText = texts({
@@ -37,6 +37,7 @@ const useText = texts({
   prefixed: "begins with",
   whoHint: "Such as User:app; User:* for everybody",
   nameHint: "* for all",
+  resourceName: "Resource name",
   added: "The rule holds.",
   removed: "The rule is removed.",
   none: "No rules yet",
@@ -70,6 +71,7 @@ const useText = texts({
   prefixed: "前缀匹配",
   whoHint: "例如 User:app；User:* 表示所有人",
   nameHint: "* 表示全部",
+  resourceName: "资源名称",
   added: "规则已生效。",
   removed: "规则已移除。",
   none: "还没有规则",
@@ -102,10 +104,6 @@ const KINDS = [
   "user",
 ] as const satisfies readonly Acl["resourceType"][];
 
-function same<V extends string>(values: readonly V[]) {
-  return values.map((value) => ({ value, label: value }));
-}
-
 function told(acl: Acl): string {
   const { principal, permission, operation, resourceType, resourceName, patternType } = acl;
   const name = patternType === "prefixed" ? `${resourceName}…` : resourceName;
@@ -129,10 +127,70 @@ const NEW: Acl = {
   permission: "allow",
 };
 
+function AclForm({ acl, onChange }: { readonly acl: Acl; readonly onChange: (acl: Acl) => void }) {
+  const text = useText();
+  const change = (change: Partial<Acl>) => onChange({ ...acl, ...change });
+  return (
+    <>
+      <TextField
+        label={text.who}
+        hint={text.whoHint}
+        value={acl.principal}
+        onChange={(principal) => change({ principal })}
+        autoFocus
+      />
+      <div className="columns">
+        <SelectField
+          label={text.permission}
+          value={acl.permission}
+          choices={[
+            { value: "allow", label: text.allow },
+            { value: "deny", label: text.deny },
+          ]}
+          onChange={(permission) => change({ permission })}
+        />
+        <SelectField<Acl["operation"]>
+          label={text.operation}
+          value={acl.operation}
+          choices={plainChoices(OPERATIONS)}
+          onChange={(operation) => change({ operation })}
+        />
+        <SelectField<Acl["resourceType"]>
+          label={text.kind}
+          value={acl.resourceType}
+          choices={plainChoices(KINDS)}
+          onChange={(resourceType) =>
+            change({
+              resourceType,
+              resourceName: resourceType === "cluster" ? "kafka-cluster" : "",
+            })}
+        />
+      </div>
+      <div className="columns">
+        <SelectField
+          label={text.pattern}
+          value={acl.patternType}
+          choices={[
+            { value: "literal", label: text.literal },
+            { value: "prefixed", label: text.prefixed },
+          ]}
+          onChange={(patternType) => change({ patternType })}
+        />
+        <TextField
+          label={text.resourceName}
+          hint={text.nameHint}
+          value={acl.resourceName}
+          onChange={(resourceName) => change({ resourceName })}
+        />
+        <TextField label={text.host} value={acl.host} onChange={(host) => change({ host })} />
+      </div>
+    </>
+  );
+}
+
 function ChangeAcls({ removed, onClose, onDone }: ChangeAclsProps) {
   const text = useText();
   const [acl, setAcl] = useState(NEW);
-  const change = (change: Partial<Acl>) => setAcl({ ...acl, ...change });
   const isComplete = /^[^:]+:.+$/.test(acl.principal) && acl.resourceName !== "";
   const body = removed !== null ? { delete: [removed] } : isComplete ? { create: [acl] } : null;
   const changes: Change[] | null = body && [{ method: "POST", path: "acls", body }];
@@ -149,86 +207,7 @@ function ChangeAcls({ removed, onClose, onDone }: ChangeAclsProps) {
         say(removed === null ? text.added : text.removed);
         onDone();
       }}
-      form={removed === null && (
-        <>
-          <TextField
-            label={text.who}
-            hint={text.whoHint}
-            value={acl.principal}
-            onChange={(principal) => change({ principal })}
-            autoFocus
-          />
-          <div className="columns">
-            <Field label={text.permission}>
-              {({ id }) => (
-                <Select
-                  id={id}
-                  label={text.permission}
-                  hidesLabel
-                  value={acl.permission}
-                  choices={[
-                    { value: "allow", label: text.allow },
-                    { value: "deny", label: text.deny },
-                  ]}
-                  onChange={(permission) => change({ permission })}
-                />
-              )}
-            </Field>
-            <Field label={text.operation}>
-              {({ id }) => (
-                <Select<Acl["operation"]>
-                  id={id}
-                  label={text.operation}
-                  hidesLabel
-                  value={acl.operation}
-                  choices={same(OPERATIONS)}
-                  onChange={(operation) => change({ operation })}
-                />
-              )}
-            </Field>
-            <Field label={text.kind}>
-              {({ id }) => (
-                <Select<Acl["resourceType"]>
-                  id={id}
-                  label={text.kind}
-                  hidesLabel
-                  value={acl.resourceType}
-                  choices={same(KINDS)}
-                  onChange={(resourceType) =>
-                    change({
-                      resourceType,
-                      resourceName: resourceType === "cluster" ? "kafka-cluster" : "",
-                    })}
-                />
-              )}
-            </Field>
-          </div>
-          <div className="columns">
-            <Field label={text.pattern}>
-              {({ id }) => (
-                <Select
-                  id={id}
-                  label={text.pattern}
-                  hidesLabel
-                  value={acl.patternType}
-                  choices={[
-                    { value: "literal", label: text.literal },
-                    { value: "prefixed", label: text.prefixed },
-                  ]}
-                  onChange={(patternType) => change({ patternType })}
-                />
-              )}
-            </Field>
-            <TextField
-              label={acl.resourceType}
-              hint={text.nameHint}
-              value={acl.resourceName}
-              onChange={(resourceName) => change({ resourceName })}
-            />
-            <TextField label={text.host} value={acl.host} onChange={(host) => change({ host })} />
-          </div>
-        </>
-      )}
+      form={removed === null && <AclForm acl={acl} onChange={setAcl} />}
     >
       {([{ created, deleted }]) => (
         <>
@@ -240,12 +219,8 @@ function ChangeAcls({ removed, onClose, onDone }: ChangeAclsProps) {
   );
 }
 
-export function Acls() {
-  const text = useText();
-  const { data } = useResource<AclList>("acls?limit=1");
-  const canChange = useCan("admin") && data?.isEnforced === true;
-  const [removed, setRemoved] = useState<Acl | null | undefined>(undefined);
-  const columns: Column<Acl>[] = [
+function columnsOf(text: ReturnType<typeof useText>): Column<Acl>[] {
+  return [
     {
       id: "principal",
       title: text.who,
@@ -283,6 +258,16 @@ export function Acls() {
       from: 620,
       cell: ({ host }) => host,
     },
+  ];
+}
+
+export function Acls() {
+  const text = useText();
+  const { data } = useResource<AclList>("acls?limit=1");
+  const canChange = useCan("admin") && data?.isEnforced === true;
+  const [removed, setRemoved] = useState<Acl | null | undefined>(undefined);
+  const columns: Column<Acl>[] = [
+    ...columnsOf(text),
     ...(canChange
       ? [{
         id: "remove",

@@ -54,10 +54,10 @@ function Flow({ flow: { bytes: amount, topics } }: { readonly flow: Client["prod
   );
 }
 
-export function Connections() {
-  const text = useText();
-  const internal = useRoute().query.get("internal") === "true";
-  const columns: Column<Client>[] = [
+type Text = ReturnType<typeof useText>;
+
+function trafficColumns(text: Text): Column<Client>[] {
+  return [
     {
       id: "clientId",
       title: text.client,
@@ -89,6 +89,11 @@ export function Connections() {
       cell: ({ throttledMs }) =>
         throttledMs === 0 ? <span className="muted">–</span> : duration(throttledMs / 1000),
     },
+  ];
+}
+
+function connectionColumns(text: Text): Column<Client>[] {
+  return [
     {
       id: "software",
       title: text.software,
@@ -130,6 +135,12 @@ export function Connections() {
       cell: ({ connections }) => connections,
     },
   ];
+}
+
+export function Connections() {
+  const text = useText();
+  const internal = useRoute().query.get("internal") === "true";
+  const columns = [...trafficColumns(text), ...connectionColumns(text)];
   return (
     <ListView
       path="clients"

@@ -81,12 +81,11 @@ function Abort({ id, onClose, onDone }: AbortProps) {
   );
 }
 
-export function Transactions() {
+function useColumns(onAbort: (id: string) => void): Column<Transaction>[] {
   const text = useText();
   const formatTime = useTime();
   const canAbort = useCan("admin");
-  const [aborted, setAborted] = useState<string | null>(null);
-  const columns: Column<Transaction>[] = [
+  return [
     {
       id: "transactionalId",
       title: text.id,
@@ -133,11 +132,17 @@ export function Transactions() {
         width: "96px",
         cell: ({ transactionalId, state }: Transaction) =>
           state === "Ongoing" && (
-            <Button small onClick={() => setAborted(transactionalId)}>{text.abort}</Button>
+            <Button small onClick={() => onAbort(transactionalId)}>{text.abort}</Button>
           ),
       }]
       : []),
   ];
+}
+
+export function Transactions() {
+  const text = useText();
+  const [aborted, setAborted] = useState<string | null>(null);
+  const columns = useColumns(setAborted);
   return (
     <ListView
       path="transactions"

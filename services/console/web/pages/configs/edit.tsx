@@ -5,9 +5,9 @@ import { path } from "../../data/request.ts";
 import { texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { ChangesTable } from "../../ui/changes_table.tsx";
-import { Check, Field, TextField } from "../../ui/field.tsx";
+import { Check, SelectField, TextField } from "../../ui/field.tsx";
 import { say } from "../../ui/said.tsx";
-import { Select } from "../../ui/select.tsx";
+import { plainChoices } from "../../ui/select.tsx";
 import { readable } from "./readable.ts";
 
 const useText = texts({
@@ -56,21 +56,15 @@ export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfig
         <>
           {type === "BOOLEAN"
             ? (
-              <Field label={text.value}>
-                {({ id }) => (
-                  <Select
-                    id={id}
-                    label={text.value}
-                    hidesLabel
-                    value={value === "true" ? "true" : "false"}
-                    choices={[{ value: "true", label: "true" }, { value: "false", label: "false" }]}
-                    onChange={(value) => {
-                      setValue(value);
-                      setInherits(false);
-                    }}
-                  />
-                )}
-              </Field>
+              <SelectField
+                label={text.value}
+                value={value === "true" ? "true" : "false"}
+                choices={plainChoices(["true", "false"])}
+                onChange={(value) => {
+                  setValue(value);
+                  setInherits(false);
+                }}
+              />
             )
             : (
               <TextField

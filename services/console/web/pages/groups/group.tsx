@@ -156,13 +156,73 @@ function problemsOf({ problems, partitions }: GroupDetails): Told[] {
   return [...told.values()];
 }
 
-export function GroupPage({ id }: { readonly id: string }) {
+function GroupSummary({ group }: { readonly group: GroupDetails }) {
   const text = useText();
   const common = useGroupsText();
   const outage = useUnavailableText();
   const total = useTotal();
+  return (
+    <>
+      <GroupState state={group.state} />
+      <span>{text.members(group.memberDetails.length)}</span>
+      <span className="number">
+        {group.lag === null
+          ? outage.lagUnknown
+          : text.behind(total(group.lag, group.unavailablePartitions))}
+      </span>
+      {group.lagSeconds !== null && group.lagSeconds > 0 && (
+        <span className="number">
+          {text.time(total(group.lagSeconds, group.unavailablePartitions, duration))}
+        </span>
+      )}
+      {group.trend !== null && (group.lag ?? 0) > 0 && <span>{common[group.trend]}</span>}
+    </>
+  );
+}
+
+function GroupProblems({ group }: { readonly group: GroupDetails }) {
+  const text = useText();
+  const outage = useUnavailableText();
+  const problems = problemsOf(group);
+  const unavailable = group.unavailablePartitions.flatMap(({ topic, partitions }) =>
+    partitions.map((partition) => `${topic}-${partition}`)
+  );
+  if (problems.length + unavailable.length === 0) return null;
+  return (
+    <div className="problems">
+      {unavailable.length > 0 && <InlineNotice>{outage.lag(unavailable)}</InlineNotice>}
+      {problems.map(({ notice, partitions }) => (
+        <NodeNotice key={notice.message} notice={notice}>
+          {partitions.length > 0 && (
+            <div className="muted">{text.where(partitions.slice(0, NAMED_MAX).join(", "))}</div>
+          )}
+        </NodeNotice>
+      ))}
+    </div>
+  );
+}
+
+function GroupActions({ onOpen }: { readonly onOpen: (dialog: "offsets" | "delete") => void }) {
+  const text = useText();
   const canWrite = useCan("write");
   const canDelete = useCan("admin");
+  return (
+    <>
+      {canWrite && <Button onClick={() => onOpen("offsets")}>{text.set}</Button>}
+      {canDelete && (
+        <Button
+          icon="delete"
+          aria-label={text.delete}
+          title={text.delete}
+          onClick={() => onOpen("delete")}
+        />
+      )}
+    </>
+  );
+}
+
+export function GroupPage({ id }: { readonly id: string }) {
+  const text = useText();
   const [opened, setOpened] = useState<"offsets" | "delete" | null>(null);
   const resource = path("groups", id);
   const { data: group, error, reload } = useResource<GroupDetails>(resource, {
@@ -178,60 +238,15 @@ export function GroupPage({ id }: { readonly id: string }) {
     );
   }
   const members = new Map(group?.memberDetails.map((member) => [member.memberId, member]));
-  const problems = group === undefined ? [] : problemsOf(group);
-  const unavailable = (group?.unavailablePartitions ?? []).flatMap(({ topic, partitions }) =>
-    partitions.map((partition) => `${topic}-${partition}`)
-  );
   return (
     <Page
       title={id}
       crumb={crumb}
-      facts={group
-        ? (
-          <>
-            <GroupState state={group.state} />
-            <span>{text.members(group.memberDetails.length)}</span>
-            <span className="number">
-              {group.lag === null
-                ? outage.lagUnknown
-                : text.behind(total(group.lag, group.unavailablePartitions))}
-            </span>
-            {group.lagSeconds !== null && group.lagSeconds > 0 && (
-              <span className="number">
-                {text.time(total(group.lagSeconds, group.unavailablePartitions, duration))}
-              </span>
-            )}
-            {group.trend !== null && (group.lag ?? 0) > 0 && <span>{common[group.trend]}</span>}
-          </>
-        )
-        : <span></span>}
-      actions={group && (
-        <>
-          {canWrite && <Button onClick={() => setOpened("offsets")}>{text.set}</Button>}
-          {canDelete && (
-            <Button
-              icon="delete"
-              aria-label={text.delete}
-              title={text.delete}
-              onClick={() => setOpened("delete")}
-            />
-          )}
-        </>
-      )}
+      facts={group ? <GroupSummary group={group} /> : <span></span>}
+      actions={group && <GroupActions onOpen={setOpened} />}
     >
       {error && <PageProblem error={error} onRetry={reload} />}
-      {problems.length + unavailable.length > 0 && (
-        <div className="problems">
-          {unavailable.length > 0 && <InlineNotice>{outage.lag(unavailable)}</InlineNotice>}
-          {problems.map(({ notice, partitions }) => (
-            <NodeNotice key={notice.message} notice={notice}>
-              {partitions.length > 0 && (
-                <div className="muted">{text.where(partitions.slice(0, NAMED_MAX).join(", "))}</div>
-              )}
-            </NodeNotice>
-          ))}
-        </div>
-      )}
+      {group && <GroupProblems group={group} />}
       {group && group.partitions.length === 0 && (
         <Empty icon="groups" title={text.noOffsets}>{text.noOffsetsWhy}</Empty>
       )}

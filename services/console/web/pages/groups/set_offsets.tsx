@@ -11,10 +11,9 @@ import { useSettings } from "../../settings.ts";
 import { counted, texts } from "../../text.ts";
 import { parseTime, zoneLabel } from "../../time.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
-import { Field, TextField } from "../../ui/field.tsx";
+import { SelectField, TextField } from "../../ui/field.tsx";
 import { Notice } from "../../ui/notice.tsx";
 import { say } from "../../ui/said.tsx";
-import { Select } from "../../ui/select.tsx";
 import { parsePartitions } from "../messages/filter.ts";
 
 const useText = texts({
@@ -153,6 +152,75 @@ interface SetGroupOffsetsProps {
   readonly onDone: () => void;
 }
 
+interface ResetFormProps {
+  readonly group: GroupDetails;
+  readonly written: Written;
+  readonly onChange: (written: Written) => void;
+}
+
+function ResetForm({ group, written, onChange }: ResetFormProps) {
+  const text = useText();
+  const { zone } = useSettings();
+  const change = (change: Partial<Written>) => onChange({ ...written, ...change });
+  const { way, value, topic, partitions } = written;
+  const topics = [...new Set(group.partitions.map(({ topic }) => topic))].sort();
+  return (
+    <>
+      {group.memberDetails.length > 0 && <Notice>{text.active}</Notice>}
+      <div className="columns">
+        <SelectField<Way>
+          label={text.to}
+          value={way}
+          choices={WAYS.map((value) => ({ value, label: text[value] }))}
+          onChange={(way) => change({ way, value: "" })}
+        />
+        {way === "time" && (
+          <TextField
+            label={text.time}
+            hint={text.timeHint(zoneLabel(zone))}
+            value={value}
+            onChange={(value) => change({ value })}
+          />
+        )}
+        {way === "offset" && (
+          <TextField
+            label={text.offsetLabel}
+            inputMode="numeric"
+            value={value}
+            onChange={(value) => change({ value })}
+          />
+        )}
+        {way === "shift" && (
+          <TextField
+            label={text.shiftLabel}
+            hint={text.shiftHint}
+            value={value}
+            onChange={(value) => change({ value })}
+          />
+        )}
+      </div>
+      <div className="columns">
+        <SelectField
+          label={text.topic}
+          value={topic}
+          choices={[
+            { value: "", label: text.allTopics },
+            ...topics.map((value) => ({ value, label: value })),
+          ]}
+          onChange={(topic) => change({ topic })}
+        />
+        <TextField
+          label={text.partitions}
+          placeholder={text.allPartitions}
+          error={parsePartitions(partitions) === null ? text.wrongPartitions : undefined}
+          value={partitions}
+          onChange={(partitions) => change({ partitions })}
+        />
+      </div>
+    </>
+  );
+}
+
 export function SetGroupOffsets({ group, onClose, onDone }: SetGroupOffsetsProps) {
   const text = useText();
   const { zone } = useSettings();
@@ -162,9 +230,6 @@ export function SetGroupOffsets({ group, onClose, onDone }: SetGroupOffsetsProps
     topic: "",
     partitions: "",
   });
-  const change = (change: Partial<Written>) => setWritten({ ...written, ...change });
-  const { way, value, topic, partitions } = written;
-  const topics = [...new Set(group.partitions.map(({ topic }) => topic))].sort();
   const target = targetOf(written, zone);
   const url = path("groups", group.groupId, "offsets");
   const asked: Change[] | null = target && [{
@@ -191,73 +256,7 @@ export function SetGroupOffsets({ group, onClose, onDone }: SetGroupOffsetsProps
         say(text.done(partitions.length));
         onDone();
       }}
-      form={
-        <>
-          {group.memberDetails.length > 0 && <Notice>{text.active}</Notice>}
-          <div className="columns">
-            <Field label={text.to}>
-              {({ id }) => (
-                <Select<Way>
-                  id={id}
-                  label={text.to}
-                  hidesLabel
-                  value={way}
-                  choices={WAYS.map((value) => ({ value, label: text[value] }))}
-                  onChange={(way) => change({ way, value: "" })}
-                />
-              )}
-            </Field>
-            {way === "time" && (
-              <TextField
-                label={text.time}
-                hint={text.timeHint(zoneLabel(zone))}
-                value={value}
-                onChange={(value) => change({ value })}
-              />
-            )}
-            {way === "offset" && (
-              <TextField
-                label={text.offsetLabel}
-                inputMode="numeric"
-                value={value}
-                onChange={(value) => change({ value })}
-              />
-            )}
-            {way === "shift" && (
-              <TextField
-                label={text.shiftLabel}
-                hint={text.shiftHint}
-                value={value}
-                onChange={(value) => change({ value })}
-              />
-            )}
-          </div>
-          <div className="columns">
-            <Field label={text.topic}>
-              {({ id }) => (
-                <Select
-                  id={id}
-                  label={text.topic}
-                  hidesLabel
-                  value={topic}
-                  choices={[
-                    { value: "", label: text.allTopics },
-                    ...topics.map((value) => ({ value, label: value })),
-                  ]}
-                  onChange={(topic) => change({ topic })}
-                />
-              )}
-            </Field>
-            <TextField
-              label={text.partitions}
-              placeholder={text.allPartitions}
-              error={parsePartitions(partitions) === null ? text.wrongPartitions : undefined}
-              value={partitions}
-              onChange={(partitions) => change({ partitions })}
-            />
-          </div>
-        </>
-      }
+      form={<ResetForm group={group} written={written} onChange={setWritten} />}
     >
       {([{ partitions }]) => <Preview partitions={partitions} />}
     </ChangeDialog>

@@ -106,24 +106,14 @@ function searchOf(find: string, filter: RecordsFilter | null): SearchRequest | n
   };
 }
 
-export function Messages({ topic, details }: MessagesProps) {
-  const text = useMessagesText();
-  const outage = useUnavailableText();
-  const { zone } = useSettings();
-  const { query } = useRoute();
-  const canWrite = useCan("write");
-  const [draft, setDraft] = useState<Draft | null>(null);
-  const written = writtenIn(query);
-  const find = query.get("find") ?? "";
-  const isLive = query.get("live") === "true";
-  const opened = query.get("record");
-
-  const filter = filterOf(written, zone);
-  const search = searchOf(find, filter);
-  const records = useRecords(topic, search === null ? filter : null);
-  const found = useSearch(topic, search);
-  // The tail follows what was read, so it waits for that.
-  const canFollow = isLive && search === null && records.isKnown && details !== undefined;
+/** Follows new records from where `records` ends, so it waits until the first page has loaded. */
+function useLiveRecords(
+  { topic, details }: MessagesProps,
+  isEnabled: boolean,
+  filter: RecordsFilter | null,
+  records: RecordsRead,
+): Tail {
+  const canFollow = isEnabled && records.isKnown && details !== undefined;
   const followed = canFollow
     ? followedPartitions(
       filter?.partitions ?? [],
@@ -131,7 +121,7 @@ export function Messages({ topic, details }: MessagesProps) {
       records.unavailablePartitions,
     )
     : null;
-  const tail = useTail(
+  return useTail(
     canFollow && followed !== null
       ? {
         topic,
@@ -140,6 +130,21 @@ export function Messages({ topic, details }: MessagesProps) {
       }
       : null,
   );
+}
+
+/** The rows for the filter in the URL: search results, or pages of records after the live ones. */
+function useRecordList({ topic, details }: MessagesProps) {
+  const { zone } = useSettings();
+  const { query } = useRoute();
+  const written = writtenIn(query);
+  const find = query.get("find") ?? "";
+  const isLive = query.get("live") === "true";
+  const filter = filterOf(written, zone);
+  const search = searchOf(find, filter);
+  const records = useRecords(topic, search === null ? filter : null);
+  const found = useSearch(topic, search);
+  const tail = useLiveRecords({ topic, details }, isLive && search === null, filter, records);
+
   const items = useMemo(
     () => search !== null ? found.items : [...tail.items, ...records.items],
     [search === null, found.items, tail.items, records.items],
@@ -164,12 +169,99 @@ export function Messages({ topic, details }: MessagesProps) {
   useEffect(() => {
     if (hasRecovered) records.reload();
   }, [hasRecovered]);
+
+  const view = { written, find, isLive, isFiltered, isSearch: search !== null };
+  const status = { isKnown, isEmpty, isUnreadable, unavailable };
+  return { ...view, ...status, records, found, tail, items, onLook };
+}
+
+interface ListProps {
+  readonly list: ReturnType<typeof useRecordList>;
+  /** Opens the produce dialog. Undefined if the user may not produce. */
+  readonly onWrite?: (draft: Draft) => void;
+}
+
+function ProduceButton({ onWrite }: Required<Pick<ListProps, "onWrite">>) {
+  const text = useMessagesText();
+  const onClick = () => onWrite(EMPTY_DRAFT);
+  return <Button kind="main" icon="write" onClick={onClick}>{text.write}</Button>;
+}
+
+function NoRecords(
+  { list: { isUnreadable, unavailable, isFiltered, isLive }, onWrite }: ListProps,
+) {
+  const text = useMessagesText();
+  const outage = useUnavailableText();
+  if (isUnreadable) {
+    return (
+      <Empty icon="warning" title={outage.noMessages}>
+        {unavailable.length > 0 && outage.noMessagesWhy}
+      </Empty>
+    );
+  }
+  return (
+    <Empty
+      icon={isLive ? "live" : "inbox"}
+      title={isFiltered ? text.emptyFilter : isLive ? text.waiting : text.empty}
+      actions={isFiltered
+        ? (
+          <Button
+            onClick={() => changeQuery({ from: null, at: null, partition: null, find: null })}
+          >
+            {text.showAll}
+          </Button>
+        )
+        : onWrite && <ProduceButton onWrite={onWrite} />}
+    >
+      {isFiltered ? text.emptyFilterWhy : text.emptyWhy}
+    </Empty>
+  );
+}
+
+function RecordGrid({ topic, list, onWrite }: ListProps & { readonly topic: string }) {
+  const { items, tail, onLook } = list;
+  const text = useMessagesText();
+  const { zone } = useSettings();
+  const opened = useRoute().query.get("record");
+  return (
+    <div className="split" data-open={opened !== null || undefined}>
+      <Grid
+        label={text.messages}
+        columns={columnsOf(text, zone)}
+        rows={items}
+        keyOf={recordKey}
+        grown={tail.count}
+        opened={opened ?? undefined}
+        opensOnMove
+        onOpen={(record) => changeQuery({ record: recordKey(record) })}
+        onLook={onLook}
+      />
+      {opened !== null && (
+        <RecordPane
+          topic={topic}
+          id={opened}
+          known={items.find((record) => recordKey(record) === opened)}
+          onClose={() => changeQuery({ record: null })}
+          onWrite={onWrite}
+        />
+      )}
+    </div>
+  );
+}
+
+export function Messages({ topic, details }: MessagesProps) {
+  const text = useMessagesText();
+  const canWrite = useCan("write");
+  const [draft, setDraft] = useState<Draft | null>(null);
+  const list = useRecordList({ topic, details });
+  const { written, find, isLive, isSearch, isKnown, isUnreadable, records, items } = list;
+  const onWrite = canWrite ? setDraft : undefined;
   return (
     <>
       <FilterBar written={written}>
         <FindField value={find} />
         <span className="bar-facts">
-          {isKnown && !isUnreadable && search === null && text.count(items.length)}
+          {isKnown && !isUnreadable && !isSearch && text.count(items.length)}
         </span>
         <Button
           icon="live"
@@ -179,70 +271,13 @@ export function Messages({ topic, details }: MessagesProps) {
         >
           {text.live}
         </Button>
-        {canWrite && (
-          <Button kind="main" icon="write" onClick={() => setDraft(EMPTY_DRAFT)}>
-            {text.write}
-          </Button>
-        )}
+        {onWrite && <ProduceButton onWrite={onWrite} />}
       </FilterBar>
-      {search !== null && <Progress found={found} />}
-      <Told records={records} tail={tail} unavailable={unavailable} />
-      {isUnreadable
-        ? (
-          <Empty icon="warning" title={outage.noMessages}>
-            {unavailable.length > 0 && outage.noMessagesWhy}
-          </Empty>
-        )
-        : isEmpty
-        ? (
-          <Empty
-            icon={isLive ? "live" : "inbox"}
-            title={isFiltered ? text.emptyFilter : isLive ? text.waiting : text.empty}
-            actions={isFiltered
-              ? (
-                <Button
-                  onClick={() => changeQuery({ from: null, at: null, partition: null, find: null })}
-                >
-                  {text.showAll}
-                </Button>
-              )
-              : canWrite && (
-                <Button
-                  kind="main"
-                  icon="write"
-                  onClick={() => setDraft(EMPTY_DRAFT)}
-                >
-                  {text.write}
-                </Button>
-              )}
-          >
-            {isFiltered ? text.emptyFilterWhy : text.emptyWhy}
-          </Empty>
-        )
-        : (
-          <div className="split" data-open={opened !== null || undefined}>
-            <Grid
-              label={text.messages}
-              columns={columnsOf(text, zone)}
-              rows={items}
-              keyOf={recordKey}
-              grown={tail.count}
-              opened={opened ?? undefined}
-              opensOnMove
-              onOpen={(record) => changeQuery({ record: recordKey(record) })}
-              onLook={onLook}
-            />
-            {opened !== null && (
-              <RecordPane
-                topic={topic}
-                id={opened}
-                known={items.find((record) => recordKey(record) === opened)}
-                onClose={() => changeQuery({ record: null })}
-                onWrite={canWrite ? setDraft : undefined}
-              />
-            )}
-          </div>
-        )}
+      {isSearch && <Progress found={list.found} />}
+      <Told records={records} tail={list.tail} unavailable={list.unavailable} />
+      {list.isEmpty
+        ? <NoRecords list={list} onWrite={onWrite} />
+        : <RecordGrid topic={topic} list={list} onWrite={onWrite} />}
       {draft && (
         <WriteRecord
           topic={topic}

@@ -105,6 +105,26 @@ function Warnings({ state, preview }: Pick<PartEditorProps, "state" | "preview">
   return warnings.map((warning, i) => warning && <Notice key={i}>{warning}</Notice>);
 }
 
+function FormatSelect({ state }: Pick<PartEditorProps, "state">) {
+  const text = useWriteText();
+  const { part, edit: { format } } = state;
+  const isKey = part === "key";
+  const labelOf = (format: Format) =>
+    format !== "null" ? text[format] : isKey ? text.nullKey : text.nullValue;
+  return (
+    <Select<Format | "">
+      label={isKey ? text.keyFormat : text.valueFormat}
+      hidesLabel
+      value={format ?? ""}
+      choices={[
+        ...(format === null ? [{ value: "" as const, label: text.choose }] : []),
+        ...FORMATS.map((value) => ({ value, label: labelOf(value) })),
+      ]}
+      onChange={(format) => format !== "" && state.setFormat(format)}
+    />
+  );
+}
+
 export function PartEditor({ state, subjects, preview, error, onSubmit }: PartEditorProps) {
   const text = useWriteText();
   const id = useId();
@@ -116,8 +136,6 @@ export function PartEditor({ state, subjects, preview, error, onSubmit }: PartEd
   const shownError = hasMask ? text.hasMask : error;
   const note = shownError ??
     (isKept && original && (original.masked ? text.keptMasked : text.kept));
-  const labelOf = (format: Format) =>
-    format !== "null" ? text[format] : isKey ? text.nullKey : text.nullValue;
   return (
     <div className="stack-small" role="group" aria-labelledby={`${id}-label`}>
       <div className="editor-head">
@@ -126,16 +144,7 @@ export function PartEditor({ state, subjects, preview, error, onSubmit }: PartEd
           {original !== undefined && !isKept && (
             <Button small kind="quiet" icon="back" onClick={state.revert}>{text.revert}</Button>
           )}
-          <Select<Format | "">
-            label={isKey ? text.keyFormat : text.valueFormat}
-            hidesLabel
-            value={format ?? ""}
-            choices={[
-              ...(format === null ? [{ value: "" as const, label: text.choose }] : []),
-              ...FORMATS.map((value) => ({ value, label: labelOf(value) })),
-            ]}
-            onChange={(format) => format !== "" && state.setFormat(format)}
-          />
+          <FormatSelect state={state} />
         </div>
       </div>
       {format === "schema" && <SchemaPicker state={state} subjects={subjects} />}

@@ -58,14 +58,68 @@ interface PartProps {
   readonly encoding?: Content["encoding"];
 }
 
-/** Give it a new React key for another record or format, so that it drops the loaded content. */
-export function Part({ record, part, encoding }: PartProps) {
+/** Loads the full content on demand, for the actions that need more than the truncated start. */
+function usePartActions({ record, part, encoding }: PartProps) {
   const text = useText();
   const [whole, setWhole] = useState<Content | null>(null);
   const [showsAll, setShowsAll] = useState(false);
   const [error, setError] = useState<RequestError | null>(null);
   const recordPath = path("topics", record.topic, "records", record.partition, record.offset);
   const content = (showsAll ? whole : null) ?? record[part];
+  const name = text[part];
+  const attempt = (action: () => Promise<void>) => () => {
+    setError(null);
+    action().catch((error) => {
+      if (!(error instanceof RequestError)) throw error;
+      setError(error);
+    });
+  };
+  const load = async (content: Content) => {
+    if (!content.truncated) return content;
+    const query = { [`${part}As`]: encoding };
+    const loaded = whole ?? (await request<Record>(recordPath, { query }))[part]!;
+    setWhole(loaded);
+    return loaded;
+  };
+  const copy = async (content: Content) => {
+    const { data, masked, lossy } = await load(content);
+    if (data.includes("\0")) return say(text.hasNul);
+    if (!await copyText(data)) return say(text.notCopied);
+    say(masked ? text.copiedMasked : lossy ? text.copiedLossy : text.copied(name));
+  };
+  const showAll = async (content: Content) => {
+    await load(content);
+    setShowsAll(true);
+  };
+  const save = (decoded?: true) =>
+    attempt(() => download(withQuery(`${recordPath}/${part}`, { decoded })));
+  return { content, error, attempt, copy, showAll, save };
+}
+
+/** The heading, with the schema or encoding that the content was decoded with. */
+function PartTitle({ name, content }: { readonly name: string; readonly content: Content }) {
+  const text = useText();
+  const { schema } = content;
+  return (
+    <div>
+      <h3>{name}</h3>
+      {schema && (
+        <span className="muted">
+          {text.schema(schema.type, schema.id)}
+          {schema.message && `, ${schema.message}`}
+        </span>
+      )}
+      {schema?.subject && <a href={linkTo(["schemas", schema.subject])}>{schema.subject}</a>}
+      {content.encoding === "hex" && <span className="muted">hex</span>}
+    </div>
+  );
+}
+
+/** Give it a new React key for another record or format, so that it drops the loaded content. */
+export function Part(props: PartProps) {
+  const text = useText();
+  const { record, part } = props;
+  const { content, error, attempt, copy, showAll, save } = usePartActions(props);
   const name = text[part];
   if (content === null) {
     return (
@@ -78,32 +132,6 @@ export function Part({ record, part, encoding }: PartProps) {
     );
   }
 
-  const attempt = (action: () => Promise<void>) => () => {
-    setError(null);
-    action().catch((error) => {
-      if (!(error instanceof RequestError)) throw error;
-      setError(error);
-    });
-  };
-  const load = async () => {
-    if (!content.truncated) return content;
-    const query = { [`${part}As`]: encoding };
-    const loaded = whole ?? (await request<Record>(recordPath, { query }))[part]!;
-    setWhole(loaded);
-    return loaded;
-  };
-  const copy = async () => {
-    const { data, masked, lossy } = await load();
-    if (data.includes("\0")) return say(text.hasNul);
-    if (!await copyText(data)) return say(text.notCopied);
-    say(masked ? text.copiedMasked : lossy ? text.copiedLossy : text.copied(name));
-  };
-  const showAll = async () => {
-    await load();
-    setShowsAll(true);
-  };
-  const save = (decoded?: true) =>
-    attempt(() => download(withQuery(`${recordPath}/${part}`, { decoded })));
   const iconButton = (icon: "copy" | "download", onClick?: () => void) => (
     <Button
       small
@@ -114,22 +142,11 @@ export function Part({ record, part, encoding }: PartProps) {
       onClick={onClick}
     />
   );
-  const { schema } = content;
   return (
     <section className="stack-small part" data-part={part}>
       <div className="part-head">
-        <div>
-          <h3>{name}</h3>
-          {schema && (
-            <span className="muted">
-              {text.schema(schema.type, schema.id)}
-              {schema.message && `, ${schema.message}`}
-            </span>
-          )}
-          {schema?.subject && <a href={linkTo(["schemas", schema.subject])}>{schema.subject}</a>}
-          {content.encoding === "hex" && <span className="muted">hex</span>}
-        </div>
-        {iconButton("copy", attempt(copy))}
+        <PartTitle name={name} content={content} />
+        {iconButton("copy", attempt(() => copy(content)))}
         <Menu
           trigger={iconButton("download")}
           items={[
@@ -140,7 +157,16 @@ export function Part({ record, part, encoding }: PartProps) {
       </div>
       {error && <Problem error={error} />}
       {content.truncated && (
-        <Notice action={<Button small onClick={attempt(showAll)}>{text.showAll}</Button>}>
+        <Notice
+          action={
+            <Button
+              small
+              onClick={attempt(() => showAll(content))}
+            >
+              {text.showAll}
+            </Button>
+          }
+        >
           {text.truncated(bytes(content.size))}
         </Notice>
       )}

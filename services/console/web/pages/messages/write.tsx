@@ -81,18 +81,14 @@ function fieldErrorOf(error: RequestError | null) {
   return name === undefined ? null : { name, message: error!.message.replace(/^records\S+ /, "") };
 }
 
-function ProduceForm(props: WriteRecordProps & { readonly source: Record | null }) {
-  const { topic, partitions = 1, draft, source, onClose, onDone } = props;
-  const text = useWriteText();
+/** The form's fields, and the record that they describe. */
+function useRecordFields(topic: string, draft: Draft, source: Record | null) {
   const subjects = useFresh<string[]>(SUBJECTS);
   const key = usePart(topic, "key", source, subjects.data);
   const value = usePart(topic, "value", source, subjects.data);
   const originals = source?.headers ?? [];
   const [headers, setHeaders] = useState<readonly HeaderEdit[]>(() => initialHeaders(originals));
   const [partition, setPartition] = useState("");
-  const [isSending, setSending] = useState(false);
-  const [failure, setFailure] = useState<{ body: string; error: RequestError } | null>(null);
-
   const isReplaced = ({ sourceIndex }: HeaderEdit) =>
     sourceIndex !== undefined &&
     [key, value].some(({ part, isKept, edit: { format } }) =>
@@ -106,7 +102,16 @@ function ProduceForm(props: WriteRecordProps & { readonly source: Record | null 
     headers: newHeaders(headers.filter((each) => !isBlank(each) && !isReplaced(each)), originals),
     partition: partition === "" ? undefined : Number(partition),
   };
-  const change: Change | null = key.isReady && value.isReady
+  const headerList = { headers, originals, isReplaced, onChange: setHeaders };
+  return { subjects, key, value, headerList, partition, setPartition, record };
+}
+
+/** Validates the record with a dry run once it `isComplete`, and produces it. */
+function useProduce(topic: string, record: NewRecord, isComplete: boolean, onDone: () => void) {
+  const text = useWriteText();
+  const [isSending, setSending] = useState(false);
+  const [failure, setFailure] = useState<{ body: string; error: RequestError } | null>(null);
+  const change: Change | null = isComplete
     ? { method: "POST", path: path("topics", topic, "records"), body: { records: [record] } }
     : null;
   const plan = usePlan<Produced>(change && [change]);
@@ -133,6 +138,18 @@ function ProduceForm(props: WriteRecordProps & { readonly source: Record | null 
     });
     onDone();
   };
+  return { isCurrent: plan.isCurrent, preview, error, fieldError, errorIn, canSend, produce };
+}
+
+function ProduceForm(props: WriteRecordProps & { readonly source: Record | null }) {
+  const { topic, partitions = 1, draft, source, onClose, onDone } = props;
+  const text = useWriteText();
+  const fields = useRecordFields(topic, draft, source);
+  const { subjects, key, value, headerList, partition, setPartition, record } = fields;
+  const isComplete = key.isReady && value.isReady;
+  const submission = useProduce(topic, record, isComplete, onDone);
+  const { isCurrent, preview, error, fieldError, errorIn, canSend, produce } = submission;
+
   return (
     <Dialog
       title={text.title(topic)}
@@ -145,7 +162,7 @@ function ProduceForm(props: WriteRecordProps & { readonly source: Record | null 
             className="plan produce-preview"
             aria-label={text.preview}
             aria-live="polite"
-            aria-busy={!plan.isCurrent}
+            aria-busy={!isCurrent}
             tabIndex={0}
           >
             {fieldError
@@ -154,7 +171,7 @@ function ProduceForm(props: WriteRecordProps & { readonly source: Record | null 
               ? <Problem error={error} />
               : preview
               ? <Preview preview={preview} source={source} />
-              : <span className="muted">{change === null ? text.incomplete : text.loading}</span>}
+              : <span className="muted">{isComplete ? text.loading : text.incomplete}</span>}
           </section>
           <Button onClick={onClose}>{text.cancel}</Button>
           <Button type="submit" kind="main" disabled={!canSend}>
@@ -178,13 +195,7 @@ function ProduceForm(props: WriteRecordProps & { readonly source: Record | null 
           onSubmit={() => void produce()}
         />
       ))}
-      <HeadersEditor
-        headers={headers}
-        originals={originals}
-        isReplaced={isReplaced}
-        error={errorIn("headers")}
-        onChange={setHeaders}
-      />
+      <HeadersEditor {...headerList} error={errorIn("headers")} />
       {partitions > 1 && (
         <TextField
           label={text.partition}

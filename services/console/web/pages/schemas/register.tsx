@@ -13,10 +13,10 @@ import { go, linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
-import { Field, TextField } from "../../ui/field.tsx";
+import { Field, SelectField, TextField } from "../../ui/field.tsx";
 import { Problem } from "../../ui/notice.tsx";
 import { say } from "../../ui/said.tsx";
-import { Select } from "../../ui/select.tsx";
+import { plainChoices } from "../../ui/select.tsx";
 
 const useText = texts({
   title: "New schema",
@@ -90,6 +90,43 @@ interface RegisterSchemaProps {
   readonly onClose: () => void;
 }
 
+function CheckResult({ checked }: { readonly checked: Checked }) {
+  const text = useText();
+  return (
+    <div className="plan" aria-live="polite">
+      {checked instanceof RequestError && <Problem error={checked} />}
+      {checked !== null && "is_compatible" in checked && (
+        checked.is_compatible ? <p className="good">{text.fits}</p> : (
+          <>
+            <p className="bad">{text.wrong}</p>
+            <ul>{checked.messages?.map((message, i) => <li key={i}>{message}</li>)}</ul>
+          </>
+        )
+      )}
+    </div>
+  );
+}
+
+function SchemaField(
+  { schema, onChange }: { readonly schema: string; readonly onChange: (schema: string) => void },
+) {
+  const text = useText();
+  return (
+    <Field label={text.schema}>
+      {(ids) => (
+        <textarea
+          className="input"
+          rows={14}
+          spellCheck={false}
+          value={schema}
+          onChange={(event) => onChange(event.target.value)}
+          {...ids}
+        />
+      )}
+    </Field>
+  );
+}
+
 export function RegisterSchema({ latest, onClose }: RegisterSchemaProps) {
   const text = useText();
   const [subject, setSubject] = useState(latest?.subject ?? "");
@@ -137,43 +174,16 @@ export function RegisterSchema({ latest, onClose }: RegisterSchemaProps) {
             onChange={setSubject}
             autoFocus
           />
-          <Field label={text.type}>
-            {({ id }) => (
-              <Select<SchemaType>
-                id={id}
-                label={text.type}
-                hidesLabel
-                value={type}
-                choices={SCHEMA_TYPES.map((value) => ({ value, label: value }))}
-                onChange={setType}
-              />
-            )}
-          </Field>
+          <SelectField<SchemaType>
+            label={text.type}
+            value={type}
+            choices={plainChoices(SCHEMA_TYPES)}
+            onChange={setType}
+          />
         </div>
       )}
-      <Field label={text.schema}>
-        {(ids) => (
-          <textarea
-            className="input"
-            rows={14}
-            spellCheck={false}
-            value={schema}
-            onChange={(event) => setSchema(event.target.value)}
-            {...ids}
-          />
-        )}
-      </Field>
-      <div className="plan" aria-live="polite">
-        {checked instanceof RequestError && <Problem error={checked} />}
-        {checked !== null && "is_compatible" in checked && (
-          checked.is_compatible ? <p className="good">{text.fits}</p> : (
-            <>
-              <p className="bad">{text.wrong}</p>
-              <ul>{checked.messages?.map((message, i) => <li key={i}>{message}</li>)}</ul>
-            </>
-          )
-        )}
-      </div>
+      <SchemaField schema={schema} onChange={setSchema} />
+      <CheckResult checked={checked} />
       {error && <Problem error={error} />}
     </Dialog>
   );

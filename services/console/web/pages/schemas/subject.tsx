@@ -11,7 +11,7 @@ import { JsonText } from "../../ui/json.tsx";
 import { Problem } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
 import { say } from "../../ui/said.tsx";
-import { Select } from "../../ui/select.tsx";
+import { plainChoices, Select } from "../../ui/select.tsx";
 import { RegisterSchema } from "./register.tsx";
 
 const useText = texts({
@@ -42,22 +42,12 @@ const RULES = [
   "NONE",
 ];
 
-export function SubjectPage(
-  { name, version }: { readonly name: string; readonly version?: string },
-) {
+/** The subject's compatibility level, or the global one if it has none. */
+function useCompatibility(name: string) {
   const text = useText();
-  const canWrite = useCan("write");
-  const [isAdding, setAdding] = useState(false);
   const [failed, setFailed] = useState<RequestError | null>(null);
-  const versions = useResource<readonly number[]>(subjectPath(name, "versions"));
-  const shown = useResource<Schema>(subjectPath(name, "versions", version ?? "latest"), {
-    keepsLast: true,
-  });
   const ruleUrl = `${REGISTRY}config/${path(name)}`;
   const rule = useResource<Compatibility>(`${ruleUrl}?defaultToGlobal=true`);
-  const schema = shown.data;
-  const error = versions.error ?? shown.error ?? failed;
-
   const setRule = async (compatibility: string) => {
     try {
       await request(ruleUrl, { method: "PUT", body: { compatibility } });
@@ -69,6 +59,44 @@ export function SubjectPage(
       setFailed(error);
     }
   };
+  return { level: rule.data?.compatibilityLevel, setLevel: setRule, error: failed };
+}
+
+function SchemaView({ schema }: { readonly schema: Schema }) {
+  const text = useText();
+  return (
+    <>
+      <pre className="code">
+            {schema.schemaType === "PROTOBUF" ? schema.schema : <JsonText json={schema.schema} />}
+      </pre>
+      {schema.references && schema.references.length > 0 && (
+        <p>
+          {text.references}{" "}
+          {schema.references.map(({ subject, version }) => (
+            <a key={subject} href={linkTo(["schemas", subject, String(version)])}>
+              {subject} {version}
+              {" "}
+            </a>
+          ))}
+        </p>
+      )}
+    </>
+  );
+}
+
+export function SubjectPage(
+  { name, version }: { readonly name: string; readonly version?: string },
+) {
+  const text = useText();
+  const canWrite = useCan("write");
+  const [isAdding, setAdding] = useState(false);
+  const versions = useResource<readonly number[]>(subjectPath(name, "versions"));
+  const shown = useResource<Schema>(subjectPath(name, "versions", version ?? "latest"), {
+    keepsLast: true,
+  });
+  const { level, setLevel, error: levelError } = useCompatibility(name);
+  const schema = shown.data;
+  const error = versions.error ?? shown.error ?? levelError;
   return (
     <Page
       title={name}
@@ -83,42 +111,24 @@ export function SubjectPage(
           <Select
             label={text.version}
             value={String(schema.version)}
-            choices={versions.data.toReversed().map((each) => ({
-              value: String(each),
-              label: String(each),
-            }))}
+            choices={plainChoices(versions.data.toReversed().map(String))}
             onChange={(version) => go(linkTo(["schemas", name, version]))}
           />
         )}
-        {rule.data && (canWrite
+        {level && (canWrite
           ? (
             <Select
               label={text.rule}
-              value={rule.data.compatibilityLevel}
-              choices={RULES.map((value) => ({ value, label: value }))}
-              onChange={(rule) => void setRule(rule)}
+              value={level}
+              choices={plainChoices(RULES)}
+              onChange={(level) => void setLevel(level)}
             />
           )
-          : <span className="muted">{text.rule} {rule.data.compatibilityLevel}</span>)}
+          : <span className="muted">{text.rule} {level}</span>)}
       </div>
       <div className="page-body stack">
         {error && <Problem error={error} />}
-        {schema && (
-          <pre className="code">
-            {schema.schemaType === "PROTOBUF" ? schema.schema : <JsonText json={schema.schema} />}
-          </pre>
-        )}
-        {schema?.references && schema.references.length > 0 && (
-          <p>
-            {text.references}{" "}
-            {schema.references.map(({ subject, version }) => (
-              <a key={subject} href={linkTo(["schemas", subject, String(version)])}>
-                {subject} {version}
-                {" "}
-              </a>
-            ))}
-          </p>
-        )}
+        {schema && <SchemaView schema={schema} />}
       </div>
       {isAdding && (
         <RegisterSchema

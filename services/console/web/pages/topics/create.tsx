@@ -45,9 +45,21 @@ function wholeNumber(text: string): number | undefined {
   return /^\d+$/.test(text.trim()) ? Number(text) : undefined;
 }
 
+function Preview({ topic }: { readonly topic: TopicCreated }) {
+  const text = useText();
+  const { name, partitions, replicationFactor, configs } = topic;
+  return (
+    <>
+      <p>{text.plan(name, partitions, replicationFactor)}</p>
+      {configs.map(({ name, value }) => <div key={name} className="mono">{name} = {value}</div>)}
+    </>
+  );
+}
+
 export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
   const text = useText();
   const { data: cluster } = useResource<Cluster>("cluster");
+  const brokerCount = cluster?.nodes.filter(({ isBroker }) => isBroker).length ?? 0;
   const [name, setName] = useState("");
   const [partitions, setPartitions] = useState("");
   const [replicas, setReplicas] = useState("");
@@ -94,29 +106,22 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
               inputMode="numeric"
               placeholder={text.byDefault}
             />
-            {cluster !== undefined && cluster.nodes.filter(({ isBroker }) => isBroker).length > 1 &&
-              (
-                <TextField
-                  label={text.replicas}
-                  hint={text.replicasHint}
-                  value={replicas}
-                  onChange={setReplicas}
-                  inputMode="numeric"
-                  placeholder={text.byDefault}
-                />
-              )}
+            {brokerCount > 1 && (
+              <TextField
+                label={text.replicas}
+                hint={text.replicasHint}
+                value={replicas}
+                onChange={setReplicas}
+                inputMode="numeric"
+                placeholder={text.byDefault}
+              />
+            )}
           </div>
           <ConfigRows rows={configs} onChange={setConfigs} />
         </>
       }
     >
-      {([{ name, partitions, replicationFactor, configs }]) => (
-        <>
-          <p>{text.plan(name, partitions, replicationFactor)}</p>
-          {configs.map(({ name, value }) => <div key={name} className="mono">{name} = {value}
-          </div>)}
-        </>
-      )}
+      {([topic]) => <Preview topic={topic} />}
     </ChangeDialog>
   );
 }

@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import type { ImportReport } from "../../../api/transfers.ts";
 import type { ImportOptions } from "../../data/file_import.ts";
 import { useImportText } from "../../text/import.ts";
-import { Check, Field, TextField } from "../../ui/field.tsx";
+import { Check, SelectField, TextField } from "../../ui/field.tsx";
 import { type Choice, Select } from "../../ui/select.tsx";
 
 const ENCODINGS = [
@@ -38,18 +38,12 @@ interface ChoiceFieldProps {
 
 function ChoiceField({ label, value = "", choices, unset, onChange }: ChoiceFieldProps) {
   return (
-    <Field label={label}>
-      {({ id }) => (
-        <Select
-          id={id}
-          label={label}
-          hidesLabel
-          value={value}
-          choices={unset === undefined ? choices : [{ value: "", label: unset }, ...choices]}
-          onChange={(chosen) => onChange(chosen || undefined)}
-        />
-      )}
-    </Field>
+    <SelectField
+      label={label}
+      value={value}
+      choices={unset === undefined ? choices : [{ value: "", label: unset }, ...choices]}
+      onChange={(chosen) => onChange(chosen || undefined)}
+    />
   );
 }
 

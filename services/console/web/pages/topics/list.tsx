@@ -26,26 +26,47 @@ const UNKNOWN_EVERY_MS = 500;
 
 type Text = ReturnType<typeof useTopicsText>;
 
-function columnsOf(text: Text, total: FormatTotal, unavailable: string): Column<Topic>[] {
+function NameCell({ topic }: { readonly topic: Topic }) {
+  const text = useTopicsText();
+  const { unavailable } = useUnavailableText();
+  const { name, isInternal, withoutLeader, underReplicated, unavailablePartitions } = topic;
+  return (
+    <>
+      <a href={linkTo(["topics", name])} tabIndex={-1} title={name}>{name}</a>{" "}
+      {isInternal && <span className="tag">{text.internal}</span>}
+      {withoutLeader > 0 && <span className="tag" data-kind="bad">{text.noLeader}</span>}
+      {withoutLeader === 0 && unavailablePartitions.length > 0 && (
+        <span className="tag" data-kind="bad">{unavailable}</span>
+      )}
+      {unavailablePartitions.length === 0 && underReplicated > 0 && (
+        <span className="tag" data-kind="warn">{text.notInSync}</span>
+      )}
+    </>
+  );
+}
+
+function MaxLagCell({ topic }: { readonly topic: Topic }) {
+  const total = useTotal();
+  const { slowestGroup, unavailablePartitions, unavailableCoordinators } = topic;
+  if (slowestGroup === null || slowestGroup.lag === 0) return <span className="muted">–</span>;
+  const { groupId, lagSeconds } = slowestGroup;
+  const missing = [...unavailablePartitions, ...unavailableCoordinators];
+  return (
+    <>
+      {lagSeconds !== null && `${total(lagSeconds, missing, duration)} · `}
+      <a href={linkTo(["groups", groupId])} tabIndex={-1}>{groupId}</a>
+    </>
+  );
+}
+
+function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
   return [
     {
       id: "name",
       title: text.name,
       width: "minmax(150px, 3fr)",
       sort: "name",
-      cell: ({ name, isInternal, withoutLeader, underReplicated, unavailablePartitions }) => (
-        <>
-          <a href={linkTo(["topics", name])} tabIndex={-1} title={name}>{name}</a>{" "}
-          {isInternal && <span className="tag">{text.internal}</span>}
-          {withoutLeader > 0 && <span className="tag" data-kind="bad">{text.noLeader}</span>}
-          {withoutLeader === 0 && unavailablePartitions.length > 0 && (
-            <span className="tag" data-kind="bad">{unavailable}</span>
-          )}
-          {unavailablePartitions.length === 0 && underReplicated > 0 && (
-            <span className="tag" data-kind="warn">{text.notInSync}</span>
-          )}
-        </>
-      ),
+      cell: (topic) => <NameCell topic={topic} />,
     },
     {
       id: "partitions",
@@ -97,21 +118,7 @@ function columnsOf(text: Text, total: FormatTotal, unavailable: string): Column<
       width: "minmax(170px, 1.6fr)",
       sort: "lagSeconds",
       from: 960,
-      cell: ({ slowestGroup, unavailablePartitions, unavailableCoordinators }) =>
-        slowestGroup === null || slowestGroup.lag === 0 ? <span className="muted">–</span> : (
-          <>
-            {slowestGroup.lagSeconds !== null &&
-              `${
-                total(slowestGroup.lagSeconds, [
-                  ...unavailablePartitions,
-                  ...unavailableCoordinators,
-                ], duration)
-              } · `}
-            <a href={linkTo(["groups", slowestGroup.groupId])} tabIndex={-1}>
-              {slowestGroup.groupId}
-            </a>
-          </>
-        ),
+      cell: (topic) => <MaxLagCell topic={topic} />,
     },
   ];
 }
@@ -130,14 +137,29 @@ function pauseAfter(topics: readonly Topic[]): number {
 
 type Opened = "create" | "change" | "empty" | "delete" | null;
 
-export function TopicList() {
+interface BulkActionsProps {
+  readonly selectedCount: number;
+  readonly onOpen: (dialog: Opened) => void;
+  readonly onClear: () => void;
+}
+
+function BulkActions({ selectedCount, onOpen, onClear }: BulkActionsProps) {
   const text = useTopicsText();
-  const total = useTotal();
-  const { unavailable } = useUnavailableText();
+  if (selectedCount === 0) return null;
+  return (
+    <>
+      <strong>{text.chosen(selectedCount)}</strong>
+      <Button small onClick={() => onOpen("change")}>{text.change}</Button>
+      <Button small onClick={() => onOpen("empty")}>{text.empty}</Button>
+      <Button small kind="danger" onClick={() => onOpen("delete")}>{text.delete}</Button>
+      <Button small kind="quiet" onClick={onClear}>{text.none}</Button>
+    </>
+  );
+}
+
+/** The topics that match the filter and sort order in the URL. */
+function useTopics() {
   const { query } = useRoute();
-  const canChange = useCan("admin");
-  const [opened, setOpened] = useState<Opened>(null);
-  const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
   const by = query.get("sort") ?? "name";
   const sort = { by, order: orderOf(by, query.get("order")) };
   const q = query.get("q") ?? "";
@@ -147,7 +169,16 @@ export function TopicList() {
     { q, sort: sort.by, order: sort.order, internal: internal || undefined, quick: true },
     pauseAfter,
   );
+  return { list, q, sort, internal };
+}
 
+export function TopicList() {
+  const text = useTopicsText();
+  const total = useTotal();
+  const canChange = useCan("admin");
+  const [opened, setOpened] = useState<Opened>(null);
+  const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
+  const { list, q, sort, internal } = useTopics();
   const close = () => setOpened(null);
   const changed = () => {
     close();
@@ -168,21 +199,17 @@ export function TopicList() {
           checked={internal}
           onChange={(internal) => changeQuery({ internal })}
         />
-        {chosen.size > 0 && (
-          <>
-            <strong>{text.chosen(chosen.size)}</strong>
-            <Button small onClick={() => setOpened("change")}>{text.change}</Button>
-            <Button small onClick={() => setOpened("empty")}>{text.empty}</Button>
-            <Button small kind="danger" onClick={() => setOpened("delete")}>{text.delete}</Button>
-            <Button small kind="quiet" onClick={() => setChosen(new Set())}>{text.none}</Button>
-          </>
-        )}
+        <BulkActions
+          selectedCount={chosen.size}
+          onOpen={setOpened}
+          onClear={() => setChosen(new Set())}
+        />
         {list.total !== undefined && <span className="bar-facts">{text.count(list.total)}</span>}
       </div>
       <ListGrid
         list={list}
         label={text.topics}
-        columns={columnsOf(text, total, unavailable)}
+        columns={columnsOf(text, total)}
         keyOf={({ name }) => name}
         sort={sort}
         onSort={({ by, order }) => changeQuery({ sort: by, order })}

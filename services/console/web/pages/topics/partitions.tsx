@@ -33,12 +33,10 @@ function recordsOf({ beginning, end }: Partition): string {
   return beginning === null || end === null ? "–" : count(BigInt(end) - BigInt(beginning));
 }
 
-export function Partitions(
-  { topic: { name, partitionDetails } }: { readonly topic: TopicDetails },
-) {
-  const text = useText();
-  const { unavailable } = useUnavailableText();
-  const columns: Column<Partition>[] = [
+type Text = ReturnType<typeof useText>;
+
+function replicaColumns(text: Text, name: string): Column<Partition>[] {
+  return [
     {
       id: "partition",
       title: text.partition,
@@ -70,6 +68,11 @@ export function Partitions(
         );
       },
     },
+  ];
+}
+
+function logColumns(text: Text, unavailable: string): Column<Partition>[] {
+  return [
     {
       id: "beginning",
       title: text.beginning,
@@ -110,6 +113,14 @@ export function Partitions(
       cell: (partition) => partition.bytes === null ? "–" : bytes(partition.bytes),
     },
   ];
+}
+
+export function Partitions(
+  { topic: { name, partitionDetails } }: { readonly topic: TopicDetails },
+) {
+  const text = useText();
+  const { unavailable } = useUnavailableText();
+  const columns = [...replicaColumns(text, name), ...logColumns(text, unavailable)];
   return (
     <Grid
       label={text.partition}

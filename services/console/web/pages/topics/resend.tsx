@@ -116,29 +116,15 @@ interface ResendRecordsProps {
   readonly onClose: () => void;
 }
 
-export function ResendRecords({ topic, onClose }: ResendRecordsProps) {
-  const text = useText();
-  const [to, setTo] = useState("");
-  const [header, setHeader] = useState("");
+/** Sends one request after another until the replay ends. After an error, `start` continues from there. */
+function useReplay(url: string, body: ResendRequest) {
   const [sent, setSent] = useState<Told | null>(null);
   const [isSending, setSending] = useState(false);
   const [error, setError] = useState<RequestError | null>(null);
   const abort = useRef<AbortController | null>(null);
   useEffect(() => () => abort.current?.abort(), []);
 
-  const url = path("topics", topic, "resend");
-  const body: ResendRequest = { to: to.trim() || undefined, header: header.trim() || undefined };
-  const changes: Change[] = [{ method: "POST", path: url, body }];
-  const plan = usePlan<Resent>(changes);
-  const [outcome] = plan.outcomes ?? [];
-  const planned = outcome?.answer ?? null;
-  const isDone = sent !== null && sent.next === null && !isSending;
-  const isReady = sent === null
-    ? plan.isCurrent && planned !== null && totalOf(planned) > 0
-    : sent.next !== null;
-
-  const send = async () => {
-    if (!isReady || isSending) return;
+  const start = async () => {
     const { signal } = abort.current = new AbortController();
     setError(null);
     setSending(true);
@@ -157,6 +143,61 @@ export function ResendRecords({ topic, onClose }: ResendRecordsProps) {
       setSending(false);
     }
   };
+  return { sent, isSending, error, start };
+}
+
+interface ReplayStatusProps {
+  readonly topic: string;
+  /** The result of the dry run. */
+  readonly planned: Told | null;
+  /** Null until the replay has started. */
+  readonly sent: Told | null;
+  readonly isDone: boolean;
+}
+
+function ReplayStatus({ topic, planned, sent, isDone }: ReplayStatusProps) {
+  const text = useText();
+  return (
+    <section className="plan stack-small" aria-label={text.plan} aria-live="polite">
+      {sent !== null
+        ? (
+          <>
+            <h3>{isDone ? text.done(totalOf(sent)) : text.sent(count(totalOf(sent)))}</h3>
+            <Account from={topic} told={sent} />
+          </>
+        )
+        : (
+          <>
+            <h3>{text.plan}</h3>
+            {planned !== null && totalOf(planned) === 0 && <p>{text.nothing}</p>}
+            {planned !== null && <Account from={topic} told={planned} />}
+            {planned !== null && planned.next !== null && <p className="muted">{text.more}</p>}
+          </>
+        )}
+      {planned !== null && totalOf(planned) > 0 && <p className="muted">{text.stays}</p>}
+    </section>
+  );
+}
+
+export function ResendRecords({ topic, onClose }: ResendRecordsProps) {
+  const text = useText();
+  const [to, setTo] = useState("");
+  const [header, setHeader] = useState("");
+  const url = path("topics", topic, "resend");
+  const body: ResendRequest = { to: to.trim() || undefined, header: header.trim() || undefined };
+  const { sent, isSending, error, start } = useReplay(url, body);
+  const changes: Change[] = [{ method: "POST", path: url, body }];
+  const plan = usePlan<Resent>(changes);
+  const [outcome] = plan.outcomes ?? [];
+  const planned = outcome?.answer ?? null;
+  const isDone = sent !== null && sent.next === null && !isSending;
+  const isReady = sent === null
+    ? plan.isCurrent && planned !== null && totalOf(planned) > 0
+    : sent.next !== null;
+  const send = async () => {
+    if (isReady && !isSending) await start();
+  };
+
   return (
     <Dialog
       title={text.title(topic)}
@@ -183,24 +224,7 @@ export function ResendRecords({ topic, onClose }: ResendRecordsProps) {
           />
         </div>
       )}
-      <section className="plan stack-small" aria-label={text.plan} aria-live="polite">
-        {sent !== null
-          ? (
-            <>
-              <h3>{isDone ? text.done(totalOf(sent)) : text.sent(count(totalOf(sent)))}</h3>
-              <Account from={topic} told={sent} />
-            </>
-          )
-          : (
-            <>
-              <h3>{text.plan}</h3>
-              {planned !== null && totalOf(planned) === 0 && <p>{text.nothing}</p>}
-              {planned !== null && <Account from={topic} told={planned} />}
-              {planned !== null && planned.next !== null && <p className="muted">{text.more}</p>}
-            </>
-          )}
-        {planned !== null && totalOf(planned) > 0 && <p className="muted">{text.stays}</p>}
-      </section>
+      <ReplayStatus topic={topic} planned={planned} sent={sent} isDone={isDone} />
       {[plan.error, outcome?.error ?? null, error].map((each, i) =>
         each !== null && <Problem key={i} error={each} />
       )}

@@ -67,88 +67,66 @@ const EVERY_MS = 3_000;
 
 type Opened = "import" | "resend" | "add" | "empty" | "delete" | null;
 
-export function TopicPage({ name, tab }: { readonly name: string; readonly tab?: string }) {
+function TopicSummary({ topic }: { readonly topic?: TopicDetails }) {
   const text = useText();
   const total = useTotal();
-  const canRead = useCan("read");
+  return (
+    <>
+      <span>{topic ? text.partitionCount(topic.partitions) : " "}</span>
+      {topic && (
+        <span className="number">
+          {text.records(total(topic.records, topic.unavailablePartitions))}
+        </span>
+      )}
+      {topic && topic.bytes !== null && <span className="number">{bytes(topic.bytes)}</span>}
+      {topic && topic.recordsPerSecond !== null && (
+        <span className="number">{text.perSecond(rate(topic.recordsPerSecond))}</span>
+      )}
+    </>
+  );
+}
+
+interface TopicMenuProps {
+  readonly exportItems: readonly MenuItem[];
+  readonly onOpen: (dialog: Opened) => void;
+}
+
+function TopicMenu({ exportItems, onOpen }: TopicMenuProps) {
+  const text = useText();
   const canWrite = useCan("write");
   const canChange = useCan("admin");
-  const exports = useExportMenu((choice) => exportTopic(name, choice));
-  const [opened, setOpened] = useState<Opened>(null);
-  const resource = path("topics", name);
-  const { data: topic, error, reload } = useResource<TopicDetails>(resource, {
-    everyMs: EVERY_MS,
-    channel: `topic:${name}`,
-  });
-  const current = TABS.find((each) => each === tab) ?? "messages";
-  const crumb = <a href="#/topics">{text.topics}</a>;
+  const writerItems: MenuItem[] = [
+    { icon: "upload", label: text.import, onClick: () => onOpen("import") },
+    { icon: "back", label: text.resend, onClick: () => onOpen("resend") },
+  ];
+  const adminItems: MenuItem[] = [
+    { icon: "add", label: text.add, onClick: () => onOpen("add") },
+    { icon: "inbox", label: text.empty, onClick: () => onOpen("empty") },
+    { icon: "delete", label: text.delete, isDangerous: true, onClick: () => onOpen("delete") },
+  ];
+  return (
+    <Menu
+      trigger={<Button icon="more" aria-label={text.more} />}
+      items={[...exportItems, ...(canWrite ? writerItems : []), ...(canChange ? adminItems : [])]}
+    />
+  );
+}
 
-  if (error?.status === 404) {
-    return (
-      <Page name={name} title="" crumb={crumb}>
-        <Empty icon="topics" title={text.missing(name)}>{text.missingWhy}</Empty>
-      </Page>
-    );
-  }
-  const close = () => setOpened(null);
+interface TopicDialogsProps {
+  readonly name: string;
+  readonly topic?: TopicDetails;
+  readonly opened: Opened;
+  readonly onClose: () => void;
+}
+
+function TopicDialogs({ name, topic, opened, onClose: close }: TopicDialogsProps) {
+  const resource = path("topics", name);
   const changed = () => {
     close();
     void refresh(resource);
   };
-  const writerItems: MenuItem[] = [
-    { icon: "upload", label: text.import, onClick: () => setOpened("import") },
-    { icon: "back", label: text.resend, onClick: () => setOpened("resend") },
-  ];
-  const adminItems: MenuItem[] = [
-    { icon: "add", label: text.add, onClick: () => setOpened("add") },
-    { icon: "inbox", label: text.empty, onClick: () => setOpened("empty") },
-    {
-      icon: "delete",
-      label: text.delete,
-      isDangerous: true,
-      onClick: () => setOpened("delete"),
-    },
-  ];
   return (
-    <Page
-      title={name}
-      crumb={crumb}
-      facts={
-        <>
-          <span>{topic ? text.partitionCount(topic.partitions) : " "}</span>
-          {topic && (
-            <span className="number">
-              {text.records(total(topic.records, topic.unavailablePartitions))}
-            </span>
-          )}
-          {topic && topic.bytes !== null && <span className="number">{bytes(topic.bytes)}</span>}
-          {topic && topic.recordsPerSecond !== null && (
-            <span className="number">{text.perSecond(rate(topic.recordsPerSecond))}</span>
-          )}
-        </>
-      }
-      actions={canRead && (
-        <Menu
-          trigger={<Button icon="more" aria-label={text.more} />}
-          items={[
-            ...exports.items,
-            ...(canWrite ? writerItems : []),
-            ...(canChange ? adminItems : []),
-          ]}
-        />
-      )}
-    >
-      <Tabs
-        label={name}
-        tabs={TABS.map((id) => ({ id, title: text[id], link: linkTo(["topics", name, id]) }))}
-        current={current}
-      />
-      {error && <PageProblem error={error} onRetry={reload} />}
-      {exports.notice && <div className="bar">{exports.notice}</div>}
-      {current === "messages" && <Messages topic={name} details={topic} />}
-      {topic && current === "partitions" && <Partitions topic={topic} />}
-      {topic && current === "settings" && <TopicSettings topic={topic} />}
-      {current === "groups" && <TopicGroups topic={name} />}
+    <>
       {opened === "import" && (
         <ImportRecords
           topic={name}
@@ -176,6 +154,49 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab?:
           }}
         />
       )}
+    </>
+  );
+}
+
+export function TopicPage({ name, tab }: { readonly name: string; readonly tab?: string }) {
+  const text = useText();
+  const canRead = useCan("read");
+  const exports = useExportMenu((choice) => exportTopic(name, choice));
+  const [opened, setOpened] = useState<Opened>(null);
+  const resource = path("topics", name);
+  const { data: topic, error, reload } = useResource<TopicDetails>(resource, {
+    everyMs: EVERY_MS,
+    channel: `topic:${name}`,
+  });
+  const current = TABS.find((each) => each === tab) ?? "messages";
+  const crumb = <a href="#/topics">{text.topics}</a>;
+
+  if (error?.status === 404) {
+    return (
+      <Page name={name} title="" crumb={crumb}>
+        <Empty icon="topics" title={text.missing(name)}>{text.missingWhy}</Empty>
+      </Page>
+    );
+  }
+  return (
+    <Page
+      title={name}
+      crumb={crumb}
+      facts={<TopicSummary topic={topic} />}
+      actions={canRead && <TopicMenu exportItems={exports.items} onOpen={setOpened} />}
+    >
+      <Tabs
+        label={name}
+        tabs={TABS.map((id) => ({ id, title: text[id], link: linkTo(["topics", name, id]) }))}
+        current={current}
+      />
+      {error && <PageProblem error={error} onRetry={reload} />}
+      {exports.notice && <div className="bar">{exports.notice}</div>}
+      {current === "messages" && <Messages topic={name} details={topic} />}
+      {topic && current === "partitions" && <Partitions topic={topic} />}
+      {topic && current === "settings" && <TopicSettings topic={topic} />}
+      {current === "groups" && <TopicGroups topic={name} />}
+      <TopicDialogs name={name} topic={topic} opened={opened} onClose={() => setOpened(null)} />
     </Page>
   );
 }
