@@ -1,12 +1,13 @@
 /**
- * `deno task web`: builds the console's page from `services/console/web/` into `services/console/assets/`, which is committed,
- * so that nobody needs these packages who only runs Takhin. `web_test.ts` fails where that is stale.
+ * `deno task web`: builds `services/console/web/` into `services/console/assets/`. The output is
+ * committed, so that running Takhin does not need these packages. `web_test.ts` fails if it is
+ * stale.
  */
 import { build, type Metafile } from "esbuild";
 import project from "../deno.json" with { type: "json" };
 import { install, ROOT } from "./staging.ts";
 
-/** What the page is made of; the versions are those of `deno.json`. */
+/** The bundled packages. Their versions come from `deno.json`. */
 const PACKAGES = ["react", "react-dom", "@base-ui/react", "@tanstack/react-virtual", "uplot"];
 
 const SOURCES = `${ROOT}services/console/web/`;
@@ -14,13 +15,13 @@ export const ASSETS = `${ROOT}services/console/assets/`;
 
 function versionOf(name: string): string {
   const target = Object.values(project.imports).find((each) => each.startsWith(`npm:${name}@`));
-  if (target === undefined) throw new Error(`deno.json does not name ${name}`);
+  if (target === undefined) throw new Error(`${name} is missing from the imports in deno.json`);
   return target.slice(`npm:${name}@`.length).split("/")[0];
 }
 
 /**
- * Has the packages put into a folder, in the locked versions, from Deno's cache. Its place is the same in
- * every clone, since what esbuild writes depends on it.
+ * Installs the locked package versions from Deno's cache. The relative path is the same in every
+ * clone, because esbuild's output depends on it.
  */
 async function installPackages(): Promise<string> {
   const dependencies = Object.fromEntries(PACKAGES.map((name) => [name, versionOf(name)]));
@@ -30,15 +31,18 @@ async function installPackages(): Promise<string> {
 
 const ENTRY = "main.tsx";
 
-/** What this imports, too, gets a file of its own, which stays the same from one build to the next. */
+/**
+ * A second entry point. The modules that it shares with the first get their own chunk, which stays
+ * the same between builds.
+ */
 const STABLE = "stable.ts";
 
 function nameOf(path: string): string {
   return path.split("/").at(-1)!;
 }
 
-/** The script that begins, its styles, and the scripts that it needs at once. */
-function firstFiles({ outputs }: Metafile) {
+/** Returns the entry script, its stylesheet, and the chunks that it imports statically. */
+function entryFiles({ outputs }: Metafile) {
   const [script, { cssBundle }] = Object.entries(outputs)
     .find(([, { entryPoint }]) => entryPoint === ENTRY)!;
   const needed = new Set([script]);
@@ -51,9 +55,9 @@ function firstFiles({ outputs }: Metafile) {
   return { script: nameOf(script), styles: nameOf(cssBundle!), others: [...needed].map(nameOf) };
 }
 
-/** The page itself. Its scripts are named, so that they come together and not one after the other. */
-async function pageText(metafile: Metafile): Promise<string> {
-  const { script, styles, others } = firstFiles(metafile);
+/** Builds `index.html`. It preloads the chunks, so that they download in parallel. */
+async function indexHtml(metafile: Metafile): Promise<string> {
+  const { script, styles, others } = entryFiles(metafile);
   const preloads = others.map((name) => `<link rel="modulepreload" href="${name}">`);
   const source = await Deno.readTextFile(`${SOURCES}index.html`);
   return source
@@ -62,7 +66,7 @@ async function pageText(metafile: Metafile): Promise<string> {
     .replace("</head>", `  ${preloads.join("\n    ")}\n  </head>`);
 }
 
-/** Builds the page. Returns its files by name. */
+/** Builds the console. Returns its files by name. */
 export async function buildPage(): Promise<Map<string, Uint8Array>> {
   const modules = await installPackages();
   const { outputFiles, metafile } = await build({
@@ -90,7 +94,7 @@ export async function buildPage(): Promise<Map<string, Uint8Array>> {
   const files = new Map(outputFiles.map(({ path, contents }) => [nameOf(path), contents]));
   const [unused] = Object.entries(metafile.outputs).find(([, each]) => each.entryPoint === STABLE)!;
   files.delete(nameOf(unused));
-  files.set("index.html", new TextEncoder().encode(await pageText(metafile)));
+  files.set("index.html", new TextEncoder().encode(await indexHtml(metafile)));
   for (const name of ["icon.svg", "theme.js"]) {
     files.set(name, await Deno.readFile(SOURCES + name));
   }
@@ -98,23 +102,23 @@ export async function buildPage(): Promise<Map<string, Uint8Array>> {
   return files;
 }
 
-/** The licences of all that went into the page ask to be shown with it. */
+/** Collects the licenses of all bundled packages, which must be distributed with the bundle. */
 async function licenses({ inputs }: Metafile): Promise<string> {
-  const folders = new Set(
+  const directories = new Set(
     Object.keys(inputs).flatMap((path) =>
       /^.*node_modules\/(?:@[^/]+\/)?[^/]+\//.exec(path)?.[0] ?? []
     ),
   );
-  const texts = await Promise.all(
-    [...folders].sort().map(async (folder) => {
-      const path = `${SOURCES}${folder}`;
+  const notices = await Promise.all(
+    [...directories].sort().map(async (directory) => {
+      const path = `${SOURCES}${directory}`;
       const { name, version } = JSON.parse(await Deno.readTextFile(`${path}package.json`));
       const file = [...Deno.readDirSync(path)].find((each) => /^licen[cs]e/i.test(each.name));
-      if (file === undefined) throw new Error(`${name} has no licence`);
+      if (file === undefined) throw new Error(`${name} has no license file`);
       return `${name} ${version}\n\n${(await Deno.readTextFile(path + file.name)).trim()}\n`;
     }),
   );
-  return texts.join(`\n${"-".repeat(80)}\n\n`);
+  return notices.join(`\n${"-".repeat(80)}\n\n`);
 }
 
 if (import.meta.main) {
@@ -129,6 +133,6 @@ if (import.meta.main) {
     bytes += content.length;
   }
   console.log(
-    `services/console/assets is written: ${files.size} files, ${Math.round(bytes / 1024)} KiB`,
+    `wrote services/console/assets: ${files.size} files, ${Math.round(bytes / 1024)} KiB`,
   );
 }

@@ -1,7 +1,7 @@
 import { assertEquals } from "../lib/testing/assert.ts";
 import { ASSETS, buildPage } from "./web.ts";
 
-Deno.test("the console's page in git is what its sources build", async () => {
+Deno.test("console assets: the committed files match a fresh build", async () => {
   const built = await buildPage();
   const stored = new Map<string, Uint8Array>();
   for await (const { name } of Deno.readDir(ASSETS)) {
@@ -9,5 +9,5 @@ Deno.test("the console's page in git is what its sources build", async () => {
   }
   const different = [...new Set([...built.keys(), ...stored.keys()])]
     .filter((name) => String(built.get(name)) !== String(stored.get(name)));
-  assertEquals(different, [], "build it anew with `deno task web`");
+  assertEquals(different, [], "the assets are stale; rebuild them with `deno task web`");
 });

@@ -1,16 +1,18 @@
-/** Chromium, as the system has it: Playwright's own builds of browsers are not to be had everywhere. */
+/**
+ * Launches the system's Chromium, because Playwright's browser builds are not available everywhere.
+ */
 import axe from "axe-core";
 import { type Browser, chromium, type Page } from "playwright-core";
 
 export type { Browser, Locator, Page } from "playwright-core";
 
-/** Where Debian and others put it; `CHROMIUM` names another one. */
+/** Common install locations. `CHROMIUM` overrides them. */
 const PATHS = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
 
-/** The path of a browser; null where there is none. */
+/** Returns the browser's path, or null if none is installed. */
 export function findBrowser(): string | null {
   const paths = [Deno.env.get("CHROMIUM") ?? "", ...PATHS];
-  const isThere = (path: string) => {
+  const isFile = (path: string) => {
     try {
       return Deno.statSync(path).isFile;
     } catch (error) {
@@ -18,15 +20,15 @@ export function findBrowser(): string | null {
       throw error;
     }
   };
-  return paths.find((path) => path !== "" && isThere(path)) ?? null;
+  return paths.find((path) => path !== "" && isFile(path)) ?? null;
 }
 
 export async function openBrowser(path: string): Promise<Browser> {
-  // As root, and in containers, it has no sandbox of its own. It sees pages of this test only.
+  // The sandbox is unavailable as root and in containers. The browser loads only the test's pages.
   return await chromium.launch({ executablePath: path, args: ["--no-sandbox"] });
 }
 
-/** What keeps people with a screen reader or a keyboard from using the page (WCAG 2, levels A and AA). */
+/** Returns the page's accessibility violations (WCAG 2, levels A and AA). */
 export async function accessibilityProblems(page: Page): Promise<string[]> {
   await page.evaluate(axe.source);
   return await page.evaluate(async () => {

@@ -1,22 +1,22 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { accessibilityProblems, type Page } from "./browser.ts";
-import { createTopic, type Scenarios, sees, write } from "./steps.ts";
+import { createTopic, expectText, produce, type Scenarios } from "./steps.ts";
 
 const VIEWS = {
-  "": "Nodes and disks",
+  "": "Busiest topics",
   "topics": "looks",
   "topics/looks": "hello",
-  "topics/looks/partitions": "Next offset",
+  "topics/looks/partitions": "End offset",
   "topics/looks/settings": "retention.ms",
-  "groups": "Groups",
+  "groups": "Consumer groups",
   "configuration": "log.dirs",
   "clients": "Clients",
-  "access": "Rights",
+  "access": "ACLs",
   "schemas": "Schemas",
-  "api": "Try it",
+  "api": "Examples",
 } as const;
 
-function groundOf(page: Page): Promise<string> {
+function backgroundOf(page: Page): Promise<string> {
   return page.evaluate(() => {
     const { documentElement } = (globalThis as unknown as { document: { documentElement: object } })
       .document;
@@ -27,36 +27,36 @@ function groundOf(page: Page): Promise<string> {
   });
 }
 
-/** Red, green and blue together, of 765. */
-function brightness(colour: string): number {
-  return colour.match(/\d+/g)!.slice(0, 3).reduce((sum, part) => sum + Number(part), 0);
+/** The sum of red, green and blue, from 0 to 765. */
+function brightness(color: string): number {
+  return color.match(/\d+/g)!.slice(0, 3).reduce((sum, part) => sum + Number(part), 0);
 }
 
-export const LOOKS: Scenarios = {
-  "all pages are dark or light as the system is, and nobody is kept out (axe-core)": async (
-    stage,
+export const APPEARANCE: Scenarios = {
+  "appearance: pages follow the system theme and have no axe-core violations": async (
+    fixture,
   ) => {
-    await createTopic(stage, "looks");
-    await write(stage, "looks", [{ value: { data: "hello" } }]);
+    await createTopic(fixture, "looks");
+    await produce(fixture, "looks", [{ value: { data: "hello" } }]);
     for (const colorScheme of ["dark", "light"] as const) {
-      const page = await stage.page("", { colorScheme });
-      // Colours are what differs: a list, a record and a form have them all.
+      const page = await fixture.page("", { colorScheme });
+      // Only colors differ in dark mode, and the topic pages use all of them.
       const views = Object.entries(VIEWS).filter(([view]) =>
         colorScheme === "light" || /^topics/.test(view)
       );
       for (const [view, text] of views) {
-        await page.goto(`${stage.url}/#/${view}`);
-        await sees(page.getByRole("main"), text);
+        await page.goto(`${fixture.url}/#/${view}`);
+        await expectText(page.getByRole("main"), text);
         assertEquals(await accessibilityProblems(page), [], `#/${view}, ${colorScheme}`);
       }
-      assertEquals(brightness(await groundOf(page)) > 380, colorScheme === "light");
+      assertEquals(brightness(await backgroundOf(page)) > 380, colorScheme === "light");
     }
   },
 
-  "the page speaks Chinese where the browser does, and English when that is chosen": async (
-    stage,
+  "appearance: the language defaults to the browser's, and a change survives a reload": async (
+    fixture,
   ) => {
-    const page = await stage.page("topics", { locale: "zh-CN" });
+    const page = await fixture.page("topics", { locale: "zh-CN" });
     await page.getByRole("heading", { name: "主题" }).waitFor();
     await page.getByRole("button", { name: "中文" }).click();
     await page.getByRole("menuitem", { name: "English" }).click();
@@ -65,11 +65,11 @@ export const LOOKS: Scenarios = {
     await page.getByRole("heading", { name: "Topics" }).waitFor();
   },
 
-  "the zone of all times is named, and can be another one": async (stage) => {
-    const page = await stage.page();
-    await page.getByRole("button", { name: "Times: Asia/Shanghai, UTC+08:00" }).click();
+  "appearance: the time zone is shown and can be changed": async (fixture) => {
+    const page = await fixture.page();
+    await page.getByRole("button", { name: "Time zone: Asia/Shanghai, UTC+08:00" }).click();
     await page.getByRole("searchbox").fill("UTC");
     await page.getByRole("dialog").getByRole("button", { name: "UTC", exact: true }).click();
-    await page.getByRole("button", { name: "Times: UTC" }).waitFor();
+    await page.getByRole("button", { name: "Time zone: UTC" }).waitFor();
   },
 };

@@ -1,46 +1,49 @@
 /**
- * Tries the console in a browser: `deno run --allow-all tests/web/main.ts [ACT...]`. Writes a line of JSON for
- * each scenario. It is a program of its own, since Playwright asks for more than `compat` may do.
+ * Runs the console's browser tests: `deno run --allow-all tests/web/main.ts [SUITE...]`. Prints one
+ * line of JSON per scenario. It is a separate program, because Playwright needs more permissions
+ * than `compat` has.
  */
 import { findBrowser, openBrowser } from "./browser.ts";
-import { type Act, ACTS } from "./scenarios.ts";
-import { Stage } from "./stage.ts";
+import { type Suite, SUITES } from "./scenarios.ts";
+import { ConsoleFixture } from "./stage.ts";
 
-/** What came of a scenario. */
+/** A scenario's result. */
 export interface Outcome {
   readonly name: string;
   readonly seconds: number;
-  /** Null where it held. */
+  /** Null if the scenario passed. */
   readonly failure: string | null;
 }
 
 async function outcomeOf(
   name: string,
-  stage: Stage,
-  run: (stage: Stage) => Promise<void>,
+  fixture: ConsoleFixture,
+  run: (fixture: ConsoleFixture) => Promise<void>,
 ): Promise<Outcome> {
-  const begin = performance.now();
+  const startedAt = performance.now();
   let failure: string | null = null;
-  stage.complaints.length = 0;
+  fixture.pageErrors.length = 0;
   try {
-    await run(stage);
-    if (stage.complaints.length > 0) failure = `errors on the page: ${stage.complaints.join("\n")}`;
+    await run(fixture);
+    if (fixture.pageErrors.length > 0) {
+      failure = `errors on the page: ${fixture.pageErrors.join("\n")}`;
+    }
   } catch (error) {
     failure = error instanceof Error ? error.stack ?? error.message : String(error);
   }
-  await stage.closePages();
-  return { name, seconds: Math.round((performance.now() - begin) / 1000), failure };
+  await fixture.closePages();
+  return { name, seconds: Math.round((performance.now() - startedAt) / 1000), failure };
 }
 
 const path = findBrowser();
-if (path === null) throw new Error("there is no Chromium here; CHROMIUM may name one");
+if (path === null) throw new Error("Chromium not found; install it or set CHROMIUM to its path");
 const browser = await openBrowser(path);
 try {
-  for (const [act, { settings, scenarios }] of Object.entries<Act>(ACTS)) {
-    if (Deno.args.length > 0 && !Deno.args.includes(act)) continue;
-    await using stage = await Stage.open(browser, settings);
+  for (const [suite, { settings, scenarios }] of Object.entries<Suite>(SUITES)) {
+    if (Deno.args.length > 0 && !Deno.args.includes(suite)) continue;
+    await using fixture = await ConsoleFixture.open(browser, settings);
     for (const [name, run] of Object.entries(scenarios)) {
-      console.log(JSON.stringify(await outcomeOf(name, stage, run)));
+      console.log(JSON.stringify(await outcomeOf(name, fixture, run)));
     }
   }
 } finally {

@@ -5,28 +5,28 @@ import {
   button,
   choose,
   createTopic,
+  expectText,
   inDialog,
+  produce,
+  produceNumbered,
   row,
   type Scenarios,
-  sees,
-  write,
-  writeNumbered,
 } from "./steps.ts";
 
-/** A number that JavaScript's own would round. */
+/** Contains an integer that a JavaScript number would round. */
 const LONG = '{"id":9007199254740993,"state":"paid"}';
 
 const BURST = 1_000;
 const MANY = 100_000;
-/** How long a browser may take for all of them, beside others, in milliseconds. */
-const LOADED_MS_MAX = 120_000;
+/** The timeout for loading all of them on a busy machine. */
+const LOAD_TIMEOUT_MS = 120_000;
 
-export const MESSAGES: Scenarios = {
-  "a tombstone is written, and found among others": async (stage) => {
-    await createTopic(stage, "customers");
-    await write(stage, "customers", [{ key: { data: "c-17" }, value: { data: "here" } }]);
-    const page = await stage.page("topics/customers");
-    await sees(page, "here");
+export const RECORDS: Scenarios = {
+  "records: a tombstone can be produced and searched for": async (fixture) => {
+    await createTopic(fixture, "customers");
+    await produce(fixture, "customers", [{ key: { data: "c-17" }, value: { data: "here" } }]);
+    const page = await fixture.page("topics/customers");
+    await expectText(page, "here");
     await button(page, "Produce").click();
     await inDialog(page, async (dialog) => {
       await dialog.getByRole("textbox", { name: "Key" }).fill("c-17");
@@ -37,29 +37,31 @@ export const MESSAGES: Scenarios = {
     await page.keyboard.press("/");
     await page.keyboard.type("tombstones");
     await page.keyboard.press("Enter");
-    await sees(page, /Searched all of .*, 1 found/);
-    await sees(row(page, "c-17"), "tombstone");
+    await expectText(page, /Search complete: .* scanned, 1 found/);
+    await expectText(row(page, "c-17"), "tombstone");
   },
 
-  "a 64-bit number is shown, written again and found unchanged": async (stage) => {
-    await createTopic(stage, "numbers");
-    await write(stage, "numbers", [
+  "records: a 64-bit integer stays exact when it is shown, produced again and searched for": async (
+    fixture,
+  ) => {
+    await createTopic(fixture, "numbers");
+    await produce(fixture, "numbers", [
       { value: { data: LONG }, headers: [{ name: "a", value: { data: "1" } }] },
       { value: { data: LONG.replace("993", "992") } },
     ]);
-    const page = await stage.page("topics/numbers");
+    const page = await fixture.page("topics/numbers");
     await row(page, "9007199254740993").click();
-    await sees(page.getByRole("complementary"), "9007199254740993");
+    await expectText(page.getByRole("complementary"), "9007199254740993");
     await button(page, "Produce again…").click();
     await inDialog(page, (dialog) => button(dialog, "Produce").click());
-    await sees(page, "3 messages loaded");
-    const { answer } = await api<Records>(stage, "topics/numbers/records?from=oldest");
-    assertEquals(answer.items.map(({ value }) => value?.data), [
+    await expectText(page, "3 records loaded");
+    const { result } = await api<Records>(fixture, "topics/numbers/records?from=oldest");
+    assertEquals(result.items.map(({ value }) => value?.data), [
       LONG,
       LONG.replace("993", "992"),
       LONG,
     ]);
-    assertEquals(answer.items[2].headers.map(({ name, value }) => [name, value?.data]), [[
+    assertEquals(result.items[2].headers.map(({ name, value }) => [name, value?.data]), [[
       "a",
       "1",
     ]]);
@@ -67,67 +69,67 @@ export const MESSAGES: Scenarios = {
     await page.keyboard.press("Escape");
     await page.getByRole("searchbox").fill("$.id == 9007199254740993");
     await page.getByRole("searchbox").press("Enter");
-    await sees(page, /, 2 found/);
+    await expectText(page, /, 2 found/);
   },
 
-  "a live list shows a burst of 1,000 messages without a gap": async (stage) => {
-    await createTopic(stage, "burst");
-    await write(stage, "burst", [{ value: { data: "before" } }]);
-    const page = await stage.page("topics/burst");
-    await sees(page, "before");
+  "records: the live list shows a burst of 1,000 records without gaps": async (fixture) => {
+    await createTopic(fixture, "burst");
+    await produce(fixture, "burst", [{ value: { data: "before" } }]);
+    const page = await fixture.page("topics/burst");
+    await expectText(page, "before");
     await button(page, "Live").click();
-    await sees(page, "1 message loaded");
-    await writeNumbered(stage, "burst", BURST);
-    await sees(page, "1,001 messages loaded");
-    // The newest is the first, so the place of each tells its number.
+    await expectText(page, "1 record loaded");
+    await produceNumbered(fixture, "burst", BURST);
+    await expectText(page, "1,001 records loaded");
+    // The list is newest first, so a row's index determines its number.
     const grid = page.getByRole("grid");
     await grid.focus();
     for (const key of ["Home", "PageDown", "PageDown", "PageDown", "End"]) {
       await page.keyboard.press(key);
       const rows = await grid.getByRole("row").filter({ hasText: "number" }).evaluateAll((rows) =>
         rows.map((row) => ({
-          place: Number(row.getAttribute("aria-rowindex")) - 2,
+          index: Number(row.getAttribute("aria-rowindex")) - 2,
           number: Number(/number (\d+)/.exec(row.textContent!)![1]),
         }))
       );
-      for (const { place, number } of rows) assertEquals(number, BURST - 1 - place);
+      for (const { index, number } of rows) assertEquals(number, BURST - 1 - index);
     }
-    await sees(grid, "before");
+    await expectText(grid, "before");
   },
 
-  "a list of 100,000 messages is read by keyboard alone": async (stage) => {
-    await createTopic(stage, "long");
-    await writeNumbered(stage, "long", MANY);
-    const page = await stage.page("topics/long/messages?from=oldest");
-    await sees(page, "number 0");
+  "records: a list of 100,000 records can be navigated by keyboard": async (fixture) => {
+    await createTopic(fixture, "long");
+    await produceNumbered(fixture, "long", MANY);
+    const page = await fixture.page("topics/long/messages?from=oldest");
+    await expectText(page, "number 0");
     const grid = page.getByRole("grid");
     await grid.focus();
     await page.keyboard.press("End");
-    await page.getByText("100,000 messages loaded").waitFor({ timeout: LOADED_MS_MAX });
-    await sees(grid, "number 99999");
+    await page.getByText("100,000 records loaded").waitFor({ timeout: LOAD_TIMEOUT_MS });
+    await expectText(grid, "number 99999");
     await page.keyboard.press("ArrowUp");
     await page.keyboard.press("Enter");
-    await sees(page.getByRole("complementary"), "number 99998");
+    await expectText(page.getByRole("complementary"), "number 99998");
     await page.keyboard.press("Home");
-    await sees(page.getByRole("complementary"), /^number 0$/);
+    await expectText(page.getByRole("complementary"), /^number 0$/);
     const rows = await page.getByRole("row").count();
-    assertEquals(rows < 100, true, `${rows} rows exist at once`);
+    assertEquals(rows < 100, true, `${rows} rows are in the DOM`);
   },
 
-  "a message is found by the time at which it was written, in the zone that is chosen": async (
-    stage,
+  "records: a start time is interpreted in the selected time zone": async (
+    fixture,
   ) => {
-    await createTopic(stage, "times", 2);
+    await createTopic(fixture, "times", 2);
     const at = (time: string) => Date.parse(time);
-    await write(stage, "times", [
+    await produce(fixture, "times", [
       { value: { data: "early" }, timestamp: at("2026-03-01T09:59:59Z"), partition: 0 },
       { value: { data: "sharp" }, timestamp: at("2026-03-01T10:00:00Z"), partition: 1 },
       { value: { data: "late" }, timestamp: at("2026-03-01T10:00:01Z"), partition: 0 },
     ]);
     // 18:00 in Shanghai is 10:00 UTC.
-    const page = await stage.page("topics/times/messages?from=time&at=2026-03-01+18:00");
-    await sees(row(page, "sharp"), "2026-03-01 18:00:00.000");
-    await sees(page, "2 messages loaded");
-    await sees(page, "late");
+    const page = await fixture.page("topics/times/messages?from=time&at=2026-03-01+18:00");
+    await expectText(row(page, "sharp"), "2026-03-01 18:00:00.000");
+    await expectText(page, "2 records loaded");
+    await expectText(page, "late");
   },
 };

@@ -1,6 +1,9 @@
-/** Pages during an outage. The responses are edited in the browser; tests/system/outage/outage_test.ts checks the real ones. */
+/**
+ * Pages during an outage. The responses are mocked in the browser; `outage_test.ts` checks the real
+ * ones.
+ */
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { api, button, createTopic, type Scenarios, sees, write } from "./steps.ts";
+import { api, button, createTopic, expectText, produce, type Scenarios } from "./steps.ts";
 
 const AVAILABILITY = { hasController: true, unavailableBrokers: [3], unavailablePartitionCount: 1 };
 const RECORDS = {
@@ -16,9 +19,11 @@ const NO_COORDINATOR = {
 };
 
 export const OUTAGE: Scenarios = {
-  async "an unavailable partition is not shown as empty, and every page has the banner"(stage) {
-    await createTopic(stage, "offline");
-    const page = await stage.page("api");
+  async "outage: an unavailable partition is not shown as empty, and every page has the banner"(
+    fixture,
+  ) {
+    await createTopic(fixture, "offline");
+    const page = await fixture.page("api");
     await page.route("**/api/v1/availability", (route) => route.fulfill({ json: AVAILABILITY }));
     await page.route("**/offline/records?*", (route) => route.fulfill({ json: RECORDS }));
     await page.route(
@@ -26,39 +31,41 @@ export const OUTAGE: Scenarios = {
       (route) => route.fulfill({ status: 503, json: { error: NO_COORDINATOR } }),
     );
     await page.reload();
-    const banner = page.getByText("Broker 3 is down. 1 partition is unavailable");
+    const banner = page.getByText("Broker 3 is offline. 1 partition is unavailable");
     await banner.waitFor();
-    await page.goto(`${stage.url}/#/topics/offline`);
+    await page.goto(`${fixture.url}/#/topics/offline`);
     await page.getByText("Partition 0 is unavailable.").waitFor();
-    await page.getByText("Messages cannot be read right now").waitFor();
-    await page.goto(`${stage.url}/#/groups/billing`);
+    await page.getByText("Records cannot be read right now").waitFor();
+    await page.goto(`${fixture.url}/#/groups/billing`);
     await page.getByText(NO_COORDINATOR.message).waitFor();
     // A 503 from the API does not mean that this node is unreachable.
     assertEquals(await banner.isVisible(), true);
   },
 
-  async "a live list follows the available partitions, and all of them after a reload"(stage) {
-    await createTopic(stage, "degraded", 2);
-    const page = await stage.page("api");
+  async "outage: the live list follows the available partitions, and all of them after a reload"(
+    fixture,
+  ) {
+    await createTopic(fixture, "degraded", 2);
+    const page = await fixture.page("api");
     const subscriptions: unknown[] = [];
     page.on("websocket", (socket) =>
       socket.on("framesent", ({ payload }) => {
         const { subscribe, partitions } = JSON.parse(String(payload));
         if (subscribe === "records:degraded") subscriptions.push(partitions);
       }));
-    await write(stage, "degraded", [{ partition: 1, value: { data: "before" } }]);
-    const { answer } = await api<object>(stage, "topics/degraded/records");
-    const json = { ...answer, unavailablePartitions: [0] };
+    await produce(fixture, "degraded", [{ partition: 1, value: { data: "before" } }]);
+    const { result } = await api<object>(fixture, "topics/degraded/records");
+    const json = { ...result, unavailablePartitions: [0] };
     await page.route("**/degraded/records?*", (route) => route.fulfill({ json }));
-    await page.goto(`${stage.url}/#/topics/degraded?live=true`);
+    await page.goto(`${fixture.url}/#/topics/degraded?live=true`);
     await page.reload();
-    await sees(page, "Partition 0 is unavailable.");
-    await write(stage, "degraded", [{ partition: 1, value: { data: "during" } }]);
-    await sees(page, "during");
+    await expectText(page, "Partition 0 is unavailable.");
+    await produce(fixture, "degraded", [{ partition: 1, value: { data: "during" } }]);
+    await expectText(page, "during");
     await page.unroute("**/degraded/records?*");
     await button(page, "Reload").click();
-    await write(stage, "degraded", [{ partition: 0, value: { data: "after" } }]);
-    await sees(page, "after");
+    await produce(fixture, "degraded", [{ partition: 0, value: { data: "after" } }]);
+    await expectText(page, "after");
     assertEquals(subscriptions[0], [1]);
   },
 };

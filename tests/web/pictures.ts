@@ -10,8 +10,8 @@ import { pause, systemClock } from "../../lib/async/clock.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { kafkaJs } from "../support/kafkajs.ts";
 import { findBrowser, openBrowser, type Page } from "./browser.ts";
-import { Stage } from "./stage.ts";
-import { api, sees } from "./steps.ts";
+import { ConsoleFixture } from "./stage.ts";
+import { api, expectText } from "./steps.ts";
 
 const FOLDER = new URL("../../docs/images/", import.meta.url);
 
@@ -63,11 +63,11 @@ function recordOf({ value }: Made, id: number, timestamp: number) {
   return { timestamp, key: encoder.encode(`c-${id % 900}`), value: encoder.encode(text) };
 }
 
-async function fill(stage: Stage): Promise<void> {
+async function fill(fixture: ConsoleFixture): Promise<void> {
   for (const topic of TOPICS) {
     const { name, partitions, records } = topic;
-    await api(stage, "topics", { name, partitions });
-    await stage.node.withClient(async (client) => {
+    await api(fixture, "topics", { name, partitions });
+    await fixture.node.withClient(async (client) => {
       const producer = new Producer(client, { topic: name });
       await producer.start();
       for (let i = 0; i < records; i++) {
@@ -77,7 +77,7 @@ async function fill(stage: Stage): Promise<void> {
       await producer.flush();
     });
   }
-  await stage.node.withClient(async (client) => {
+  await fixture.node.withClient(async (client) => {
     const at = (topic: string, offsets: readonly number[]) =>
       offsets.map((offset, partition) => ({ topic, partition, offset }));
     await commitOffsets(client, "search-index", at("page-views", new Array(12).fill(4_600)));
@@ -87,8 +87,8 @@ async function fill(stage: Stage): Promise<void> {
 }
 
 /** A group that reads, and does not keep up. */
-async function consume(stage: Stage): Promise<() => Promise<void>> {
-  await stage.node.withClient((client) =>
+async function consume(fixture: ConsoleFixture): Promise<() => Promise<void>> {
+  await fixture.node.withClient((client) =>
     commitOffsets(
       client,
       "billing",
@@ -97,7 +97,7 @@ async function consume(stage: Stage): Promise<() => Promise<void>> {
       })),
     )
   );
-  const consumer = kafkaJs(stage.node.address, 10).consumer({ groupId: "billing" });
+  const consumer = kafkaJs(fixture.node.address, 10).consumer({ groupId: "billing" });
   await consumer.connect();
   await consumer.subscribe({ topics: ["orders"] });
   const joined = new Promise<void>((resolve) => {
@@ -121,9 +121,9 @@ async function consume(stage: Stage): Promise<() => Promise<void>> {
 }
 
 /** Goes on writing, so that there are rates. Returns what ends it. */
-function goOnWriting(stage: Stage): () => Promise<void> {
+function goOnWriting(fixture: ConsoleFixture): () => Promise<void> {
   let isOver = false;
-  const writing = stage.node.withClient(async (client) => {
+  const writing = fixture.node.withClient(async (client) => {
     const producers = await Promise.all(
       TOPICS.filter(({ records }) => records > 4_000).map(async (topic) => {
         const producer = new Producer(client, { topic: topic.name });
@@ -208,13 +208,13 @@ const PICTURES: Readonly<Record<string, Picture>> = {
 /** Until charts are drawn, and numbers have come twice so that there are rates, in milliseconds. */
 const SETTLE_MS = 13_000;
 
-async function take(stage: Stage, name: string, picture: Picture): Promise<number> {
+async function take(fixture: ConsoleFixture, name: string, picture: Picture): Promise<number> {
   const { view, colorScheme, shows, act } = picture;
-  const page = await stage.page("", { colorScheme, size: SIZE, scale: SCALE, zone: "UTC" });
+  const page = await fixture.page("", { colorScheme, size: SIZE, scale: SCALE, zone: "UTC" });
   await giveAnHour(page);
-  await page.goto(`${stage.url}/#/${view}`);
+  await page.goto(`${fixture.url}/#/${view}`);
   await page.reload();
-  await sees(page.getByRole("main"), shows);
+  await expectText(page.getByRole("main"), shows);
   await act?.(page);
   await page.mouse.move(0, 0);
   await new Promise((resolve) => setTimeout(resolve, SETTLE_MS));
@@ -233,15 +233,15 @@ const path = findBrowser();
 if (path === null) throw new Error("there is no Chromium here; CHROMIUM may name one");
 const browser = await openBrowser(path);
 try {
-  await using stage = await Stage.open(browser);
+  await using fixture = await ConsoleFixture.open(browser);
   await Deno.mkdir(FOLDER, { recursive: true });
-  await fill(stage);
-  const leave = await consume(stage);
-  const stopWriting = goOnWriting(stage);
+  await fill(fixture);
+  const leave = await consume(fixture);
+  const stopWriting = goOnWriting(fixture);
   for (const [name, picture] of Object.entries(PICTURES)) {
-    console.log(`${name}.webp: ${Math.round(await take(stage, name, picture) / 1000)} KB`);
+    console.log(`${name}.webp: ${Math.round(await take(fixture, name, picture) / 1000)} KB`);
   }
-  await stage.closePages();
+  await fixture.closePages();
   await stopWriting();
   await leave();
 } finally {

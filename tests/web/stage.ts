@@ -1,27 +1,27 @@
-/** A node with its console, and pages of it in a browser. */
+/** A running node, and browser pages of its console. */
 import { NodeProcess } from "../support/node_process.ts";
 import { TemporaryFolder } from "../support/temporary_directory.ts";
 import type { Browser, Page } from "./browser.ts";
 
-/** How long anything on a page may take to be there, on a machine with something else to do, in milliseconds. */
-const PAGE_MS_MAX = 20_000;
+/** The timeout for any page action, generous enough for a busy machine. */
+const PAGE_TIMEOUT_MS = 20_000;
 
 const SIZE = { width: 1280, height: 800 };
 
 export interface PageOptions {
   readonly colorScheme?: "light" | "dark";
   readonly locale?: string;
-  /** Another address than the node's own. */
+  /** Overrides the console's URL, for example with a proxy's. */
   readonly url?: string;
   readonly size?: typeof SIZE;
-  /** Points of the screen for each of the page's. */
+  /** The device pixel ratio. */
   readonly scale?: number;
   readonly zone?: string;
 }
 
-export class Stage implements AsyncDisposable {
-  /** What pages have complained of: nothing is expected. */
-  readonly complaints: string[] = [];
+export class ConsoleFixture implements AsyncDisposable {
+  /** Uncaught errors and CSP violations from all pages. Any entry fails the scenario. */
+  readonly pageErrors: string[] = [];
   private readonly pages: Page[] = [];
 
   private constructor(
@@ -35,19 +35,19 @@ export class Stage implements AsyncDisposable {
     const folder = await TemporaryFolder.make();
     const all = { "takhin.http.address": "127.0.0.1:0", ...settings };
     const node = await NodeProcess.start({ dataFolder: folder.path, settings: all });
-    return new Stage(browser, folder, all, node);
+    return new ConsoleFixture(browser, folder, all, node);
   }
 
   get node(): NodeProcess {
     return this.running;
   }
 
-  /** The console's address, without a slash at its end. */
+  /** The console's URL, without a trailing slash. */
   get url(): string {
     return this.running.log.find(({ message }) => message === "takhin is ready")!.http as string;
   }
 
-  /** Stops the node and starts it again at the same address. `whileDown` runs in between. */
+  /** Restarts the node on the same address. `whileDown` runs while it is stopped. */
   async restart(whileDown: () => Promise<void>): Promise<void> {
     const address = new URL(this.url).host;
     await this.running.stop();
@@ -56,7 +56,7 @@ export class Stage implements AsyncDisposable {
     this.running = await NodeProcess.start({ dataFolder: this.folder.path, settings });
   }
 
-  /** Opens a view, such as `topics/orders`, as somebody would who has never been here. */
+  /** Opens a view, such as `topics/orders`, in a fresh browser context. */
   async page(view = "", options: PageOptions = {}): Promise<Page> {
     const { colorScheme = "light", locale = "en-US", url = this.url } = options;
     const { size = SIZE, scale = 1, zone = "Asia/Shanghai" } = options;
@@ -68,13 +68,13 @@ export class Stage implements AsyncDisposable {
       timezoneId: zone,
       permissions: ["clipboard-read", "clipboard-write"],
     });
-    context.setDefaultTimeout(PAGE_MS_MAX);
+    context.setDefaultTimeout(PAGE_TIMEOUT_MS);
     const page = await context.newPage();
-    page.on("pageerror", (error) => this.complaints.push(error.stack ?? error.message));
+    page.on("pageerror", (error) => this.pageErrors.push(error.stack ?? error.message));
     page.on("console", (message) => {
       const text = message.text();
-      // What its security policy forbids is an error of the page.
-      if (text.includes("Content Security Policy")) this.complaints.push(text);
+      // Content Security Policy violations appear only in the browser's console.
+      if (text.includes("Content Security Policy")) this.pageErrors.push(text);
     });
     this.pages.push(page);
     await page.goto(`${url}/#/${view}`);

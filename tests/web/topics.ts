@@ -3,93 +3,95 @@ import {
   api,
   button,
   createTopic,
+  expectNoText,
+  expectText,
   inDialog,
+  produce,
   row,
   type Scenarios,
-  sees,
-  seesNoMore,
-  write,
 } from "./steps.ts";
 
 export const TOPICS: Scenarios = {
-  "a new node shows how to write the first message, and one button does it": async (stage) => {
-    const page = await stage.page();
-    await button(page, /Write “hello”/).click();
-    await sees(row(page, "hello"), "hello");
+  "overview: on an empty cluster, one click produces the first record": async (fixture) => {
+    const page = await fixture.page();
+    await button(page, /Produce “hello”/).click();
+    await expectText(row(page, "hello"), "hello");
     assertEquals(new URL(page.url()).hash, "#/topics/greetings/messages");
   },
 
-  "a topic is created, changed and deleted, and each time it is shown first what happens": async (
-    stage,
+  "topics: creating, configuring and deleting a topic each show a preview first": async (
+    fixture,
   ) => {
-    const page = await stage.page("topics");
-    await button(page, "New topic").first().click();
+    const page = await fixture.page("topics");
+    await button(page, "Create topic").first().click();
     await inDialog(page, async (dialog) => {
       await dialog.getByLabel("Name").fill("orders");
       await dialog.getByLabel("Partitions").fill("3");
-      await sees(dialog, "Creates orders with 3 partitions, 1 copy of each.");
+      await expectText(dialog, "Creates orders with 3 partitions and replication factor 1.");
       await button(dialog, "Create").click();
     });
-    await sees(page, "3 partitions");
+    await expectText(page, "3 partitions");
 
-    await page.getByRole("link", { name: "Settings" }).click();
-    await button(page, "Change retention.ms").click();
+    await page.getByRole("link", { name: "Configuration" }).last().click();
+    await button(page, "Edit retention.ms").click();
     await inDialog(page, async (dialog) => {
       await dialog.getByLabel("Value").fill("3600000");
-      await sees(dialog.getByRole("cell", { name: "3600000" }), "3600000");
-      await button(dialog, "Change").click();
+      await expectText(dialog.getByRole("cell", { name: "3600000" }), "3600000");
+      await button(dialog, "Save").click();
     });
-    await sees(page, "set here");
-    const { answer } = await api<{ configs: { name: string; value: string }[] }>(
-      stage,
+    await expectText(page, /^override$/);
+    const { result } = await api<{ configs: { name: string; value: string }[] }>(
+      fixture,
       "topics/orders",
     );
-    assertEquals(answer.configs.find(({ name }) => name === "retention.ms")?.value, "3600000");
+    assertEquals(result.configs.find(({ name }) => name === "retention.ms")?.value, "3600000");
 
     await button(page, "More").click();
     await page.getByRole("menuitem", { name: "Delete" }).click();
     await inDialog(page, async (dialog) => {
-      await sees(dialog, "Nobody reads it, and no producer was seen lately.");
+      await expectText(dialog, "No consumer groups or recent producers.");
       await button(dialog, "Delete").click();
     });
-    await sees(page, "orders is deleted.");
-    assertEquals((await api(stage, "topics/orders")).status, 404);
+    await expectText(page, "Topic orders deleted.");
+    assertEquals((await api(fixture, "topics/orders")).status, 404);
   },
 
-  "several topics are emptied at once, and the list is filtered by keyboard": async (stage) => {
+  "topics: the list can be filtered by keyboard, and selected topics can be purged": async (
+    fixture,
+  ) => {
     for (const name of ["first.logs", "second.logs", "other"]) {
-      await createTopic(stage, name);
-      await write(stage, name, [{ value: { data: "a" } }, { value: { data: "b" } }]);
+      await createTopic(fixture, name);
+      await produce(fixture, name, [{ value: { data: "a" } }, { value: { data: "b" } }]);
     }
-    const page = await stage.page("topics");
-    await sees(page, "other");
+    const page = await fixture.page("topics");
+    await expectText(page, "other");
     await page.keyboard.press("/");
     await page.keyboard.type(".logs");
-    await seesNoMore(page, "other");
-    await page.getByRole("checkbox", { name: "Choose all that are loaded" }).check();
-    await sees(page, "2 chosen");
-    await button(page, "Empty").click();
+    await expectNoText(page, "other");
+    await page.getByRole("checkbox", { name: "Select all loaded rows" }).check();
+    await expectText(page, "2 selected");
+    await button(page, "Purge").click();
     await inDialog(page, async (dialog) => {
-      await sees(dialog, "2 records go");
-      await button(dialog, "Empty").click();
+      await expectText(dialog, "2 records will be deleted");
+      await button(dialog, "Purge").click();
     });
-    await sees(page, "2 topics are empty.");
-    const { answer } = await api<{ items: { name: string; records: number }[] }>(
-      stage,
+    await expectText(page, "2 topics purged.");
+    const { result } = await api<{ items: { name: string; records: number }[] }>(
+      fixture,
       "topics?sort=name",
     );
-    const records = answer.items.filter(({ name }) => /logs|other/.test(name))
+    const records = result.items.filter(({ name }) => /logs|other/.test(name))
       .map(({ name, records }) => [name, records]);
     assertEquals(records, [["first.logs", 0], ["other", 2], ["second.logs", 0]]);
   },
 
-  "Ctrl-K goes to a topic by a part of its name": async (stage) => {
-    await createTopic(stage, "payments.invoices");
-    const page = await stage.page();
-    await sees(page, "Nodes and disks");
+  "palette: Ctrl-K opens a topic by a partial name": async (fixture) => {
+    await createTopic(fixture, "payments.invoices");
+    const page = await fixture.page();
+    await expectText(page, "Busiest topics");
     await page.keyboard.press("Control+K");
     await page.keyboard.type("invoi");
-    await sees(page.getByRole("option", { selected: true }), "payments.invoices");
+    await expectText(page.getByRole("option", { selected: true }), "payments.invoices");
     await page.keyboard.press("Enter");
     await page.getByRole("heading", { name: "payments.invoices" }).waitFor();
   },

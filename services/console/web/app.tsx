@@ -1,53 +1,53 @@
-/** The frame around all pages, and what works everywhere: places, keys, settings. */
+/** The application shell: navigation, keyboard shortcuts and user settings. */
 import { Suspense, useEffect, useState } from "react";
-import { AwayBar } from "./away_bar.tsx";
+import { ConnectionBanner } from "./away_bar.tsx";
 import { useNeedsLogin } from "./data/me.ts";
-import { OutageBar } from "./outage_bar.tsx";
+import { OutageBanner } from "./outage_bar.tsx";
 import { Palette } from "./palette.tsx";
-import { type Place, placeLink, PLACES } from "./places.ts";
-import { go, linkTo, useRoute } from "./router.ts";
-import { Chosen, SettingsItems } from "./settings_menu.tsx";
-import { SignIn } from "./sign_in.tsx";
+import { type Section, sectionLink, SECTIONS } from "./places.ts";
+import { linkTo, navigate, useRoute } from "./router.ts";
+import { MobileMenu, SidebarSettings } from "./settings_menu.tsx";
+import { LoginPage } from "./sign_in.tsx";
 import { texts } from "./text.ts";
-import { usePlaceText } from "./text/places.ts";
-import { Boundary } from "./ui/boundary.tsx";
+import { useSectionText } from "./text/places.ts";
+import { ErrorBoundary } from "./ui/boundary.tsx";
 import { LinkButton } from "./ui/button.tsx";
 import { Icon } from "./ui/icon.tsx";
-import { loadLater } from "./ui/later.ts";
-import { Empty } from "./ui/notice.tsx";
+import { preloadComponents } from "./ui/later.ts";
+import { EmptyState } from "./ui/notice.tsx";
 import { Page } from "./ui/page.tsx";
-import { SaidBar } from "./ui/said.tsx";
+import { ToastHost } from "./ui/said.tsx";
 
 const useText = texts({
-  places: "Places",
+  navigation: "Navigation",
   jump: "Jump to…",
-  nothing: "There is no such page",
-  nothingWhy: "The link may be old, or cut off.",
-  home: "Go to the overview",
+  notFound: "Page not found",
+  notFoundHint: "The link may be outdated or incomplete.",
+  home: "Go to overview",
 }, {
-  places: "导航",
+  navigation: "导航",
   jump: "跳转到…",
-  nothing: "没有这个页面",
-  nothingWhy: "链接可能已过期或不完整。",
+  notFound: "页面不存在",
+  notFoundHint: "链接可能已过期或不完整。",
   home: "返回概览",
 });
 
-/** How long the first page has the line to itself, in milliseconds. */
+/** Preloading waits this long, so that it does not compete with the first page for bandwidth. */
 const PRELOAD_MS = 1_500;
 
 const IS_MAC = /mac|iphone|ipad/i.test(navigator.userAgent);
 
-/** `/` goes to the page's filter, and Ctrl-K (on a Mac ⌘K) jumps anywhere. */
-function useKeys(openPalette: () => void): void {
+/** `/` focuses the page's filter, and Ctrl-K (⌘K on a Mac) opens the command palette. */
+function useShortcuts(openPalette: () => void): void {
   useEffect(() => {
     const onKeyDown = (event: KeyboardEvent) => {
       if (event.key.toLowerCase() === "k" && (event.ctrlKey || event.metaKey) && !event.altKey) {
         event.preventDefault();
         return openPalette();
       }
-      const isWriting = event.target instanceof Element &&
+      const isTyping = event.target instanceof Element &&
         event.target.closest("input, textarea, [contenteditable], [role=dialog]") !== null;
-      if (event.key !== "/" || isWriting || event.ctrlKey || event.metaKey) return;
+      if (event.key !== "/" || isTyping || event.ctrlKey || event.metaKey) return;
       const filter = document.querySelector<HTMLInputElement>("[data-filter]");
       if (filter === null) return;
       event.preventDefault();
@@ -59,11 +59,11 @@ function useKeys(openPalette: () => void): void {
   }, [openPalette]);
 }
 
-function Side({ current, onJump }: { readonly current?: Place; readonly onJump: () => void }) {
+function Sidebar({ current, onJump }: { readonly current?: Section; readonly onJump: () => void }) {
   const text = useText();
-  const names = usePlaceText();
+  const names = useSectionText();
   return (
-    <nav className="side" aria-label={text.places}>
+    <nav className="sidebar" aria-label={text.navigation}>
       <a className="brand" href="#/">
         <img src="icon.svg" alt="" />Takhin
       </a>
@@ -71,82 +71,82 @@ function Side({ current, onJump }: { readonly current?: Place; readonly onJump: 
         {text.jump}
         <kbd className="key">{IS_MAC ? "⌘K" : "Ctrl K"}</kbd>
       </button>
-      {PLACES.map((place) => (
+      {SECTIONS.map((section) => (
         <a
-          key={place.id}
-          className="place"
-          href={placeLink(place)}
-          data-rare={place.isRare || undefined}
-          aria-current={place === current ? "page" : undefined}
+          key={section.id}
+          className="nav-item"
+          href={sectionLink(section)}
+          data-secondary={section.isSecondary || undefined}
+          aria-current={section === current ? "page" : undefined}
         >
-          <Icon name={place.id} />
-          {names[place.id]}
+          <Icon name={section.id} />
+          {names[section.id]}
         </a>
       ))}
-      <SettingsItems
-        before={PLACES.filter(({ isRare }) => isRare).map((place) => ({
-          icon: place.id,
-          label: names[place.id],
-          onClick: () => go(placeLink(place)),
+      <MobileMenu
+        before={SECTIONS.filter(({ isSecondary }) => isSecondary).map((section) => ({
+          icon: section.id,
+          label: names[section.id],
+          onClick: () => navigate(sectionLink(section)),
         }))}
         trigger={
-          <button type="button" className="place more">
+          <button type="button" className="nav-item more">
             <Icon name="more" />
             {names.more}
           </button>
         }
       />
-      <div className="side-foot">
-        <Chosen />
+      <div className="sidebar-foot">
+        <SidebarSettings />
       </div>
     </nav>
   );
 }
 
-function Missing() {
+function NotFound() {
   const text = useText();
   return (
-    <Page title="" name={text.nothing}>
-      <Empty
+    <Page title="" name={text.notFound}>
+      <EmptyState
         icon="search"
-        title={text.nothing}
+        title={text.notFound}
         actions={<LinkButton href="#/">{text.home}</LinkButton>}
       >
-        {text.nothingWhy}
-      </Empty>
+        {text.notFoundHint}
+      </EmptyState>
     </Page>
   );
 }
 
 export function App() {
   const { segments: [first = "overview", ...rest] } = useRoute();
-  const [isJumping, setJumping] = useState(false);
-  useKeys(() => setJumping(true));
-  // The rest comes while nobody waits, and is there at once later.
+  const [isPaletteOpen, setPaletteOpen] = useState(false);
+  useShortcuts(() => setPaletteOpen(true));
+  // Preload the remaining code while the user is idle, so that later navigation is instant.
   useEffect(() => {
-    const timer = setTimeout(loadLater, PRELOAD_MS);
+    const timer = setTimeout(preloadComponents, PRELOAD_MS);
     return () => clearTimeout(timer);
   }, []);
-  const place = PLACES.find(({ id }) => id === first);
-  if (useNeedsLogin()) return <SignIn />;
+  const section = SECTIONS.find(({ id }) => id === first);
+  if (useNeedsLogin()) return <LoginPage />;
   return (
     <>
       <div className="frame">
-        <Side current={place} onJump={() => setJumping(true)} />
+        <Sidebar current={section} onJump={() => setPaletteOpen(true)} />
         <main className="page">
-          <AwayBar />
-          <OutageBar />
-          <Boundary key={first}>
+          <ConnectionBanner />
+          <OutageBanner />
+          <ErrorBoundary key={first}>
             <Suspense>
-              {place === undefined
-                ? <Missing />
-                : <place.Page key={linkTo(rest.slice(0, 1))} rest={rest} />}
+              {section === undefined
+                ? <NotFound />
+                : <section.Page key={linkTo(rest.slice(0, 1))} rest={rest} />}
             </Suspense>
-          </Boundary>
+          </ErrorBoundary>
         </main>
       </div>
-      {isJumping && <Palette onClose={() => setJumping(false)} />}
-      <SaidBar />
+      {isPaletteOpen && <Palette onClose={() => setPaletteOpen(false)} />}
+      <ToastHost />
     </>
   );
 }

@@ -4,25 +4,25 @@ import { texts } from "./text.ts";
 import { Icon } from "./ui/icon.tsx";
 
 const useText = texts({
-  away: "The node does not answer. What you see is from before; this page goes on by itself.",
+  connectionLost: "Connection lost. Showing cached data; reconnecting…",
 }, {
-  away: "节点没有响应。当前显示的是之前的数据，恢复后本页会自动更新。",
+  connectionLost: "连接已断开。当前显示缓存数据，正在重连…",
 });
 
-/** How often a node that does not answer is tried, in milliseconds. */
-const TRY_MS = 1_000;
+/** The polling interval while the server is unreachable. */
+const RETRY_MS = 1_000;
 
-/** Says once, for all that is on the page, that it is from before. */
-export function AwayBar() {
+/** Shows one banner for the whole page while the server is unreachable and the data is stale. */
+export function ConnectionBanner() {
   const text = useText();
   const isReachable = useReachable();
-  // Nothing else may ask: a view that is told of changes has no need to.
-  useResource(isReachable ? null : "me", { everyMs: TRY_MS });
+  // Poll here, because a page that gets live updates sends no requests that would detect recovery.
+  useResource(isReachable ? null : "me", { pollMs: RETRY_MS });
   if (isReachable) return null;
   return (
-    <div className="away" role="status">
+    <div className="banner" role="status">
       <Icon name="warning" />
-      {text.away}
+      {text.connectionLost}
     </div>
   );
 }

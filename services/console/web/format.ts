@@ -1,16 +1,17 @@
-/** Numbers as people read them: counts are exact, sizes and durations are short. */
+/** Number formatting: counts are exact, and sizes and durations are rounded. */
+import { currentSettings } from "./settings.ts";
 
 const plain = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
 
-/** `4,102,331`: the same in all languages of the page. Takes 64-bit numbers as text. */
+/** Formats as `4,102,331` in every language. Accepts 64-bit integers as strings. */
 export function count(value: number | string | bigint): string {
   return plain.format(typeof value === "string" ? BigInt(value) : value);
 }
 
 const UNITS = ["B", "KB", "MB", "GB", "TB", "PB"];
 
-/** `1.2 GB`, in steps of 1,000. */
+/** Formats as `1.2 GB`, in decimal (SI) units. */
 export function bytes(value: number): string {
   let scaled = value;
   let unit = 0;
@@ -21,22 +22,29 @@ export function bytes(value: number): string {
   return `${short.format(scaled)} ${UNITS[unit]}`;
 }
 
-/** What happens in a second; small rates keep a digit after the point. */
+/** Formats a per-second rate. Rates below 10 get one decimal place. */
 export function rate(value: number): string {
   if (value === 0) return "0";
   return value < 10 ? value.toFixed(1) : plain.format(value);
 }
 
+const TIME_UNITS = {
+  en: { d: "d", h: "h", min: "min", s: "s", ms: "ms" },
+  zh: { d: "天", h: "小时", min: "分钟", s: "秒", ms: "毫秒" },
+} as const;
+
 const SPANS = [["d", 86_400], ["h", 3_600], ["min", 60], ["s", 1]] as const;
 
-/** `42 s`, `3 min 5 s`, `2 d 4 h`: the two largest parts. */
+/** Formats the two largest units in the user's language: `42 s`, `3 min 5 s`, `2 d 4 h`. */
 export function duration(seconds: number): string {
-  if (seconds < 1) return seconds <= 0 ? "0 s" : `${Math.round(seconds * 1000)} ms`;
+  const names = TIME_UNITS[currentSettings().language];
+  if (seconds <= 0) return `0 ${names.s}`;
+  if (seconds < 1) return `${Math.round(seconds * 1000)} ${names.ms}`;
   const whole = Math.round(seconds);
   const first = SPANS.findIndex(([, span]) => whole >= span);
   const [unit, span] = SPANS[first];
   const next = SPANS[first + 1];
-  const head = `${Math.floor(whole / span)} ${unit}`;
+  const head = `${Math.floor(whole / span)} ${names[unit]}`;
   const rest = next === undefined ? 0 : Math.floor((whole % span) / next[1]);
-  return rest === 0 ? head : `${head} ${rest} ${next![0]}`;
+  return rest === 0 ? head : `${head} ${rest} ${names[next![0]]}`;
 }

@@ -1,4 +1,4 @@
-/** Who is told when something changes that is kept outside of components. */
+/** The subscribers of a store that lives outside React. */
 export class Listeners {
   private readonly all = new Set<() => void>();
 
@@ -6,13 +6,13 @@ export class Listeners {
     return this.all.size;
   }
 
-  /** As `useSyncExternalStore` takes it. Returns what ends it. */
+  /** The `subscribe` argument of `useSyncExternalStore`. Returns a function that unsubscribes. */
   readonly subscribe = (listener: () => void): () => void => {
     this.all.add(listener);
     return () => this.all.delete(listener);
   };
 
-  readonly tell = (): void => {
+  readonly notify = (): void => {
     for (const listener of this.all) listener();
   };
 }

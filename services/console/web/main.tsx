@@ -1,4 +1,4 @@
-/** The console's page. */
+/** The console's entry point. */
 import "./styles/index.css";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";

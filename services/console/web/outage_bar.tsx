@@ -4,14 +4,13 @@ import { useResource } from "./data/resource.ts";
 import { useUnavailableText } from "./text/unavailable.ts";
 import { Icon } from "./ui/icon.tsx";
 
-/** The polling interval, in milliseconds. */
-const EVERY_MS = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 
 /** The banner on every page while partitions are unavailable or there is no controller. */
-export function OutageBar() {
+export function OutageBanner() {
   const text = useUnavailableText();
   const isReachable = useReachable();
-  const { data } = useResource<Availability>("availability", { everyMs: EVERY_MS });
+  const { data } = useResource<Availability>("availability", { pollMs: POLL_INTERVAL_MS });
   if (data === undefined || !isReachable) return null;
   const { hasController, unavailableBrokers, unavailablePartitionCount } = data;
   if (hasController && unavailablePartitionCount === 0) return null;
@@ -21,7 +20,7 @@ export function OutageBar() {
     ...(unavailablePartitionCount > 0 ? [text.partitionCount(unavailablePartitionCount)] : []),
   ];
   return (
-    <div className="away" role="status">
+    <div className="banner" role="status">
       <Icon name="warning" />
       {sentences.join(" ")}
     </div>

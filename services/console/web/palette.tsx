@@ -1,31 +1,31 @@
-/** Ctrl-K: goes to any page, topic or group by a few letters of its name. */
+/** The command palette (Ctrl-K): jumps to any page, topic or group by name. */
 import { type KeyboardEvent, useId, useLayoutEffect, useRef, useState } from "react";
 import type { Groups } from "../api/groups.ts";
 import type { Topics } from "../api/topics.ts";
 import { withQuery } from "./data/request.ts";
 import { useResource } from "./data/resource.ts";
-import { placeLink, PLACES } from "./places.ts";
-import { go, linkTo } from "./router.ts";
+import { sectionLink, SECTIONS } from "./places.ts";
+import { linkTo, navigate } from "./router.ts";
 import { texts } from "./text.ts";
-import { usePlaceText } from "./text/places.ts";
+import { useSectionText } from "./text/places.ts";
 import { Icon, type IconName } from "./ui/icon.tsx";
 
 const useText = texts({
   title: "Jump to",
-  ask: "Page, topic or group",
-  nothing: "Nothing has that in its name.",
+  placeholder: "Search pages, topics and groups",
+  noMatch: "No results.",
   topic: "topic",
   group: "group",
 }, {
   title: "跳转到",
-  ask: "页面、主题或消费组",
-  nothing: "没有名称匹配的内容。",
+  placeholder: "搜索页面、主题或消费组",
+  noMatch: "没有匹配的结果。",
   topic: "主题",
   group: "消费组",
 });
 
-/** Found names of each kind. */
-const FOUND_MAX = 8;
+/** The maximum number of topics, and of groups, in the results. */
+const RESULTS_MAX = 8;
 
 interface Target {
   readonly name: string;
@@ -34,21 +34,21 @@ interface Target {
   readonly link: string;
 }
 
-function useTargets(wanted: string): readonly Target[] {
+function useTargets(input: string): readonly Target[] {
   const text = useText();
-  const names = usePlaceText();
-  const query = { q: wanted, limit: FOUND_MAX };
-  const isAsked = wanted !== "";
-  const topics = useResource<Topics>(isAsked ? withQuery("topics", query) : null, {
-    keepsLast: true,
+  const names = useSectionText();
+  const query = { q: input, limit: RESULTS_MAX };
+  const hasInput = input !== "";
+  const topics = useResource<Topics>(hasInput ? withQuery("topics", query) : null, {
+    keepPrevious: true,
   });
-  const groups = useResource<Groups>(isAsked ? withQuery("groups", query) : null, {
-    keepsLast: true,
+  const groups = useResource<Groups>(hasInput ? withQuery("groups", query) : null, {
+    keepPrevious: true,
   });
-  const places = PLACES
-    .map((place) => ({ name: names[place.id], icon: place.id, link: placeLink(place) }))
-    .filter(({ name, icon }) => `${name} ${icon}`.toLowerCase().includes(wanted.toLowerCase()));
-  if (!isAsked) return places;
+  const sections = SECTIONS
+    .map((section) => ({ name: names[section.id], icon: section.id, link: sectionLink(section) }))
+    .filter(({ name, icon }) => `${name} ${icon}`.toLowerCase().includes(input.toLowerCase()));
+  if (!hasInput) return sections;
   return [
     ...(topics.data?.items ?? []).map(({ name }) => ({
       name,
@@ -62,7 +62,7 @@ function useTargets(wanted: string): readonly Target[] {
       kind: text.group,
       link: linkTo(["groups", groupId]),
     })),
-    ...places,
+    ...sections,
   ];
 }
 
@@ -98,7 +98,7 @@ function ResultList({ id, targets, index, onHighlight, onOpen }: ResultListProps
           {target.kind && <span className="muted">{target.kind}</span>}
         </li>
       ))}
-      {targets.length === 0 && <li className="choice muted">{text.nothing}</li>}
+      {targets.length === 0 && <li className="choice muted">{text.noMatch}</li>}
     </ul>
   );
 }
@@ -106,36 +106,36 @@ function ResultList({ id, targets, index, onHighlight, onOpen }: ResultListProps
 export function Palette({ onClose }: { readonly onClose: () => void }) {
   const text = useText();
   const id = useId();
-  const [wanted, setWanted] = useState("");
+  const [input, setInput] = useState("");
   const [active, setActive] = useState(0);
   const dialog = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
     const { current } = dialog;
     current!.showModal();
-    // The focus goes back to where it was.
+    // Closing the dialog restores the previous focus.
     return () => current!.close();
   }, []);
-  const targets = useTargets(wanted.trim());
+  const targets = useTargets(input.trim());
   const index = Math.min(active, targets.length - 1);
 
   const open = (target: Target | undefined) => {
     if (target === undefined) return;
     onClose();
-    go(target.link);
+    navigate(target.link);
   };
   const onKeyDown = (event: KeyboardEvent) => {
-    const steps: Record<string, () => void> = {
+    const handlers: Record<string, () => void> = {
       ArrowDown: () => setActive((index + 1) % targets.length),
       ArrowUp: () => setActive((index + targets.length - 1) % targets.length),
       Enter: () => open(targets[index]),
     };
-    // Enter may also end the writing of a Chinese word.
-    if (steps[event.key] === undefined || event.nativeEvent.isComposing) return;
+    // Enter may also confirm an IME composition, such as a Chinese word.
+    if (handlers[event.key] === undefined || event.nativeEvent.isComposing) return;
     event.preventDefault();
-    if (targets.length > 0) steps[event.key]();
+    if (targets.length > 0) handlers[event.key]();
   };
   return (
-    // The browser's own: whoever goes on typing after Ctrl-K waits for nothing.
+    // A native dialog needs no lazy-loaded code, so keys typed right after Ctrl-K are not lost.
     <dialog
       ref={dialog}
       className="dialog palette"
@@ -152,13 +152,13 @@ export function Palette({ onClose }: { readonly onClose: () => void }) {
         aria-expanded
         aria-controls={id}
         aria-activedescendant={targets.length > 0 ? `${id}-${index}` : undefined}
-        aria-label={text.ask}
-        placeholder={text.ask}
+        aria-label={text.placeholder}
+        placeholder={text.placeholder}
         autoComplete="off"
         spellCheck={false}
-        value={wanted}
+        value={input}
         onChange={(event) => {
-          setWanted(event.target.value);
+          setInput(event.target.value);
           setActive(0);
         }}
         onKeyDown={onKeyDown}

@@ -4,9 +4,9 @@ import Groups from "./pages/groups.tsx";
 import Overview from "./pages/overview.tsx";
 import Topics from "./pages/topics.tsx";
 import type { RouteProps } from "./router.ts";
-import { later } from "./ui/later.ts";
+import { lazyComponent } from "./ui/later.ts";
 
-export type PlaceId =
+export type SectionId =
   | "overview"
   | "topics"
   | "groups"
@@ -16,30 +16,30 @@ export type PlaceId =
   | "access"
   | "api";
 
-export interface Place {
-  /** Its icon, and the first part of its address; the overview has none. */
-  readonly id: PlaceId;
+export interface Section {
+  /** Also the icon name and, except for the overview, the first URL segment. */
+  readonly id: SectionId;
   readonly Page: ComponentType<RouteProps>;
-  /** On a phone it stands in the menu. */
-  readonly isRare?: boolean;
+  /** On a phone, it appears in the More menu instead of the tab bar. */
+  readonly isSecondary?: boolean;
 }
 
-function rare(id: PlaceId, name: keyof typeof import("./pages/rare.ts")): Place {
-  const Page = later(() => import("./pages/rare.ts"), (pages) => pages[name]);
-  return { id, Page, isRare: true };
+function secondary(id: SectionId, name: keyof typeof import("./pages/rare.ts")): Section {
+  const Page = lazyComponent(() => import("./pages/rare.ts"), (pages) => pages[name]);
+  return { id, Page, isSecondary: true };
 }
 
-export const PLACES: readonly Place[] = [
+export const SECTIONS: readonly Section[] = [
   { id: "overview", Page: Overview },
   { id: "topics", Page: Topics },
   { id: "groups", Page: Groups },
-  rare("schemas", "Schemas"),
-  rare("configuration", "Configuration"),
-  rare("clients", "Clients"),
-  rare("access", "Access"),
-  rare("api", "Api"),
+  secondary("schemas", "Schemas"),
+  secondary("configuration", "Configuration"),
+  secondary("clients", "Clients"),
+  secondary("access", "Access"),
+  secondary("api", "Api"),
 ];
 
-export function placeLink({ id }: Place): string {
+export function sectionLink({ id }: Section): string {
   return id === "overview" ? "#/" : `#/${id}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Every view is a link. Its place stands behind `#`, so that the page works below any path of any proxy
- * without being told where it is.
+ * Hash-based routing. Every view has a URL, and the console works under any proxy path prefix
+ * without configuration.
  */
 import { useMemo, useSyncExternalStore } from "react";
 import { Listeners } from "./listeners.ts";
@@ -18,14 +18,14 @@ export interface RouteProps {
 export type Query = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
 const listeners = new Listeners();
-globalThis.addEventListener("hashchange", listeners.tell);
-globalThis.addEventListener("popstate", listeners.tell);
+globalThis.addEventListener("hashchange", listeners.notify);
+globalThis.addEventListener("popstate", listeners.notify);
 
 function decoded(segment: string): string {
   try {
     return decodeURIComponent(segment);
   } catch {
-    return segment; // Somebody typed a `%`.
+    return segment; // The segment contains a stray `%`.
   }
 }
 
@@ -41,7 +41,7 @@ export function currentRoute(): Route {
   return parseRoute(location.hash);
 }
 
-/** The address of a view. Values that are undefined, null, false or empty are left out. */
+/** Returns a view's URL. Omits query values that are undefined, null, false or empty. */
 export function linkTo(segments: readonly string[], query: Query = {}): string {
   const parameters = new URLSearchParams();
   for (const [name, value] of Object.entries(query)) {
@@ -53,16 +53,16 @@ export function linkTo(segments: readonly string[], query: Query = {}): string {
   return `#/${path}${tail}`;
 }
 
-export function go(link: string, { replace = false } = {}): void {
+export function navigate(link: string, { replace = false } = {}): void {
   if (replace) history.replaceState(null, "", link);
   else history.pushState(null, "", link);
-  listeners.tell();
+  listeners.notify();
 }
 
-/** The same view with other parameters: this makes no entry in the browser's history. */
+/** Updates the current view's query parameters without adding a history entry. */
 export function changeQuery(change: Query): void {
   const { segments, query } = currentRoute();
-  go(linkTo(segments, { ...Object.fromEntries(query), ...change }), { replace: true });
+  navigate(linkTo(segments, { ...Object.fromEntries(query), ...change }), { replace: true });
 }
 
 export function useRoute(): Route {

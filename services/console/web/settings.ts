@@ -1,4 +1,4 @@
-/** What a person has chosen for this page. The browser keeps it. */
+/** The user's display settings, stored in `localStorage`. */
 import { useSyncExternalStore } from "react";
 import { Listeners } from "./listeners.ts";
 
@@ -11,14 +11,14 @@ export type Language = keyof typeof LANGUAGES;
 export interface Settings {
   readonly theme: Theme;
   readonly language: Language;
-  /** IANA's name of the zone in which all times are shown and read. */
+  /** The IANA time zone in which all times are displayed and parsed. */
   readonly zone: string;
 }
 
-/** `theme.js` reads it, too. */
+/** `theme.js` also reads this key. */
 const STORAGE_KEY = "takhin.settings";
 
-export const OWN_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
+export const LOCAL_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 function isZone(zone: unknown): zone is string {
   if (typeof zone !== "string") return false;
@@ -34,7 +34,7 @@ function stored(): Partial<Record<keyof Settings, unknown>> {
     const read = JSON.parse(localStorage.getItem(STORAGE_KEY) ?? "{}");
     return typeof read === "object" && read !== null ? read : {};
   } catch {
-    return {}; // Without storage, or with something else in it, the defaults hold.
+    return {}; // Use the defaults if storage is unavailable or its content is invalid.
   }
 }
 
@@ -44,7 +44,7 @@ function initial(): Settings {
   return {
     theme: THEMES.find((each) => each === theme) ?? "system",
     language: language === "en" || language === "zh" ? language : preferred,
-    zone: isZone(zone) ? zone : OWN_ZONE,
+    zone: isZone(zone) ? zone : LOCAL_ZONE,
   };
 }
 
@@ -57,16 +57,16 @@ export function isDark({ theme }: Settings): boolean {
   return theme === "dark" || (theme === "system" && systemIsDark.matches);
 }
 
-function show(): void {
+function updateDocument(): void {
   document.documentElement.dataset.theme = isDark(current) ? "dark" : "light";
   document.documentElement.lang = current.language === "zh" ? "zh-CN" : "en";
 }
-show();
+updateDocument();
 
 function apply(settings: Settings): void {
   current = settings;
-  show();
-  listeners.tell();
+  updateDocument();
+  listeners.notify();
 }
 systemIsDark.addEventListener("change", () => apply({ ...current }));
 
@@ -75,10 +75,15 @@ export function changeSettings(change: Partial<Settings>): void {
   try {
     localStorage.setItem(STORAGE_KEY, JSON.stringify(current));
   } catch {
-    // It holds as long as the page is open.
+    // Without storage, the settings last until the page is closed.
   }
 }
 
+/** For code outside components. A component must also call `useSettings` to re-render on a change. */
+export function currentSettings(): Settings {
+  return current;
+}
+
 export function useSettings(): Settings {
-  return useSyncExternalStore(listeners.subscribe, () => current);
+  return useSyncExternalStore(listeners.subscribe, currentSettings);
 }

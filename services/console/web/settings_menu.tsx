@@ -1,4 +1,4 @@
-/** How the page looks, speaks and tells the time. The zone is always named. */
+/** The controls for theme, language and time zone. The sidebar always shows the time zone. */
 import { type ReactElement, useState } from "react";
 import { useMe } from "./data/me.ts";
 import { logOut } from "./data/session.ts";
@@ -6,7 +6,7 @@ import {
   changeSettings,
   type Language,
   LANGUAGES,
-  OWN_ZONE,
+  LOCAL_ZONE,
   type Theme,
   THEMES,
   useSettings,
@@ -19,34 +19,34 @@ import { Icon } from "./ui/icon.tsx";
 import { Menu, type MenuItem } from "./ui/menu.tsx";
 
 const useText = texts({
-  system: "Colours as the system",
-  light: "Light",
-  dark: "Dark",
-  times: (zone: string) => `Times: ${zone}`,
+  system: "System theme",
+  light: "Light theme",
+  dark: "Dark theme",
+  currentZone: (zone: string) => `Time zone: ${zone}`,
   zone: "Time zone",
-  zoneAbout: "All times on this page are shown and read in this zone.",
-  own: "this computer",
-  logOut: (user: string) => `Log out ${user}`,
+  zoneDescription: "All times in the console are displayed and entered in this time zone.",
+  local: "local",
+  logOut: (user: string) => `Log out (${user})`,
 }, {
-  system: "颜色跟随系统",
+  system: "跟随系统",
   light: "浅色",
   dark: "深色",
-  times: (zone: string) => `时区：${zone}`,
+  currentZone: (zone: string) => `时区：${zone}`,
   zone: "时区",
-  zoneAbout: "本页所有时间都按此时区显示和解析。",
-  own: "本机",
-  logOut: (user: string) => `退出 ${user}`,
+  zoneDescription: "控制台中的所有时间都按此时区显示和输入。",
+  local: "本机",
+  logOut: (user: string) => `退出登录（${user}）`,
 });
 
-/** Whoever needs no login. */
-const NOBODY = "User:ANONYMOUS";
+/** The principal of an unauthenticated user. */
+const ANONYMOUS = "User:ANONYMOUS";
 
 function useThemeItems(): MenuItem[] {
   const text = useText();
   const { theme } = useSettings();
   return THEMES.map((each: Theme) => ({
     label: text[each],
-    isChosen: each === theme,
+    isSelected: each === theme,
     onClick: () => changeSettings({ theme: each }),
   }));
 }
@@ -55,34 +55,34 @@ function useLanguageItems(): MenuItem[] {
   const { language } = useSettings();
   return Object.entries(LANGUAGES).map(([id, name]) => ({
     label: name,
-    isChosen: id === language,
+    isSelected: id === language,
     onClick: () => changeSettings({ language: id as Language }),
   }));
 }
 
-/** Who somebody is, if that is known, and the way out. */
+/** Returns the logout item, or no items if the user is anonymous. */
 function useLogOut(): MenuItem[] {
   const text = useText();
   const me = useMe();
-  if (me === undefined || me.user === NOBODY) return [];
+  if (me === undefined || me.user === ANONYMOUS) return [];
   return [{ label: text.logOut(me.user), icon: "key", onClick: () => void logOut() }];
 }
 
-/** What is chosen, at the side of the page. */
-export function Chosen() {
+/** The current settings, at the bottom of the sidebar. */
+export function SidebarSettings() {
   const text = useText();
-  const leave = useLogOut();
+  const logOutItems = useLogOut();
   const { zone, theme, language } = useSettings();
-  const [isChoosing, setChoosing] = useState(false);
+  const [isZoneDialogOpen, setZoneDialogOpen] = useState(false);
   return (
     <>
-      <button type="button" className="chosen" onClick={() => setChoosing(true)}>
+      <button type="button" className="setting-button" onClick={() => setZoneDialogOpen(true)}>
         <Icon name="clock" />
-        <span>{text.times(zoneLabel(zone))}</span>
+        <span>{text.currentZone(zoneLabel(zone))}</span>
       </button>
       <Menu
         trigger={
-          <button type="button" className="chosen">
+          <button type="button" className="setting-button">
             <Icon name="theme" />
             {text[theme]}
           </button>
@@ -91,37 +91,41 @@ export function Chosen() {
       />
       <Menu
         trigger={
-          <button type="button" className="chosen">
+          <button type="button" className="setting-button">
             <Icon name="language" />
             {LANGUAGES[language]}
           </button>
         }
         items={useLanguageItems()}
       />
-      {leave.map(({ label, onClick }, i) => (
-        <button key={i} type="button" className="chosen" onClick={onClick}>
+      {logOutItems.map(({ label, onClick }, i) => (
+        <button key={i} type="button" className="setting-button" onClick={onClick}>
           <Icon name="key" />
           {label}
         </button>
       ))}
-      {isChoosing && <ZoneDialog onClose={() => setChoosing(false)} />}
+      {isZoneDialogOpen && <ZoneDialog onClose={() => setZoneDialogOpen(false)} />}
     </>
   );
 }
 
-interface SettingsItemsProps {
+interface MobileMenuProps {
   readonly before: readonly MenuItem[];
   readonly trigger: ReactElement<Record<string, unknown>>;
 }
 
-/** The same for a phone, in one menu. */
-export function SettingsItems({ before, trigger }: SettingsItemsProps) {
+/** The same settings in a single menu, for phones. */
+export function MobileMenu({ before, trigger }: MobileMenuProps) {
   const text = useText();
   const { zone } = useSettings();
-  const [isChoosing, setChoosing] = useState(false);
+  const [isZoneDialogOpen, setZoneDialogOpen] = useState(false);
   const items = [
     ...before,
-    { icon: "clock", label: text.times(zoneLabel(zone)), onClick: () => setChoosing(true) },
+    {
+      icon: "clock",
+      label: text.currentZone(zoneLabel(zone)),
+      onClick: () => setZoneDialogOpen(true),
+    },
     ...useThemeItems().map((item) => ({ ...item, icon: "theme" })),
     ...useLanguageItems().map((item) => ({ ...item, icon: "language" })),
     ...useLogOut(),
@@ -129,30 +133,30 @@ export function SettingsItems({ before, trigger }: SettingsItemsProps) {
   return (
     <>
       <Menu trigger={trigger} items={items} />
-      {isChoosing && <ZoneDialog onClose={() => setChoosing(false)} />}
+      {isZoneDialogOpen && <ZoneDialog onClose={() => setZoneDialogOpen(false)} />}
     </>
   );
 }
 
-/** So many zones are shown; a word finds the others. */
+/** At most this many time zones are listed. The filter finds the rest. */
 const SHOWN_MAX = 60;
 
 function ZoneDialog({ onClose }: { readonly onClose: () => void }) {
   const text = useText();
   const { zone } = useSettings();
-  const [wanted, setWanted] = useState("");
-  const words = wanted.toLowerCase().replaceAll(" ", "_");
-  const all = [...new Set(["UTC", OWN_ZONE, zone, ...Intl.supportedValuesOf("timeZone")])];
+  const [filter, setFilter] = useState("");
+  const words = filter.toLowerCase().replaceAll(" ", "_");
+  const all = [...new Set(["UTC", LOCAL_ZONE, zone, ...Intl.supportedValuesOf("timeZone")])];
   const found = all.filter((each) => each.toLowerCase().includes(words)).slice(0, SHOWN_MAX);
   return (
-    <Dialog title={text.zone} about={text.zoneAbout} onClose={onClose}>
-      <Filter value={wanted} onChange={setWanted} autoFocus />
-      <ul className="scrolls zones">
+    <Dialog title={text.zone} description={text.zoneDescription} onClose={onClose}>
+      <Filter value={filter} onChange={setFilter} autoFocus />
+      <ul className="scrollable zones">
         {found.map((each) => (
           <li key={each}>
             <button
               type="button"
-              className="chosen"
+              className="setting-button"
               aria-pressed={each === zone}
               onClick={() => {
                 changeSettings({ zone: each });
@@ -160,7 +164,7 @@ function ZoneDialog({ onClose }: { readonly onClose: () => void }) {
               }}
             >
               {zoneLabel(each)}
-              {each === OWN_ZONE && <span className="tag">{text.own}</span>}
+              {each === LOCAL_ZONE && <span className="tag">{text.local}</span>}
               {each === zone && <Icon name="check" />}
             </button>
           </li>

@@ -1,19 +1,19 @@
-/** Asks who somebody is, where the node wants to know. */
+/** The login page, shown if the server requires authentication. */
 import { useState } from "react";
 import { RequestError } from "./data/request.ts";
 import { type Login, logIn } from "./data/session.ts";
 import { texts } from "./text.ts";
 import { Button } from "./ui/button.tsx";
 import { TextField } from "./ui/field.tsx";
-import { Problem } from "./ui/notice.tsx";
+import { ErrorNotice } from "./ui/notice.tsx";
 
 const useText = texts({
   title: "Log in to Takhin",
   byKey: "API key",
-  byUser: "User and password",
+  byUser: "Username and password",
   key: "API key",
-  keyHint: "Whoever runs the node makes one: takhin api-key create NAME --role ROLE",
-  user: "User",
+  keyHint: "An administrator can create one: takhin api-key create NAME --role ROLE",
+  user: "Username",
   password: "Password",
   logIn: "Log in",
 }, {
@@ -21,7 +21,7 @@ const useText = texts({
   byKey: "API 密钥",
   byUser: "用户名和密码",
   key: "API 密钥",
-  keyHint: "由节点管理员创建：takhin api-key create NAME --role ROLE",
+  keyHint: "可由管理员创建：takhin api-key create NAME --role ROLE",
   user: "用户名",
   password: "密码",
   logIn: "登录",
@@ -44,7 +44,7 @@ function useLogIn() {
   return { error, isSending, submit };
 }
 
-export function SignIn() {
+export function LoginPage() {
   const text = useText();
   const [kind, setKind] = useState<Login["kind"]>("key");
   const [key, setKey] = useState("");
@@ -100,8 +100,8 @@ export function SignIn() {
               />
             </>
           )}
-        {error && <Problem error={error} />}
-        <Button type="submit" kind="main" disabled={isSending}>{text.logIn}</Button>
+        {error && <ErrorNotice error={error} />}
+        <Button type="submit" kind="primary" disabled={isSending}>{text.logIn}</Button>
       </form>
     </main>
   );

@@ -1,4 +1,7 @@
-/** What seldom changes: it is built into a file of its own, which browsers and git keep. */
+/**
+ * Libraries that rarely change. They get a separate chunk, which stays cached in browsers and
+ * unchanged in git.
+ */
 import "react";
 import "react/jsx-runtime";
 import "react-dom/client";

@@ -1,9 +1,9 @@
-/** Times in the chosen zone: shown whole, never as "3 hours ago", and read in the same zone. */
+/** Formats and parses times in the selected time zone. Times are absolute, never "3 hours ago". */
 import { useSettings } from "./settings.ts";
 
 const formatters = new Map<string, Intl.DateTimeFormat>();
 
-/** A formatter costs more than what it formats. */
+/** Formatters are cached, because creating one costs more than using it. */
 function formatterOf(zone: string): Intl.DateTimeFormat {
   let formatter = formatters.get(zone);
   if (formatter === undefined) {
@@ -28,10 +28,10 @@ function partsOf(timestamp: number, zone: string): Record<string, string> {
   return Object.fromEntries(parts.map(({ type, value }) => [type, value]));
 }
 
-/** Dates that JavaScript can hold: records may have any number. */
+/** The range of a JavaScript `Date`. A record's timestamp can be any number. */
 const TIMESTAMP_MAX = 8.64e15;
 
-/** `2026-12-20 21:49:55.123`. A time outside of what a calendar has stays a number. */
+/** Formats as `2026-12-20 21:49:55.123`, or as a plain number if the timestamp is out of range. */
 export function formatTime(timestamp: number, zone: string, withMs = true): string {
   if (Math.abs(timestamp) > TIMESTAMP_MAX) return String(timestamp);
   const { year, month, day, hour, minute, second } = partsOf(timestamp, zone);
@@ -39,7 +39,7 @@ export function formatTime(timestamp: number, zone: string, withMs = true): stri
   return `${year}-${month}-${day} ${hour}:${minute}:${second}${withMs ? `.${ms}` : ""}`;
 }
 
-/** How far a zone is from UTC at a time, in milliseconds. */
+/** Returns the zone's UTC offset at the given time, in milliseconds. */
 function offsetOf(timestamp: number, zone: string): number {
   const { timeZoneName } = partsOf(timestamp, zone);
   const [, sign, hours, minutes, seconds = "0"] =
@@ -55,12 +55,14 @@ export function zoneLabel(zone: string, timestamp = Date.now()): string {
   return zone === "UTC" ? zone : `${zone.replaceAll("_", " ")}, ${offset}`;
 }
 
-const WRITTEN = /^(\d{4})-(\d\d?)-(\d\d?)(?:[ T](\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d{1,3}))?)?)?$/;
+const LOCAL_TIME = /^(\d{4})-(\d\d?)-(\d\d?)(?:[ T](\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d{1,3}))?)?)?$/;
 
-/** The time that somebody wrote in a zone, or with a zone of its own (ISO 8601); null for anything else. */
+/**
+ * Parses a local time in `zone`, or an ISO 8601 time with an offset. Returns null if it is invalid.
+ */
 export function parseTime(text: string, zone: string): number | null {
   const trimmed = text.trim();
-  const match = WRITTEN.exec(trimmed);
+  const match = LOCAL_TIME.exec(trimmed);
   if (match === null) {
     const hasZone = /^\d{4}-.*(?:Z|[+-]\d\d:?\d\d)$/i.test(trimmed);
     const parsed = hasZone ? Date.parse(trimmed) : NaN;
@@ -70,14 +72,15 @@ export function parseTime(text: string, zone: string): number | null {
     .map((part) => Number(part ?? 0));
   const asUtc = Date.UTC(year, month - 1, day, hour, minute, second) +
     Number((match[7] ?? "0").padEnd(3, "0"));
-  const written = new Date(asUtc);
-  if (written.getUTCMonth() !== month - 1 || written.getUTCDate() !== day || hour > 23) return null;
-  // The zone's offset is known for a moment only, and the first guess may be on the wrong side of a change.
+  const date = new Date(asUtc);
+  if (date.getUTCMonth() !== month - 1 || date.getUTCDate() !== day || hour > 23) return null;
+  // The offset depends on the instant, and the first guess may be on the wrong side of a DST
+  // change.
   const guess = asUtc - offsetOf(asUtc, zone);
   return asUtc - offsetOf(guess, zone);
 }
 
-/** Shows times in the chosen zone. */
+/** Returns a formatter for the selected time zone. */
 export function useTime(): (timestamp: number, withMs?: boolean) => string {
   const { zone } = useSettings();
   return (timestamp, withMs) => formatTime(timestamp, zone, withMs);

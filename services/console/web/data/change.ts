@@ -1,4 +1,4 @@
-/** Changes: each is first asked what it would do (`dryRun`), and then done. */
+/** Mutating API requests. Each is previewed with a dry run before it is applied. */
 import { useEffect, useState } from "react";
 import type { BatchResponse } from "../../api/batch.ts";
 import type { ApiError } from "../../api/common.ts";
@@ -11,10 +11,10 @@ export interface Change {
 }
 
 export type Outcome<T> =
-  | { readonly answer: T; readonly error: null }
-  | { readonly answer: null; readonly error: RequestError };
+  | { readonly response: T; readonly error: null }
+  | { readonly response: null; readonly error: RequestError };
 
-/** As many as the API takes in one request. */
+/** The API's limit on operations per batch request. */
 const BATCH_MAX = 100;
 
 function queryOf(dryRun: boolean) {
@@ -25,14 +25,16 @@ async function send<T>(change: Change, dryRun: boolean, signal?: AbortSignal): P
   const { method, path, body } = change;
   try {
     const query = queryOf(dryRun);
-    return { answer: await request<T>(path, { method, query, body, signal }), error: null };
+    return { response: await request<T>(path, { method, query, body, signal }), error: null };
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
-    return { answer: null, error };
+    return { response: null, error };
   }
 }
 
-/** Sends changes in their order. Each has an outcome of its own: what succeeded stays. */
+/**
+ * Sends changes in order. Each has its own outcome, and a failure does not roll back the others.
+ */
 export async function sendAll<T>(
   changes: readonly Change[],
   { dryRun, signal }: { readonly dryRun: boolean; readonly signal?: AbortSignal },
@@ -52,53 +54,53 @@ export async function sendAll<T>(
       signal,
     });
     for (const { status, body } of results) {
-      if (status < 400) outcomes.push({ answer: body as T, error: null });
+      if (status < 400) outcomes.push({ response: body as T, error: null });
       else {
         const { name, message, field = null } = (body as ApiError).error;
-        outcomes.push({ answer: null, error: new RequestError(message, name, status, field) });
+        outcomes.push({ response: null, error: new RequestError(message, name, status, field) });
       }
     }
   }
   return outcomes;
 }
 
-/** How long somebody may pause while he writes, before it is asked what that would do, in milliseconds. */
-const PAUSE_MS = 250;
+/** The dry run is sent once the form has been unchanged for this long. */
+const DEBOUNCE_MS = 250;
 
 export interface Plan<T> {
-  /** What the changes would do; null until it is known, and while nothing is to be changed. */
+  /** The dry run's outcomes. Null until the first response, and while there are no changes. */
   readonly outcomes: readonly Outcome<T>[] | null;
-  /** Why it could not be asked. */
+  /** Set if the dry run request itself failed. */
   readonly error: RequestError | null;
-  /** Whether `outcomes` tell what the present changes do. */
+  /** Whether `outcomes` belongs to the current changes. */
   readonly isCurrent: boolean;
 }
 
-/** Asks what changes would do, again whenever they change. Null is for a form that is not complete. */
+/** Sends a dry run whenever `changes` changes. Pass null while the form is incomplete. */
 export function usePlan<T>(changes: readonly Change[] | null): Plan<T> {
   const key = JSON.stringify(changes);
-  const [known, setKnown] = useState<{ readonly key: string } & Omit<Plan<T>, "isCurrent">>({
+  const [latest, setLatest] = useState<{ readonly key: string } & Omit<Plan<T>, "isCurrent">>({
     key: "",
     outcomes: null,
     error: null,
   });
   useEffect(() => {
-    if (changes === null) return setKnown({ key, outcomes: null, error: null });
+    if (changes === null) return setLatest({ key, outcomes: null, error: null });
     const abort = new AbortController();
     const timer = setTimeout(async () => {
       try {
         const outcomes = await sendAll<T>(changes, { dryRun: true, signal: abort.signal });
-        setKnown({ key, outcomes, error: null });
+        setLatest({ key, outcomes, error: null });
       } catch (error) {
         if (abort.signal.aborted) return;
         if (!(error instanceof RequestError)) throw error;
-        setKnown({ key, outcomes: null, error });
+        setLatest({ key, outcomes: null, error });
       }
-    }, known.key === "" ? 0 : PAUSE_MS);
+    }, latest.key === "" ? 0 : DEBOUNCE_MS);
     return () => {
       clearTimeout(timer);
       abort.abort();
     };
   }, [key]);
-  return { outcomes: known.outcomes, error: known.error, isCurrent: known.key === key };
+  return { outcomes: latest.outcomes, error: latest.error, isCurrent: latest.key === key };
 }

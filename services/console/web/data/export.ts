@@ -1,4 +1,4 @@
-/** Downloads of a topic's records. */
+/** Exports a topic's records as a download. */
 import type { Search } from "../../api/searches.ts";
 import { API_URL, errorOf, path, request, withQuery } from "./request.ts";
 
@@ -12,7 +12,8 @@ export interface ExportChoice {
  * stops at an open transaction. Throws `RequestError`.
  */
 export async function exportSearch(id: string, choice: ExportChoice): Promise<number> {
-  // Newest first, an import into a compacted topic would keep the oldest value of each key.
+  // Export oldest first. Otherwise, an import into a compacted topic would keep each key's oldest
+  // value.
   const query = { ...choice, order: "oldest", bom: choice.format === "csv" };
   const url = new URL(withQuery(`${path("searches", id)}/export`, query), API_URL);
   // Check first, because the browser would replace the page with an error response.

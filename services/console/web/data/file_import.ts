@@ -1,4 +1,4 @@
-/** Uploads a record file. The node parses it, both for the preview and for the import. */
+/** Uploads a record file. The server parses it, both for the preview and for the import. */
 import type {
   ImportFailure,
   ImportQuery,
@@ -20,7 +20,10 @@ export const PREVIEW_BYTES_MAX = 4 * 1024 * 1024;
 
 const POLL_INTERVAL_MS = 500;
 
-/** After the upload has broken off, the outcome is unknown if this many polls in a row fail. */
+/**
+ * After an interrupted upload, the outcome is reported as unknown if this many consecutive polls
+ * fail.
+ */
 const FAILED_POLLS_MAX = 10;
 
 /** The browser can no longer read the file, usually because it was edited after it was chosen. */
@@ -29,10 +32,10 @@ export const FILE_UNREADABLE = "FILE_UNREADABLE";
 export type ImportOptions = Omit<ImportQuery, "dryRun" | "prefix" | "id">;
 
 export interface ImportResult {
-  /** Null if the node did not start to read the file, or never reported on it. */
+  /** Null if the server did not start reading the file, or never reported on it. */
   readonly report: ImportReport | null;
   readonly error: RequestError | null;
-  /** False if contact with the node was lost: it may have written more than `report` shows. */
+  /** False if the connection was lost: the server may have written more than `report` shows. */
   readonly isFinal: boolean;
 }
 
@@ -84,7 +87,7 @@ export function previewImport(
   return upload(topic, file.slice(0, PREVIEW_BYTES_MAX), query, signal);
 }
 
-/** Returns null if the node is unreachable or has not received the upload. */
+/** Returns null if the server is unreachable or has not received the upload. */
 async function statusOf(id: string): Promise<ImportStatus | null> {
   try {
     return await request<ImportStatus>(path("imports", id));
@@ -98,7 +101,10 @@ function pollInterval(): Promise<null> {
   return new Promise((resolve) => setTimeout(() => resolve(null), POLL_INTERVAL_MS));
 }
 
-/** Imports the file. If `signal` stops the upload or the connection breaks, still finds out what was written. */
+/**
+ * Imports the file. If `signal` aborts the upload or the connection drops, polls to find out what
+ * was written.
+ */
 export async function runImport(
   topic: string,
   file: Blob,

@@ -1,10 +1,10 @@
-/** A GET whose response is not cached: for large responses, and for those that decide what is written. */
+/** An uncached GET, for large responses and for responses that a write depends on. */
 import { useCallback, useEffect, useState } from "react";
 import { request, RequestError } from "./request.ts";
 import type { Resource } from "./resource.ts";
 
-/** Requests nothing for null. */
-export function useFresh<T>(path: string | null): Resource<T> {
+/** Sends no request if `path` is null. */
+export function useUncached<T>(path: string | null): Resource<T> {
   const [attempt, setAttempt] = useState(0);
   const key = `${attempt} ${path}`;
   const [result, setResult] = useState<{ key: string; data?: T; error?: RequestError }>();

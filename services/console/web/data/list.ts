@@ -1,16 +1,16 @@
 /**
- * A long list, of which only those pages are asked for that somebody looks at. The node sorts and filters,
- * so that thousands of entries cost the browser nothing.
+ * A paginated list that loads only the pages in view. The server sorts and filters, so the browser
+ * stays fast with thousands of entries.
  */
 import { type RefObject, useCallback, useEffect, useMemo, useRef, useState } from "react";
 import type { List } from "../../api/common.ts";
 import { request, RequestError, type RequestOptions } from "./request.ts";
 
-/** Entries of a page: the first one comes quickly. */
-const FIRST_PAGE = 100;
-const PAGE = 500;
+/** The first page is small, so that it loads quickly. */
+const FIRST_PAGE_SIZE = 100;
+const PAGE_SIZE = 500;
 
-/** How list responses name the brokers whose entries are missing. */
+/** The fields in which list responses name the brokers whose entries are missing. */
 interface Incomplete {
   readonly unavailableCoordinators?: readonly number[];
   readonly missingNodes?: readonly number[];
@@ -18,37 +18,37 @@ interface Incomplete {
 
 interface Pages<T> {
   readonly missingBrokers: readonly number[];
-  /** What they answer. */
+  /** Identifies the request that these pages belong to. */
   readonly key: string;
   readonly items: readonly T[];
   readonly total: number;
-  /** Where each page begins, for the API. */
+  /** The API cursor of each page. */
   readonly cursors: readonly (string | null)[];
   readonly next: string | null;
 }
 
-export interface LongList<T> {
+export interface PagedList<T> {
   readonly items: readonly T[];
-  /** Undefined until the first page is there. */
+  /** Undefined until the first page has loaded. */
   readonly total: number | undefined;
   /** Brokers whose entries are missing from the list. */
   readonly missingBrokers: readonly number[];
   readonly error: RequestError | null;
-  /** Tells which entries are in view, so that they are loaded and kept up to date. */
-  readonly look: (first: number, last: number) => void;
+  /** Reports which entries are in view, so that they are loaded and refreshed. */
+  readonly onVisibleRange: (first: number, last: number) => void;
   readonly reload: () => void;
 }
 
 function pageOf(index: number): number {
-  return index < FIRST_PAGE ? 0 : 1 + Math.floor((index - FIRST_PAGE) / PAGE);
+  return index < FIRST_PAGE_SIZE ? 0 : 1 + Math.floor((index - FIRST_PAGE_SIZE) / PAGE_SIZE);
 }
 
 function startOf(page: number): number {
-  return page === 0 ? 0 : FIRST_PAGE + (page - 1) * PAGE;
+  return page === 0 ? 0 : FIRST_PAGE_SIZE + (page - 1) * PAGE_SIZE;
 }
 
 function sizeOf(page: number): number {
-  return page === 0 ? FIRST_PAGE : PAGE;
+  return page === 0 ? FIRST_PAGE_SIZE : PAGE_SIZE;
 }
 
 interface Loader<T> {
@@ -56,17 +56,17 @@ interface Loader<T> {
   readonly path: string;
   readonly query: RequestOptions["query"];
   readonly signal: AbortSignal;
-  readonly known: RefObject<Pages<T> | null>;
+  readonly cache: RefObject<Pages<T> | null>;
   /** The indexes of the first and last rows in view. */
-  readonly seen: RefObject<{ first: number; last: number }>;
+  readonly visible: RefObject<{ first: number; last: number }>;
   /** Must update `known`. */
   readonly onLoaded: (pages: Pages<T>) => void;
 }
 
 /** Loads the next page, or reloads an earlier one. */
 async function loadPage<T>(loader: Loader<T>, index: number): Promise<void> {
-  const { key, path, query, signal, known, onLoaded } = loader;
-  const before = known.current?.key === key ? known.current : null;
+  const { key, path, query, signal, cache, onLoaded } = loader;
+  const before = cache.current?.key === key ? cache.current : null;
   const cursor = index === 0 ? null : before!.cursors[index] ?? before!.next;
   const response = await request<List<T> & Incomplete>(path, {
     query: { ...query, limit: sizeOf(index), after: cursor ?? undefined },
@@ -74,15 +74,15 @@ async function loadPage<T>(loader: Loader<T>, index: number): Promise<void> {
   });
   const { items, total, next, unavailableCoordinators, missingNodes } = response;
   const start = startOf(index);
-  const kept = before?.items ?? [];
+  const previous = before?.items ?? [];
   const isLast = before === null || index >= before.cursors.length - 1;
   onLoaded({
     key,
-    // A page that has become shorter ends the list.
+    // The last page may have shrunk, so drop any items after it.
     items: [
-      ...kept.slice(0, start),
+      ...previous.slice(0, start),
       ...items,
-      ...(isLast ? [] : kept.slice(start + sizeOf(index))),
+      ...(isLast ? [] : previous.slice(start + sizeOf(index))),
     ],
     total,
     missingBrokers: unavailableCoordinators ?? missingNodes ?? [],
@@ -97,35 +97,35 @@ async function loadPage<T>(loader: Loader<T>, index: number): Promise<void> {
 
 /** Loads the missing pages up to the last visible row. If `isDue`, reloads the visible pages first. */
 async function loadVisible<T>(loader: Loader<T>, isDue: boolean): Promise<void> {
-  const { key, known, seen } = loader;
-  if (known.current?.key !== key) await loadPage(loader, 0);
+  const { key, cache, visible } = loader;
+  if (cache.current?.key !== key) await loadPage(loader, 0);
   else if (isDue) {
-    const loaded = known.current!.cursors.length;
-    const [from, to] = [seen.current.first, seen.current.last].map(pageOf);
+    const loaded = cache.current!.cursors.length;
+    const [from, to] = [visible.current.first, visible.current.last].map(pageOf);
     for (let index = from; index <= Math.min(to, loaded - 1); index++) {
       await loadPage(loader, index);
     }
   }
-  while (known.current!.next !== null && known.current!.items.length <= seen.current.last) {
-    await loadPage(loader, known.current!.cursors.length);
+  while (cache.current!.next !== null && cache.current!.items.length <= visible.current.last) {
+    await loadPage(loader, cache.current!.cursors.length);
   }
 }
 
 /**
- * The entries below a path, kept up to date while somebody looks. `everyMs` is the pause until they are asked for
- * again, or tells it by what is there: the same function each time.
+ * Loads the list at `path` and polls it while the tab is visible. `pollMs` is the interval, or a
+ * function that derives it from the loaded items. A function must keep its identity across renders.
  */
 export function useList<T>(
   path: string,
   query: RequestOptions["query"],
-  everyMs: number | ((items: readonly T[]) => number),
-): LongList<T> {
+  pollMs: number | ((items: readonly T[]) => number),
+): PagedList<T> {
   const key = JSON.stringify([path, query]);
   const [pages, setPages] = useState<Pages<T> | null>(null);
   const [error, setError] = useState<RequestError | null>(null);
-  const [turn, setTurn] = useState(0);
-  const known = useRef<Pages<T> | null>(null);
-  const seen = useRef({ first: 0, last: 0 });
+  const [generation, setGeneration] = useState(0);
+  const cache = useRef<Pages<T> | null>(null);
+  const visible = useRef({ first: 0, last: 0 });
   const wake = useRef<() => void>(() => {});
 
   useEffect(() => {
@@ -133,11 +133,19 @@ export function useList<T>(
     let timer = 0;
     let isLoading = false;
     const onLoaded = (next: Pages<T>) => {
-      known.current = next;
+      cache.current = next;
       setPages(next);
       setError(null);
     };
-    const loader = { key, path, query, signal: abort.signal, known, seen, onLoaded };
+    const loader = {
+      key,
+      path,
+      query,
+      signal: abort.signal,
+      cache,
+      visible,
+      onLoaded,
+    };
     const run = async (isDue: boolean) => {
       if (isLoading) return;
       isLoading = true;
@@ -151,12 +159,12 @@ export function useList<T>(
       } finally {
         isLoading = false;
       }
-      if (!abort.signal.aborted) timer = setTimeout(poll, pause());
+      if (!abort.signal.aborted) timer = setTimeout(poll, interval());
     };
-    const pause = () => typeof everyMs === "number" ? everyMs : everyMs(known.current?.items ?? []);
+    const interval = () => typeof pollMs === "number" ? pollMs : pollMs(cache.current?.items ?? []);
     const poll = () => {
       if (document.visibilityState === "visible") void run(true);
-      else timer = setTimeout(poll, pause());
+      else timer = setTimeout(poll, interval());
     };
     wake.current = () => void run(false);
     void run(true);
@@ -164,21 +172,21 @@ export function useList<T>(
       abort.abort();
       clearTimeout(timer);
     };
-    // `key` says what `path` and `query` say, and is the same text each time.
-  }, [key, everyMs, turn]);
+    // `key` replaces `path` and `query` as a dependency, because it is stable across renders.
+  }, [key, pollMs, generation]);
 
-  const look = useCallback((first: number, last: number) => {
-    seen.current = { first, last };
-    const { current } = known;
+  const onVisibleRange = useCallback((first: number, last: number) => {
+    visible.current = { first, last };
+    const { current } = cache;
     if (current !== null && current.next !== null && last >= current.items.length) wake.current();
   }, []);
-  const reload = useCallback(() => setTurn((turn) => turn + 1), []);
+  const reload = useCallback(() => setGeneration((generation) => generation + 1), []);
   return useMemo(() => ({
     items: pages?.items ?? [],
     total: pages?.total,
     missingBrokers: pages?.missingBrokers ?? [],
     error,
-    look,
+    onVisibleRange,
     reload,
-  }), [pages, error, look, reload]);
+  }), [pages, error, onVisibleRange, reload]);
 }

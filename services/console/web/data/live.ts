@@ -1,32 +1,35 @@
 /**
- * One WebSocket for all that the page wants to be told of. It comes back by itself, and whoever listens to records
- * goes on where he was.
+ * A single WebSocket for all live updates. It reconnects automatically, and record subscriptions
+ * resume where they left off.
  */
 import { useEffect, useState } from "react";
 import type { LiveMessage, Subscribe } from "../../api/live.ts";
 import { API_URL } from "./request.ts";
 
-/** The node sends something every 15 s: after this silence nobody is there, in milliseconds. */
-const SILENCE_MS_MAX = 40_000;
-/** Pauses between tries to come back, in milliseconds: the last one is repeated. */
-const PAUSES_MS = [200, 500, 1_000, 2_000, 5_000];
-/** How long the connection is kept that nobody needs: the next page may want it, in milliseconds. */
+/**
+ * The server sends a heartbeat every 15 s. After this long without a message, the connection is
+ * considered dead.
+ */
+const HEARTBEAT_TIMEOUT_MS = 40_000;
+/** Reconnect delays. The last one repeats. */
+const BACKOFF_MS = [200, 500, 1_000, 2_000, 5_000];
+/** An unused connection stays open this long, because the next page may need it. */
 const IDLE_MS = 5_000;
 
 export interface Listener {
   readonly channel: string;
-  /** What is asked for, each time that the connection begins. */
+  /** Builds the subscription request. Called on every connect. */
   readonly request: () => Omit<Subscribe, "subscribe">;
   readonly onMessage: (message: LiveMessage) => void;
-  /** Told when the connection begins and ends. */
+  /** Called when the connection opens or closes. */
   readonly onState?: (isOpen: boolean) => void;
 }
 
 const listeners = new Set<Listener>();
 let socket: WebSocket | null = null;
-let tries = 0;
+let attempts = 0;
 let retryTimer = 0;
-let silenceTimer = 0;
+let heartbeatTimer = 0;
 let idleTimer = 0;
 
 function send(message: unknown): void {
@@ -37,9 +40,9 @@ function subscribeTo({ channel, request }: Listener): void {
   send({ subscribe: channel, ...request() });
 }
 
-function heard(): void {
-  clearTimeout(silenceTimer);
-  silenceTimer = setTimeout(() => socket?.close(), SILENCE_MS_MAX);
+function resetHeartbeatTimer(): void {
+  clearTimeout(heartbeatTimer);
+  heartbeatTimer = setTimeout(() => socket?.close(), HEARTBEAT_TIMEOUT_MS);
 }
 
 function connect(): void {
@@ -47,34 +50,34 @@ function connect(): void {
   clearTimeout(retryTimer);
   const url = new URL("live", API_URL);
   url.protocol = url.protocol === "https:" ? "wss:" : "ws:";
-  const mine = socket = new WebSocket(url);
-  mine.onopen = () => {
-    tries = 0;
-    heard();
+  const connection = socket = new WebSocket(url);
+  connection.onopen = () => {
+    attempts = 0;
+    resetHeartbeatTimer();
     for (const listener of listeners) {
       subscribeTo(listener);
       listener.onState?.(true);
     }
   };
-  mine.onmessage = ({ data }) => {
-    heard();
+  connection.onmessage = ({ data }) => {
+    resetHeartbeatTimer();
     const message = JSON.parse(data) as LiveMessage;
     if (message.type === "heartbeat") return;
     for (const listener of listeners) {
       if (listener.channel === message.channel) listener.onMessage(message);
     }
   };
-  mine.onclose = () => {
+  connection.onclose = () => {
     socket = null;
-    clearTimeout(silenceTimer);
+    clearTimeout(heartbeatTimer);
     for (const listener of listeners) listener.onState?.(false);
-    const pause = PAUSES_MS[Math.min(tries++, PAUSES_MS.length - 1)];
+    const backoffMs = BACKOFF_MS[Math.min(attempts++, BACKOFF_MS.length - 1)];
     clearTimeout(retryTimer);
-    retryTimer = setTimeout(connect, pause);
+    retryTimer = setTimeout(connect, backoffMs);
   };
 }
 
-/** Listens to a channel, until the function that is returned is called. */
+/** Subscribes to a channel. Returns a function that unsubscribes. */
 export function listen(listener: Listener): () => void {
   clearTimeout(idleTimer);
   listeners.add(listener);
@@ -84,15 +87,15 @@ export function listen(listener: Listener): () => void {
   } else connect();
   return () => {
     listeners.delete(listener);
-    const isWanted = [...listeners].some(({ channel }) => channel === listener.channel);
-    if (!isWanted) send({ unsubscribe: listener.channel });
+    const isInUse = [...listeners].some(({ channel }) => channel === listener.channel);
+    if (!isInUse) send({ unsubscribe: listener.channel });
     if (listeners.size === 0) idleTimer = setTimeout(() => socket?.close(), IDLE_MS);
   };
 }
 
 /**
- * Hands on what has changed of something that REST has in the same form. Returns whether that works: where a
- * proxy lets no WebSocket through, or the node refuses it, the page has to ask.
+ * Passes live updates of a REST resource to `onChanges`. Returns whether they are arriving. If a
+ * proxy blocks WebSockets or the server rejects the subscription, the caller must poll.
  */
 export function useChanges(
   channel: string | undefined,

@@ -1,6 +1,6 @@
-/** What whoever looks at the page may do. The node refuses the rest: the page only hides it. */
+/** The current user's permissions. The UI only hides controls; the server enforces access. */
 import type { Me } from "../../api/cluster.ts";
-import { NOT_SIGNED_IN } from "./request.ts";
+import { UNAUTHORIZED } from "./request.ts";
 import { useResource } from "./resource.ts";
 
 const ROLES: readonly Me["role"][] = ["view", "read", "write", "admin"];
@@ -9,12 +9,12 @@ export function useMe(): Me | undefined {
   return useResource<Me>("me").data;
 }
 
-/** Whether the node wants to know who somebody is. */
+/** Whether the server requires the user to log in. */
 export function useNeedsLogin(): boolean {
-  return useResource<Me>("me").error?.status === NOT_SIGNED_IN;
+  return useResource<Me>("me").error?.status === UNAUTHORIZED;
 }
 
-/** Whether a role, or one that has more, is given. Nothing is, until it is known. */
+/** Whether the user has at least this role. False until the user is known. */
 export function useCan(role: Me["role"]): boolean {
   const me = useMe();
   return me !== undefined && ROLES.indexOf(me.role) >= ROLES.indexOf(role);

@@ -1,14 +1,16 @@
-/** Whether the node answers: the page says so once, in one place, and goes on with what it has. */
+/**
+ * Whether the server is reachable. While it is not, pages show cached data below a single banner.
+ */
 import { useSyncExternalStore } from "react";
 import { Listeners } from "../listeners.ts";
 
 let reachable = true;
 const listeners = new Listeners();
 
-export function setReachable(now: boolean): void {
-  if (reachable === now) return;
-  reachable = now;
-  listeners.tell();
+export function setReachable(value: boolean): void {
+  if (reachable === value) return;
+  reachable = value;
+  listeners.notify();
 }
 
 export function useReachable(): boolean {

@@ -1,4 +1,4 @@
-/** Records of a topic, read page by page as somebody scrolls. */
+/** Loads a topic's records page by page as the user scrolls. */
 import { useCallback, useEffect, useRef, useState } from "react";
 import type { Record, Records } from "../../api/records.ts";
 import { path, request, RequestError } from "./request.ts";
@@ -10,25 +10,27 @@ export interface RecordsFilter {
   readonly time?: string;
 }
 
-/** The page is not to grow without end; beyond that a later start helps. */
+/** Bounds the browser's memory. To see more, the user starts from another offset or time. */
 const RECORDS_MAX = 100_000;
-/** The first page comes quickly; whoever goes on wants many. */
-const FIRST_PAGE = 100;
-const PAGE = 500;
-/** How often the page shows what was read, while somebody wants all, in milliseconds. */
-const SHOWN_MS = 250;
+/** The first page is small, so that it loads quickly. */
+const FIRST_PAGE_SIZE = 100;
+const PAGE_SIZE = 500;
+/** The render interval while all records are being loaded. */
+const RENDER_INTERVAL_MS = 250;
 
-export interface RecordsRead {
+export interface RecordPages {
   readonly items: readonly Record[];
   readonly unreadable: Records["unreadable"];
   /** Partitions whose records are missing from `items`. */
   readonly unavailablePartitions: readonly number[];
-  /** Whether the first page is there. */
-  readonly isKnown: boolean;
+  /** Whether the first page has loaded. */
+  readonly isLoaded: boolean;
   readonly isFull: boolean;
   readonly error: RequestError | null;
-  /** Reads on where somebody sees the last one: a page, or as far as there is any. */
-  readonly look: (seesLast: boolean, wantsAll: boolean) => void;
+  /**
+   * If the last row is visible, loads the next page, or all remaining pages if `loadsAll` is set.
+   */
+  readonly loadMore: (isLastVisible: boolean, loadsAll: boolean) => void;
   readonly reload: () => void;
 }
 
@@ -41,92 +43,95 @@ interface State {
   readonly isAtEnd: boolean;
 }
 
-function canGoOn({ items, next, isAtEnd }: State): boolean {
+function hasMore({ items, next, isAtEnd }: State): boolean {
   return next !== null && !isAtEnd && items.length < RECORDS_MAX;
 }
 
 /** Returns `known` with the next page appended, or the first page if `known` is null. */
 async function readNextPage(
   { key, topic, filter }: { key: string; topic: string; filter: RecordsFilter },
-  known: State | null,
+  loaded: State | null,
   signal: AbortSignal,
 ): Promise<State> {
   const { partitions, from, offset, time } = filter;
   const start = offset !== undefined ? { offset } : time !== undefined ? { time } : { from };
-  const found = await request<Records>(path("topics", topic, "records"), {
+  const response = await request<Records>(path("topics", topic, "records"), {
     query: {
       partition: partitions,
-      limit: known === null ? FIRST_PAGE : PAGE,
+      limit: loaded === null ? FIRST_PAGE_SIZE : PAGE_SIZE,
       ...start,
-      after: known?.next ?? undefined,
+      after: loaded?.next ?? undefined,
     },
     signal,
   });
   return {
     key,
-    items: known === null ? found.items : known.items.concat(found.items),
-    unreadable: [...(known?.unreadable ?? []), ...found.unreadable],
-    next: found.next,
-    unavailablePartitions: found.unavailablePartitions,
+    items: loaded === null ? response.items : loaded.items.concat(response.items),
+    unreadable: [...(loaded?.unreadable ?? []), ...response.unreadable],
+    next: response.next,
+    unavailablePartitions: response.unavailablePartitions,
     // Without this, the same cursor would be requested in a loop until the outage ends.
-    isAtEnd: found.isAtEnd ||
-      (found.items.length === 0 && found.unavailablePartitions.length > 0),
+    isAtEnd: response.isAtEnd ||
+      (response.items.length === 0 && response.unavailablePartitions.length > 0),
   };
 }
 
-export function useRecords(topic: string, filter: RecordsFilter | null): RecordsRead {
+export function useRecords(topic: string, filter: RecordsFilter | null): RecordPages {
   const key = JSON.stringify([topic, filter]);
   const [state, setState] = useState<State | null>(null);
   const [error, setError] = useState<RequestError | null>(null);
-  const [turn, setTurn] = useState(0);
+  const [generation, setGeneration] = useState(0);
   const abort = useRef<AbortController | null>(null);
 
-  /** Whether somebody wants all that there is. */
-  const wantsAll = useRef(false);
+  /** Whether the user has jumped to the end of the list. */
+  const loadsAll = useRef(false);
 
   const load = useCallback(async (before: State | null) => {
     if (filter === null) return;
-    const mine = new AbortController();
-    abort.current = mine;
-    let known = before;
-    let shownAt = -Infinity;
+    const controller = new AbortController();
+    abort.current = controller;
+    let loaded = before;
+    let renderedAt = -Infinity;
     try {
       do {
-        known = await readNextPage({ key, topic, filter }, known, mine.signal);
-        if (performance.now() - shownAt > SHOWN_MS || !wantsAll.current || !canGoOn(known)) {
-          setState(known);
-          shownAt = performance.now();
+        loaded = await readNextPage({ key, topic, filter }, loaded, controller.signal);
+        if (
+          performance.now() - renderedAt > RENDER_INTERVAL_MS || !loadsAll.current ||
+          !hasMore(loaded)
+        ) {
+          setState(loaded);
+          renderedAt = performance.now();
         }
-      } while (wantsAll.current && canGoOn(known));
+      } while (loadsAll.current && hasMore(loaded));
       setError(null);
     } catch (error) {
-      if (mine.signal.aborted) return;
+      if (controller.signal.aborted) return;
       if (!(error instanceof RequestError)) throw error;
       setError(error);
     } finally {
-      if (abort.current === mine) abort.current = null;
+      if (abort.current === controller) abort.current = null;
     }
   }, [key]);
 
   useEffect(() => {
-    wantsAll.current = false;
+    loadsAll.current = false;
     void load(null);
     return () => abort.current?.abort();
-  }, [load, turn]);
+  }, [load, generation]);
 
-  const look = useCallback((seesLast: boolean, toTheEnd: boolean) => {
-    wantsAll.current = toTheEnd;
-    const isMine = state !== null && state.key === key;
-    if (seesLast && isMine && canGoOn(state) && abort.current === null) void load(state);
+  const loadMore = useCallback((isLastVisible: boolean, toTheEnd: boolean) => {
+    loadsAll.current = toTheEnd;
+    const isCurrent = state !== null && state.key === key;
+    if (isLastVisible && isCurrent && hasMore(state) && abort.current === null) void load(state);
   }, [state, key, load]);
   return {
     items: state?.items ?? [],
     unreadable: state?.unreadable ?? [],
     unavailablePartitions: state?.unavailablePartitions ?? [],
-    isKnown: state !== null,
+    isLoaded: state !== null,
     isFull: (state?.items.length ?? 0) >= RECORDS_MAX,
     error,
-    look,
-    reload: useCallback(() => setTurn((turn) => turn + 1), []),
+    loadMore,
+    reload: useCallback(() => setGeneration((generation) => generation + 1), []),
   };
 }

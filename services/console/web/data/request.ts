@@ -1,24 +1,23 @@
-/** Requests to the API of the node that the page comes from. */
+/** Requests to the API of the node that served the page. */
 import type { ApiError } from "../../api/common.ts";
 import { setReachable } from "./reachable.ts";
 
-/** The API, wherever the page is: a proxy may have it below a path. */
+/** Relative to the page, because a proxy may serve the console under a path prefix. */
 export const API_URL = new URL("api/v1/", document.baseURI);
 
-/** How long a node may take to answer, in milliseconds. */
-const ANSWER_MS_MAX = 30_000;
+const REQUEST_TIMEOUT_MS = 30_000;
 
-/** The node did not answer. */
+/** The error code for a request that got no response. */
 export const UNREACHABLE = "UNREACHABLE";
-export const NOT_SIGNED_IN = 401;
+export const UNAUTHORIZED = 401;
 
 export class RequestError extends Error {
   constructor(
     message: string,
-    /** Kafka's name of the error, or `UNREACHABLE`. */
+    /** The Kafka error name, or `UNREACHABLE`. */
     readonly code: string,
     readonly status: number,
-    /** The part of the request that it is about. */
+    /** The request field that caused the error. */
     readonly field: string | null = null,
   ) {
     super(message);
@@ -36,10 +35,10 @@ export interface RequestOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Where the schema registry is, seen from the API. */
+/** The schema registry's path, relative to the API. */
 export const REGISTRY = "../../registry/";
 
-/** A path below the API's, of parts that may have any characters. */
+/** Builds an API path from unescaped segments. */
 export function path(...parts: readonly (string | number)[]): string {
   return parts.map((part) => encodeURIComponent(part)).join("/");
 }
@@ -55,7 +54,7 @@ export function withQuery(path: string, query: RequestOptions["query"] = {}): st
   return parameters.size === 0 ? path : `${path}?${parameters}`;
 }
 
-/** The schema registry, and what stands before the API, tell their errors as Confluent's registry does. */
+/** The schema registry and the HTTP layer in front of the API use Confluent's error format. */
 interface RegistryError {
   readonly error_code: number;
   readonly message: string;
@@ -71,23 +70,28 @@ export async function errorOf(response: Response): Promise<RequestError> {
     const { error: { name, message, field } } = body;
     return new RequestError(message, name, response.status, field ?? null);
   } catch {
-    // What stands before the API, such as a proxy or the node's start, answers in plain text.
+    // A proxy, or a node that is still starting, responds with plain text.
     const isText = response.headers.get("content-type")?.startsWith("text/plain");
     const message = isText && text.trim() !== "" ? text.trim() : `HTTP ${response.status}`;
     return new RequestError(message, `HTTP_${response.status}`, response.status);
   }
 }
 
-/** Whether the node is starting, or a proxy cannot reach it. Other Kafka errors are about other brokers. */
-function isAway({ status, code }: RequestError): boolean {
+/**
+ * Whether the node is starting, or a proxy cannot reach it. Other Kafka errors concern other
+ * brokers.
+ */
+function isServerDown({ status, code }: RequestError): boolean {
   const isKafkaError = /^[A-Z_]+$/.test(code);
   return status >= 502 && status <= 504 && (!isKafkaError || code === "BROKER_NOT_AVAILABLE");
 }
 
-/** Asks the API. Throws `RequestError`; an aborted request throws as `fetch` does. */
+/**
+ * Sends an API request. Throws `RequestError`, or the error from `fetch` if the caller aborts it.
+ */
 export async function request<T>(path: string, options: RequestOptions = {}): Promise<T> {
   const { method = "GET", query, body, headers, signal } = options;
-  const late = AbortSignal.timeout(ANSWER_MS_MAX);
+  const timeout = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
   let response: Response;
   try {
     response = await fetch(new URL(withQuery(path, query), API_URL), {
@@ -97,7 +101,7 @@ export async function request<T>(path: string, options: RequestOptions = {}): Pr
         ...(body === undefined ? {} : { "content-type": "application/json" }),
       },
       body: body === undefined ? undefined : JSON.stringify(body),
-      signal: signal === undefined ? late : AbortSignal.any([signal, late]),
+      signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
     });
   } catch (error) {
     if (signal?.aborted) throw error;
@@ -105,7 +109,7 @@ export async function request<T>(path: string, options: RequestOptions = {}): Pr
     throw new RequestError("", UNREACHABLE, 0);
   }
   const error = response.ok ? null : await errorOf(response);
-  setReachable(error === null || !isAway(error));
+  setReachable(error === null || !isServerDown(error));
   if (error !== null) throw error;
   return response.status === 204 ? undefined as T : await response.json();
 }

@@ -1,6 +1,6 @@
 /**
- * What the API answers to a GET, kept while the page is open: a view that was seen before is there at once,
- * and is then brought up to date.
+ * A cache of GET responses (stale-while-revalidate): a revisited page renders immediately from the
+ * cache and is then refreshed.
  */
 import { useCallback, useEffect, useRef, useSyncExternalStore } from "react";
 import { Listeners } from "../listeners.ts";
@@ -15,19 +15,19 @@ interface Snapshot {
 interface Entry {
   snapshot: Snapshot;
   loading: Promise<void> | null;
-  /** When it was answered last, by `performance.now()`. */
+  /** The `performance.now()` of the last response. */
   loadedAt: number;
   readonly listeners: Listeners;
 }
 
-/** How many answers are kept that nobody shows. */
+/** Unused entries are evicted once the cache reaches this size. */
 const ENTRIES_MAX = 100;
-/** What is younger is not asked for again when a view opens, in milliseconds. */
+/** A response younger than this is not refetched when a component mounts. */
 const FRESH_MS = 1_000;
-/** How soon a node that did not answer is asked again, in milliseconds. */
+/** The retry delay while the server is unreachable. */
 const RETRY_MS = 1_000;
 
-const NOTHING: Snapshot = { data: undefined, error: null };
+const EMPTY: Snapshot = { data: undefined, error: null };
 const entries = new Map<string, Entry>();
 
 function entryOf(path: string): Entry {
@@ -37,14 +37,14 @@ function entryOf(path: string): Entry {
     if (entries.size < ENTRIES_MAX) break;
     if (listeners.size === 0) entries.delete(name);
   }
-  entry = { snapshot: NOTHING, loading: null, loadedAt: -Infinity, listeners: new Listeners() };
+  entry = { snapshot: EMPTY, loading: null, loadedAt: -Infinity, listeners: new Listeners() };
   entries.set(path, entry);
   return entry;
 }
 
 function update(entry: Entry, snapshot: Snapshot): void {
   entry.snapshot = snapshot;
-  entry.listeners.tell();
+  entry.listeners.notify();
 }
 
 function load(path: string): Promise<void> {
@@ -53,7 +53,7 @@ function load(path: string): Promise<void> {
     (data) => update(entry, { data, error: null }),
     (error) => {
       if (!(error instanceof RequestError)) throw error;
-      // What was there stays: it is the last that is known.
+      // Keep the last known data.
       update(entry, { data: entry.snapshot.data, error });
     },
   ).finally(() => {
@@ -63,15 +63,15 @@ function load(path: string): Promise<void> {
   return entry.loading;
 }
 
-/** Takes in what the node has told. */
+/** Applies a live update to the cached response. */
 function merge(path: string, changes: object): void {
   const entry = entryOf(path);
-  // The first message has all there is, and may come before the answer.
+  // The first update is a full snapshot, and may arrive before the GET response.
   update(entry, { data: { ...entry.snapshot.data as object, ...changes }, error: null });
   entry.loadedAt = performance.now();
 }
 
-/** Asks again for everything below a path: something there was changed. */
+/** Invalidates all entries under a path prefix, and refetches those in use. */
 export async function refresh(prefix: string): Promise<void> {
   const stale = [...entries].filter(([path]) => path.startsWith(prefix));
   await Promise.all(stale.map(([path, entry]) => {
@@ -81,29 +81,32 @@ export async function refresh(prefix: string): Promise<void> {
 }
 
 export interface Resource<T> {
-  /** Undefined until it is there, or where it cannot be had. */
+  /** Undefined until the first successful response. */
   readonly data: T | undefined;
   readonly error: RequestError | null;
   readonly reload: () => void;
 }
 
 export interface ResourceOptions {
-  /** Asks again so often while the page is looked at, in milliseconds. */
-  readonly everyMs?: number;
-  /** Where the node tells of changes by itself: then nobody has to ask. */
+  /** The polling interval while the tab is visible. */
+  readonly pollMs?: number;
+  /** A WebSocket channel with live updates. Polling stops while it is connected. */
   readonly channel?: string;
-  /** Goes on showing what was there until something else has come, for filters. */
-  readonly keepsLast?: boolean;
+  /** Keeps the previous path's data until the new response arrives. Useful for filters. */
+  readonly keepPrevious?: boolean;
 }
 
-/** What the API has at a path; nothing for null. */
+/**
+ * Returns the cached response for `path` and keeps it up to date. Sends no request if `path` is
+ * null.
+ */
 export function useResource<T>(path: string | null, options: ResourceOptions = {}): Resource<T> {
-  const { channel, keepsLast = false } = options;
+  const { channel, keepPrevious = false } = options;
   const isLive = useChanges(
     path === null ? undefined : channel,
     (changes) => merge(path!, changes),
   );
-  const everyMs = isLive ? undefined : options.everyMs;
+  const pollMs = isLive ? undefined : options.pollMs;
   const subscribe = useCallback(
     (listener: () => void) =>
       path === null ? () => {} : entryOf(path).listeners.subscribe(listener),
@@ -111,43 +114,43 @@ export function useResource<T>(path: string | null, options: ResourceOptions = {
   );
   const snapshot = useSyncExternalStore(
     subscribe,
-    () => path === null ? NOTHING : entries.get(path)?.snapshot ?? NOTHING,
+    () => path === null ? EMPTY : entries.get(path)?.snapshot ?? EMPTY,
   );
 
   useEffect(() => {
     if (path === null) return;
     let timer = 0;
-    let isOver = false;
-    const next = () => {
-      if (isOver) return;
+    let isCanceled = false;
+    const schedule = () => {
+      if (isCanceled) return;
       const { snapshot: { error }, loadedAt } = entryOf(path);
-      const isAway = error !== null && (error.status === 0 || error.status >= 502);
-      const pause = isAway ? RETRY_MS : everyMs;
-      if (pause === undefined) return;
-      timer = setTimeout(again, Math.max(0, loadedAt + pause - performance.now()));
+      const isServerDown = error !== null && (error.status === 0 || error.status >= 502);
+      const delayMs = isServerDown ? RETRY_MS : pollMs;
+      if (delayMs === undefined) return;
+      timer = setTimeout(poll, Math.max(0, loadedAt + delayMs - performance.now()));
     };
-    const again = () => {
-      // Nobody looks: this goes on once somebody does.
-      if (document.visibilityState === "visible") void load(path).then(next);
+    const poll = () => {
+      // Polling pauses while the tab is hidden and resumes on `visibilitychange`.
+      if (document.visibilityState === "visible") void load(path).then(schedule);
     };
-    const seen = () => {
+    const onVisibilityChange = () => {
       if (document.visibilityState !== "visible") return;
       clearTimeout(timer);
-      next();
+      schedule();
     };
-    document.addEventListener("visibilitychange", seen);
-    if (performance.now() - entryOf(path).loadedAt > FRESH_MS) void load(path).then(next);
-    else next();
+    document.addEventListener("visibilitychange", onVisibilityChange);
+    if (performance.now() - entryOf(path).loadedAt > FRESH_MS) void load(path).then(schedule);
+    else schedule();
     return () => {
-      isOver = true;
+      isCanceled = true;
       clearTimeout(timer);
-      document.removeEventListener("visibilitychange", seen);
+      document.removeEventListener("visibilitychange", onVisibilityChange);
     };
-  }, [path, everyMs]);
+  }, [path, pollMs]);
 
   const last = useRef<unknown>(undefined);
   if (snapshot.data !== undefined) last.current = snapshot.data;
-  const data = snapshot.data ?? (keepsLast ? last.current : undefined);
+  const data = snapshot.data ?? (keepPrevious ? last.current : undefined);
   const reload = useCallback(() => void (path !== null && load(path)), [path]);
   return { data: data as T | undefined, error: snapshot.error, reload };
 }

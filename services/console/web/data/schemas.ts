@@ -1,4 +1,4 @@
-/** What the schema registry answers, as far as the page needs it. */
+/** The schema registry response fields that the console uses. */
 import { path, REGISTRY } from "./request.ts";
 
 export interface Schema {

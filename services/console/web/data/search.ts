@@ -1,19 +1,18 @@
-/** A search through a whole topic: a job on the node that tells how far it is. */
+/** Searches a whole topic. The search is a server-side job that reports its progress. */
 import { useEffect, useRef, useState } from "react";
 import type { Record } from "../../api/records.ts";
 import type { Search, SearchRequest } from "../../api/searches.ts";
 import { path, request, RequestError } from "./request.ts";
 
-/** How often a search that runs is asked what it has found, in milliseconds. */
-const EVERY_MS = 250;
+const POLL_INTERVAL_MS = 250;
 
-export interface Found {
+export interface SearchResults {
   readonly items: readonly Record[];
-  /** Null until the node has begun. */
+  /** Null until the server has started the search. */
   readonly search: Search | null;
   readonly error: RequestError | null;
   readonly stop: () => void;
-  readonly goOn: () => void;
+  readonly resume: () => void;
 }
 
 interface State {
@@ -30,43 +29,43 @@ function useSearchCleanup(id: string | undefined): void {
   }, [id]);
 }
 
-/** Null searches nothing. */
-export function useSearch(topic: string, wanted: SearchRequest | null): Found {
-  const key = JSON.stringify([topic, wanted]);
+/** Starts no search if `params` is null. */
+export function useSearch(topic: string, params: SearchRequest | null): SearchResults {
+  const key = JSON.stringify([topic, params]);
   const [state, setState] = useState<State | null>(null);
   const [error, setError] = useState<RequestError | null>(null);
-  const [step, setStep] = useState({ key, turn: 0 });
-  // How often this one was stopped or went on: odd while it stands.
-  const turn = step.key === key ? step.turn : 0;
-  const known = useRef<State | null>(null);
+  const [step, setStep] = useState({ key, toggles: 0 });
+  // Counts stops and resumes. It is odd while the search is stopped.
+  const toggles = step.key === key ? step.toggles : 0;
+  const latest = useRef<State | null>(null);
 
   useEffect(() => {
     setError(null);
-    if (wanted === null) return setState(known.current = null);
+    if (params === null) return setState(latest.current = null);
     const abort = new AbortController();
     const { signal } = abort;
     let timer = 0;
-    let isResumed = turn > 0;
-    // The node pauses what nobody asks for.
-    if (turn % 2 === 1) return;
-    const take = (search: Search) => {
-      const before = known.current?.key === key ? known.current.items : [];
-      known.current = { key, search, items: [...before, ...search.items] };
-      setState(known.current);
+    let isResumed = toggles > 0;
+    // The server pauses a search that is no longer polled.
+    if (toggles % 2 === 1) return;
+    const onResponse = (search: Search) => {
+      const before = latest.current?.key === key ? latest.current.items : [];
+      latest.current = { key, search, items: [...before, ...search.items] };
+      setState(latest.current);
       if (search.state === "running" || search.state === "waiting") {
-        timer = setTimeout(ask, EVERY_MS);
+        timer = setTimeout(poll, POLL_INTERVAL_MS);
       }
     };
-    const ask = async () => {
+    const poll = async () => {
       try {
-        const last = known.current?.key === key ? known.current.search : null;
+        const last = latest.current?.key === key ? latest.current.search : null;
         if (last === null) {
           const url = path("topics", topic, "searches");
-          return take(await request<Search>(url, { method: "POST", body: wanted, signal }));
+          return onResponse(await request<Search>(url, { method: "POST", body: params, signal }));
         }
         const url = path("searches", last.id);
         const query = { after: last.next };
-        take(
+        onResponse(
           isResumed
             ? await request<Search>(`${url}/continue`, { method: "POST", query, signal })
             : await request<Search>(url, { query, signal }),
@@ -78,22 +77,22 @@ export function useSearch(topic: string, wanted: SearchRequest | null): Found {
         setError(error);
       }
     };
-    void ask();
+    void poll();
     return () => {
       clearTimeout(timer);
       abort.abort();
     };
-  }, [key, turn]);
+  }, [key, toggles]);
 
   useSearchCleanup(state?.search.id);
 
   const search = state?.search ?? null;
-  const isStopped = turn % 2 === 1;
+  const isStopped = toggles % 2 === 1;
   return {
     items: state?.items ?? [],
     search: search !== null && isStopped ? { ...search, state: "paused", pausedBy: null } : search,
     error,
-    stop: () => setStep({ key, turn: turn + 1 }),
-    goOn: () => setStep({ key, turn: turn + (isStopped ? 1 : 2) }),
+    stop: () => setStep({ key, toggles: toggles + 1 }),
+    resume: () => setStep({ key, toggles: toggles + (isStopped ? 1 : 2) }),
   };
 }

@@ -1,15 +1,15 @@
-/** Logging in and out: the browser keeps what shows who somebody is, where no page can read it. */
+/** Logs in and out. The browser stores the session credential where scripts cannot read it. */
 import { API_URL, request } from "./request.ts";
 import { refresh } from "./resource.ts";
 
-/** Beside the API, wherever that is. */
+/** The session endpoint is outside the API's path. */
 const SESSION = new URL("../../session", API_URL).href;
 
 export type Login =
   | { readonly kind: "key"; readonly key: string }
   | { readonly kind: "user"; readonly name: string; readonly password: string };
 
-/** HTTP headers have bytes; a password may have any character. */
+/** Encodes as UTF-8 first, because a password may contain any character. */
 function base64(text: string): string {
   return btoa(String.fromCharCode(...new TextEncoder().encode(text)));
 }
@@ -20,7 +20,7 @@ function authorization(login: Login): string {
     : `Basic ${base64(`${login.name}:${login.password}`)}`;
 }
 
-/** Throws `RequestError` where the node refuses it. */
+/** Throws `RequestError` if authentication fails. */
 export async function logIn(login: Login): Promise<void> {
   await request(SESSION, { method: "POST", headers: { authorization: authorization(login) } });
   await refresh("");
@@ -28,6 +28,6 @@ export async function logIn(login: Login): Promise<void> {
 
 export async function logOut(): Promise<void> {
   await request(SESSION, { method: "DELETE" });
-  // What was seen with other rights is forgotten.
+  // Reload to discard the data that was cached with this user's permissions.
   location.reload();
 }

@@ -1,58 +1,64 @@
-/** New records of a topic, as they are written. */
+/** Streams a topic's new records as they are produced. */
 import { useEffect, useState } from "react";
 import type { Record } from "../../api/records.ts";
 import { listen } from "./live.ts";
 
-/** So many are kept; what is older is found in the topic. */
-const KEPT_MAX = 10_000;
-/** New records are shown so often, in milliseconds: more could not be read, and would keep the page busy. */
-const SHOWN_MS = 100;
+/** Older records are dropped from the list. */
+const RECORDS_MAX = 10_000;
+/** New records are rendered in batches at this interval, to keep the page responsive. */
+const RENDER_INTERVAL_MS = 100;
 
 export interface Tail {
-  /** The newest first. */
+  /** Newest first. */
   readonly items: readonly Record[];
-  /** How many have come since it began, also those that are not kept any more. */
+  /** The number of records received, including those that are no longer in `items`. */
   readonly count: number;
-  /** How many came too fast to be sent here. */
-  readonly leftOut: number;
+  /** The number of records that the server skipped because they arrived too fast. */
+  readonly skippedCount: number;
   /** Partitions that cannot be read now. Null until the server has reported them. */
   readonly unavailablePartitions: readonly number[] | null;
-  /** Why there will be no more. */
+  /** The error that ended the tail. */
   readonly error: string | null;
 }
 
-const NOTHING: Tail = { items: [], count: 0, leftOut: 0, unavailablePartitions: null, error: null };
+const EMPTY: Tail = {
+  items: [],
+  count: 0,
+  skippedCount: 0,
+  unavailablePartitions: null,
+  error: null,
+};
 
 export interface TailStart {
   readonly topic: string;
-  /** None for all. */
+  /** Empty for all partitions. */
   readonly partitions: readonly number[];
-  /** Tells the first offset of each partition that is to come; asked once, when the tail begins. */
+  /** Returns the start offset for each partition. Called once, when the tail starts. */
   readonly offsets: () => Readonly<{ [partition: string]: string }>;
 }
 
-/** `start` is read when the tail begins; null ends it. */
+/** `start` is read when the tail starts. Null stops the tail. */
 export function useTail(start: TailStart | null): Tail {
-  const [tail, setTail] = useState(NOTHING);
+  const [tail, setTail] = useState(EMPTY);
   const key = start && JSON.stringify([start.topic, start.partitions]);
   useEffect(() => {
-    setTail(NOTHING);
+    setTail(EMPTY);
     if (start === null) return;
     let offsets = start.offsets();
-    let waiting: Record[] = [];
-    let leftOut = 0;
+    let pending: Record[] = [];
+    let skippedCount = 0;
     let unavailable: string | null = null;
     let timer = 0;
-    const show = () => {
+    const flush = () => {
       timer = 0;
-      const [items, missed] = [waiting.reverse(), leftOut];
-      waiting = [];
-      leftOut = 0;
+      const [items, missed] = [pending.reverse(), skippedCount];
+      pending = [];
+      skippedCount = 0;
       setTail((tail) => ({
         ...tail,
-        items: [...items, ...tail.items].slice(0, KEPT_MAX),
+        items: [...items, ...tail.items].slice(0, RECORDS_MAX),
         count: tail.count + items.length,
-        leftOut: tail.leftOut + missed,
+        skippedCount: tail.skippedCount + missed,
       }));
     };
     const stop = listen({
@@ -72,9 +78,9 @@ export function useTail(start: TailStart | null): Tail {
           unavailable = unavailablePartitions.join();
           setTail((tail) => ({ ...tail, unavailablePartitions }));
         }
-        for (const item of message.items) waiting.push(item);
-        leftOut += message.leftOut;
-        if (waiting.length > 0 || leftOut > 0) timer ||= setTimeout(show, SHOWN_MS);
+        for (const item of message.items) pending.push(item);
+        skippedCount += message.leftOut;
+        if (pending.length > 0 || skippedCount > 0) timer ||= setTimeout(flush, RENDER_INTERVAL_MS);
       },
     });
     return () => {
@@ -95,23 +101,23 @@ export function followedPartitions(
   unavailable: readonly number[],
 ): readonly number[] | null {
   if (unavailable.length === 0) return selected;
-  const wanted = selected.length > 0 ? selected : Array.from({ length: count }, (_, i) => i);
-  const available = wanted.filter((partition) => !unavailable.includes(partition));
+  const candidates = selected.length > 0 ? selected : Array.from({ length: count }, (_, i) => i);
+  const available = candidates.filter((partition) => !unavailable.includes(partition));
   return available.length === 0 ? null : available;
 }
 
-/** Where a tail has to begin that is to follow these records without a gap. */
+/** Returns the offsets at which a tail must start to follow `records` without a gap. */
 export function followingOffsets(
   records: readonly Record[],
   ends: readonly { readonly partition: number; readonly end: string | null }[],
 ): { [partition: string]: string } {
   const offsets: { [partition: string]: string } = {};
   for (const { partition, end } of ends) if (end !== null) offsets[partition] = end;
-  const seen = new Map<number, bigint>();
+  const nextOffsets = new Map<number, bigint>();
   for (const { partition, offset } of records) {
     const next = BigInt(offset) + 1n;
-    if (next > (seen.get(partition) ?? -1n)) seen.set(partition, next);
+    if (next > (nextOffsets.get(partition) ?? -1n)) nextOffsets.set(partition, next);
   }
-  for (const [partition, next] of seen) offsets[partition] = String(next);
+  for (const [partition, next] of nextOffsets) offsets[partition] = String(next);
   return offsets;
 }

@@ -1,4 +1,4 @@
-/** Who may do what, and how much. */
+/** The security page: ACLs, SCRAM users and quotas. */
 import { linkTo, type RouteProps } from "../router.ts";
 import { texts } from "../text.ts";
 import { Page, Tabs } from "../ui/page.tsx";
@@ -7,13 +7,13 @@ import { Quotas } from "./access/quotas.tsx";
 import { Users } from "./access/users.tsx";
 
 const useText = texts({
-  access: "Access",
-  acls: "Rights",
+  access: "Security",
+  acls: "ACLs",
   users: "Users",
   quotas: "Quotas",
 }, {
-  access: "权限",
-  acls: "访问规则",
+  access: "安全",
+  acls: "ACL",
   users: "用户",
   quotas: "配额",
 });

@@ -1,4 +1,4 @@
-/** The same by programs: where the API is, with a few lines to begin with. */
+/** The API page: links to the reference, and examples to get started. */
 import { API_URL } from "../data/request.ts";
 import { useMe } from "../data/me.ts";
 import { texts } from "../text.ts";
@@ -7,31 +7,32 @@ import { Page } from "../ui/page.tsx";
 
 const useText = texts({
   title: "API",
-  about:
-    "Everything on these pages can be done by HTTP, too. 64-bit numbers are texts, errors have " +
-    "Kafka's names, and with dryRun=true a change only tells what it would do.",
-  docs: "All routes",
-  openapi: "OpenAPI document",
-  try: "Try it",
-  list: "Topics, the largest first",
-  write: "Write a message",
-  read: "Read the newest messages",
-  you: "You",
-  role: (user: string, role: string) => `${user}, with the role ${role}.`,
-  keys: "Programs on other machines need a key, which is shown once:",
+  description:
+    "Everything in this console is also available through the REST API. 64-bit integers " +
+    "are strings, errors use Kafka's error names, and dryRun=true previews a change " +
+    "without applying it.",
+  docs: "API reference",
+  openapi: "OpenAPI spec",
+  examples: "Examples",
+  list: "List topics by size",
+  produce: "Produce a record",
+  read: "Read the latest records",
+  authentication: "Authentication",
+  role: (user: string, role: string) => `You are ${user}, with the ${role} role.`,
+  keys: "Remote clients need an API key. The key is shown only once, when you create it:",
 }, {
   title: "API",
-  about: "这些页面上的所有操作也可以通过 HTTP 完成。64 位数字以文本表示，错误使用 Kafka 的名称；" +
-    "加上 dryRun=true 时只说明将要执行的操作，不做修改。",
-  docs: "全部接口",
-  openapi: "OpenAPI 文档",
-  try: "试一试",
+  description:
+    "控制台的所有功能都可以通过 REST API 使用。64 位整数以字符串表示，错误沿用 Kafka 的错误名；加上 dryRun=true 可预览变更而不执行。",
+  docs: "API 参考",
+  openapi: "OpenAPI 规范",
+  examples: "示例",
   list: "按大小列出主题",
-  write: "写入一条消息",
+  produce: "生产一条消息",
   read: "读取最新消息",
-  you: "当前身份",
-  role: (user: string, role: string) => `${user}，角色 ${role}。`,
-  keys: "其他机器上的程序需要密钥，密钥只显示一次：",
+  authentication: "认证",
+  role: (user: string, role: string) => `当前身份为 ${user}，角色为 ${role}。`,
+  keys: "远程客户端需要 API 密钥。密钥仅在创建时显示一次：",
 });
 
 export default function Api() {
@@ -41,7 +42,7 @@ export default function Api() {
   const examples = [
     [text.list, `curl '${url}topics?sort=bytes'`],
     [
-      text.write,
+      text.produce,
       `curl '${url}topics/greetings/records' \\\n  --json '{"records": [{"value": {"data": "hello"}}]}'`,
     ],
     [text.read, `curl '${url}topics/greetings/records?limit=5'`],
@@ -51,15 +52,15 @@ export default function Api() {
       title={text.title}
       actions={
         <>
-          <LinkButton kind="main" href={`${url}docs`}>{text.docs}</LinkButton>
+          <LinkButton kind="primary" href={`${url}docs`}>{text.docs}</LinkButton>
           <LinkButton href={`${url}openapi.json`}>{text.openapi}</LinkButton>
         </>
       }
     >
       <div className="page-body stack text-page">
-        <p>{text.about}</p>
+        <p>{text.description}</p>
         <section className="stack-small">
-          <h2>{text.try}</h2>
+          <h2>{text.examples}</h2>
           {examples.map(([title, command]) => (
             <div key={title} className="stack-small">
               <h3>{title}</h3>
@@ -68,7 +69,7 @@ export default function Api() {
           ))}
         </section>
         <section className="stack-small">
-          <h2>{text.you}</h2>
+          <h2>{text.authentication}</h2>
           {me && <p>{text.role(me.user, me.role)}</p>}
           <p>{text.keys}</p>
           <pre className="code" tabIndex={0}>takhin api-key create my-program --role read</pre>

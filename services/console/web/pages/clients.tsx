@@ -1,4 +1,4 @@
-/** Who is connected, and which transactions are open. */
+/** The clients page: connections and transactions. */
 import { linkTo, type RouteProps } from "../router.ts";
 import { texts } from "../text.ts";
 import { Page, Tabs } from "../ui/page.tsx";

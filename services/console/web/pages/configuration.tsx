@@ -1,37 +1,37 @@
-/** Settings of the brokers, and a search over all that there are. */
+/** The configuration page: broker configs, and a search across all overrides. */
 import type { Cluster } from "../../api/cluster.ts";
 import type { ConfigEntity } from "../../api/configs.ts";
 import { path } from "../data/request.ts";
 import { refresh, useResource } from "../data/resource.ts";
 import { linkTo, type RouteProps } from "../router.ts";
 import { texts } from "../text.ts";
-import { Problem } from "../ui/notice.tsx";
+import { ErrorNotice } from "../ui/notice.tsx";
 import { Page, Tabs } from "../ui/page.tsx";
 import { ConfigSearch } from "./configs/search.tsx";
 import { ConfigTable } from "./configs/table.tsx";
 
 const useText = texts({
   configuration: "Configuration",
-  all: "All brokers",
-  node: (id: string) => `Node ${id}`,
-  search: "Everything that is set",
+  clusterDefaults: "Cluster defaults",
+  broker: (id: string) => `Broker ${id}`,
+  overrides: "All overrides",
 }, {
   configuration: "配置",
-  all: "所有节点",
-  node: (id: string) => `节点 ${id}`,
-  search: "全部已设置的项",
+  clusterDefaults: "集群默认",
+  broker: (id: string) => `Broker ${id}`,
+  overrides: "全部覆盖项",
 });
 
-/** How the API calls the settings that all brokers share. */
+/** The API's entity name for cluster-wide broker defaults. */
 const DEFAULT = "default";
 const SET = "set";
 
-function Entity({ name }: { readonly name: string }) {
+function BrokerConfigs({ name }: { readonly name: string }) {
   const resource = path("configs", "broker", name);
   const { data, error, reload } = useResource<ConfigEntity>(resource);
   return (
     <div className="page-body">
-      {error && <Problem error={error} onRetry={reload} />}
+      {error && <ErrorNotice error={error} onRetry={reload} />}
       {data && (
         <ConfigTable
           kind="broker"
@@ -44,11 +44,11 @@ function Entity({ name }: { readonly name: string }) {
   );
 }
 
-export default function Configuration({ rest: [place] }: RouteProps) {
+export default function Configuration({ rest: [tab] }: RouteProps) {
   const text = useText();
   const { data: cluster } = useResource<Cluster>("cluster");
   const nodes = cluster?.nodes.filter(({ isBroker }) => isBroker).map(({ id }) => String(id)) ?? [];
-  const current = place ?? nodes[0];
+  const current = tab ?? nodes[0];
   return (
     <Page title={text.configuration}>
       <Tabs
@@ -57,15 +57,15 @@ export default function Configuration({ rest: [place] }: RouteProps) {
         tabs={[
           ...nodes.map((id) => ({
             id,
-            title: text.node(id),
+            title: text.broker(id),
             link: linkTo(["configuration", id]),
           })),
-          { id: DEFAULT, title: text.all, link: linkTo(["configuration", DEFAULT]) },
-          { id: SET, title: text.search, link: linkTo(["configuration", SET]) },
+          { id: DEFAULT, title: text.clusterDefaults, link: linkTo(["configuration", DEFAULT]) },
+          { id: SET, title: text.overrides, link: linkTo(["configuration", SET]) },
         ]}
       />
       {current === SET && <ConfigSearch />}
-      {current !== undefined && current !== SET && <Entity key={current} name={current} />}
+      {current !== undefined && current !== SET && <BrokerConfigs key={current} name={current} />}
     </Page>
   );
 }

@@ -1,47 +1,52 @@
-/** A list of the API with its filter, its count, and what is said where there is nothing. */
+/** A paginated API list with a filter, a count and an empty state. */
 import type { ReactNode } from "react";
-import { type LongList, useList } from "../data/list.ts";
+import { type PagedList, useList } from "../data/list.ts";
 import type { RequestOptions } from "../data/request.ts";
 import { changeQuery, useRoute } from "../router.ts";
 import { useTotal, useUnavailableText } from "../text/unavailable.ts";
 import { Filter } from "../ui/field.tsx";
 import { type Column, Grid, type GridProps } from "../ui/grid.tsx";
-import { Notice, PageProblem } from "../ui/notice.tsx";
+import { Notice, PageError } from "../ui/notice.tsx";
 
-type ListGridProps<T> = Omit<GridProps<T>, "rows" | "total" | "onLook"> & {
-  readonly list: LongList<T>;
-  /** Shown in its place where there is nothing. */
+type ListGridProps<T> = Omit<GridProps<T>, "rows" | "total" | "onVisibleRange"> & {
+  readonly list: PagedList<T>;
+  /** Replaces the grid if the list is empty. */
   readonly empty: ReactNode;
 };
 
-/** The entries of a long list, below what has failed. */
+/** The rows of a paginated list, with any errors above them. */
 export function ListGrid<T>({ list, empty, ...grid }: ListGridProps<T>) {
   const text = useUnavailableText();
   const isComplete = list.missingBrokers.length === 0;
   return (
     <>
-      {list.error && <PageProblem error={list.error} onRetry={list.reload} />}
+      {list.error && <PageError error={list.error} onRetry={list.reload} />}
       {!isComplete && (
         <div className="problems">
           <Notice>{text.list(list.missingBrokers)}</Notice>
         </div>
       )}
-      {list.total === 0
-        ? isComplete && empty
-        : <Grid {...grid} rows={list.items} total={list.total ?? 0} onLook={list.look} />}
+      {list.total === 0 ? isComplete && empty : (
+        <Grid
+          {...grid}
+          rows={list.items}
+          total={list.total ?? 0}
+          onVisibleRange={list.onVisibleRange}
+        />
+      )}
     </>
   );
 }
 
 interface ListCountProps {
-  readonly list: Pick<LongList<unknown>, "total" | "missingBrokers">;
+  readonly list: Pick<PagedList<unknown>, "total" | "missingBrokers">;
   readonly format: (total: number) => string;
 }
 
 export function ListCount({ list: { total, missingBrokers }, format }: ListCountProps) {
   const formatTotal = useTotal();
   if (total === undefined || (total === 0 && missingBrokers.length > 0)) return null;
-  return <span className="bar-facts">{formatTotal(total, missingBrokers, format)}</span>;
+  return <span className="bar-count">{formatTotal(total, missingBrokers, format)}</span>;
 }
 
 interface ListViewProps<T> {
@@ -54,10 +59,10 @@ interface ListViewProps<T> {
   readonly keyOf: (row: T) => string;
   readonly onOpen?: (row: T) => void;
   readonly empty: ReactNode;
-  /** Beside the filter. */
-  readonly actions?: (list: LongList<T>) => ReactNode;
-  /** How often what is in view is asked for again, in milliseconds. */
-  readonly everyMs?: number;
+  /** Rendered next to the filter. */
+  readonly actions?: (list: PagedList<T>) => ReactNode;
+  /** The polling interval for the visible rows. */
+  readonly pollMs?: number;
 }
 
 export function ListView<T>(props: ListViewProps<T>) {
@@ -69,7 +74,7 @@ export function ListView<T>(props: ListViewProps<T>) {
   const list = useList<T>(
     path,
     { ...query, q, ...(sort === null ? {} : { sort, order }) },
-    props.everyMs ?? 5_000,
+    props.pollMs ?? 5_000,
   );
   return (
     <>

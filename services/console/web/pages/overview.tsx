@@ -1,4 +1,4 @@
-/** Is all well, and if not, what is wrong; then what goes on. */
+/** The overview page: cluster health first, then activity. */
 import type { Cluster, History } from "../../api/cluster.ts";
 import { useResource } from "../data/resource.ts";
 import { bytes, count, rate } from "../format.ts";
@@ -7,83 +7,88 @@ import { useTotal } from "../text/unavailable.ts";
 import { useTime } from "../time.ts";
 import { Chart } from "../ui/chart.tsx";
 import { Icon } from "../ui/icon.tsx";
-import { NodeNotice, Problem } from "../ui/notice.tsx";
+import { ErrorNotice, ServerNotice } from "../ui/notice.tsx";
 import { Page } from "../ui/page.tsx";
 import type { PlotData } from "../ui/plot.ts";
-import { FirstMessage } from "./overview/first_message.tsx";
-import { Nodes } from "./overview/nodes.tsx";
-import { BusyTopics, SlowGroups } from "./overview/tops.tsx";
+import { GettingStarted } from "./overview/first_message.tsx";
+import { nodeName, Nodes } from "./overview/nodes.tsx";
+import { BusyTopics, LaggingGroups } from "./overview/tops.tsx";
 
 const useText = texts({
   overview: "Overview",
-  good: "All is well",
-  problems: (n: number) => n === 1 ? "One thing needs attention" : `${n} things need attention`,
+  healthy: "Cluster is healthy",
+  problems: (n: number) => n === 1 ? "1 issue needs attention" : `${n} issues need attention`,
   since: (time: string) => `since ${time}`,
-  node: (id: number) => `Node ${id}: `,
-  without: (ids: string) => `Traffic is shown without node ${ids}, which does not report it.`,
+  nodePrefix: (name: string) => `${name}: `,
+  missingNodes: (ids: string) => `Throughput excludes brokers that are not reporting: ${ids}.`,
   version: (version: string) => `Takhin ${version}`,
-  cluster: (id: string) => `cluster ${id}`,
+  cluster: (id: string) => `Cluster ID ${id}`,
   topics: (n: number): string => n === 1 ? "topic" : "topics",
   partitions: (n: number): string => n === 1 ? "partition" : "partitions",
   groups: (n: number): string => n === 1 ? "consumer group" : "consumer groups",
-  stored: "stored",
-  records: "records written a second",
-  traffic: "Traffic a second",
-  written: "written",
-  read: "read",
-  requests: "Requests a second",
-  all: "all",
+  stored: "on disk",
+  records: "records in/s",
+  throughput: "Throughput (bytes/s)",
+  bytesIn: "in",
+  bytesOut: "out",
+  requests: "Requests/s",
+  all: "total",
   failed: "failed",
 }, {
   overview: "概览",
-  good: "一切正常",
+  healthy: "集群运行正常",
   problems: (n: number) => `有 ${n} 个问题需要处理`,
   since: (time: string) => `自 ${time} 起`,
-  node: (id: number) => `节点 ${id}：`,
-  without: (ids: string) => `流量不含节点 ${ids}，该节点未上报。`,
+  nodePrefix: (name: string) => `${name}：`,
+  missingNodes: (ids: string) => `吞吐量不含未上报数据的 Broker：${ids}。`,
   version: (version: string) => `Takhin ${version}`,
-  cluster: (id: string) => `集群 ${id}`,
+  cluster: (id: string) => `集群 ID ${id}`,
   topics: () => "主题",
   partitions: () => "分区",
   groups: () => "消费组",
-  stored: "已存储",
-  records: "每秒写入记录数",
-  traffic: "每秒流量",
-  written: "写入",
-  read: "读取",
+  stored: "磁盘占用",
+  records: "每秒写入消息数",
+  throughput: "吞吐量（每秒）",
+  bytesIn: "流入",
+  bytesOut: "流出",
   requests: "每秒请求数",
   all: "全部",
   failed: "失败",
 });
 
-/** How often numbers are asked for, in milliseconds: as often as the node notes what went through it. */
-const EVERY_MS = 10_000;
+/** Matches the interval at which the server samples traffic. */
+const POLL_INTERVAL_MS = 10_000;
 
-/** To find the top five, the node looks at all: with each so many of them, it is asked less often. */
-const THINGS_PER_PERIOD = 2_500;
+/**
+ * The server scans all partitions and groups to find the top five, so the polling interval grows by
+ * one period for every this many of them.
+ */
+const ITEMS_PER_PERIOD = 2_500;
 
-const topsEveryMs = ({ partitions, groups }: Cluster) =>
-  EVERY_MS * Math.min(12, 1 + Math.floor((partitions + (groups ?? 0)) / THINGS_PER_PERIOD));
+const topListPollMs = ({ partitions, groups }: Cluster) =>
+  POLL_INTERVAL_MS * Math.min(12, 1 + Math.floor((partitions + (groups ?? 0)) / ITEMS_PER_PERIOD));
 
 function Health({ cluster }: { readonly cluster: Cluster }) {
   const text = useText();
   const formatTime = useTime();
   const { problems, nodes } = cluster;
   if (problems.length === 0) return null;
+  const prefixOf = (id: number) =>
+    text.nodePrefix(nodeName(nodes.find((node) => node.id === id) ?? { id, isBroker: true }));
   return (
     <section className="stack-small" aria-label={text.problems(problems.length)}>
       {problems.map((problem, i) => (
-        <NodeNotice
+        <ServerNotice
           key={`${problem.code} ${problem.nodeId} ${i}`}
           notice={problem}
           subject={nodes.length > 1 && problem.nodeId !== null
-            ? text.node(problem.nodeId)
+            ? prefixOf(problem.nodeId)
             : undefined}
         >
           {problem.since !== null && (
             <div className="muted number">{text.since(formatTime(problem.since, false))}</div>
           )}
-        </NodeNotice>
+        </ServerNotice>
       ))}
     </section>
   );
@@ -136,8 +141,8 @@ function Charts({ history: { samples } }: { readonly history: History }) {
   const traffic: PlotData = {
     timestamps,
     series: [
-      { label: text.written, values: samples.map(({ bytesIn }) => bytesIn) },
-      { label: text.read, values: samples.map(({ bytesOut }) => bytesOut) },
+      { label: text.bytesIn, values: samples.map(({ bytesIn }) => bytesIn) },
+      { label: text.bytesOut, values: samples.map(({ bytesOut }) => bytesOut) },
     ],
   };
   const requests: PlotData = {
@@ -150,7 +155,7 @@ function Charts({ history: { samples } }: { readonly history: History }) {
   return (
     <div className="cards">
       <div className="card">
-        <Chart label={text.traffic} data={traffic} format={bytes} />
+        <Chart label={text.throughput} data={traffic} format={bytes} />
       </div>
       <div className="card">
         <Chart label={text.requests} data={requests} format={rate} />
@@ -161,21 +166,23 @@ function Charts({ history: { samples } }: { readonly history: History }) {
 
 export default function Overview() {
   const text = useText();
-  const { data: cluster, error, reload } = useResource<Cluster>("cluster", { everyMs: EVERY_MS });
-  const { data: history } = useResource<History>("history", { everyMs: EVERY_MS });
-  const isGood = cluster?.problems.length === 0;
+  const { data: cluster, error, reload } = useResource<Cluster>("cluster", {
+    pollMs: POLL_INTERVAL_MS,
+  });
+  const { data: history } = useResource<History>("history", { pollMs: POLL_INTERVAL_MS });
+  const isHealthy = cluster?.problems.length === 0;
   return (
     <Page
       name={text.overview}
       title={cluster === undefined
         ? text.overview
         : (
-          <span className={`headline ${isGood ? "good" : "warn"}`}>
-            <Icon name={isGood ? "good" : "warning"} />
-            {isGood ? text.good : text.problems(cluster.problems.length)}
+          <span className={`headline ${isHealthy ? "good" : "warn"}`}>
+            <Icon name={isHealthy ? "good" : "warning"} />
+            {isHealthy ? text.healthy : text.problems(cluster.problems.length)}
           </span>
         )}
-      facts={cluster && (
+      summary={cluster && (
         <>
           <span>{text.version(cluster.version)}</span>
           <span>{text.cluster(cluster.clusterId)}</span>
@@ -183,19 +190,19 @@ export default function Overview() {
       )}
     >
       <div className="page-body stack">
-        {error && <Problem error={error} onRetry={reload} />}
+        {error && <ErrorNotice error={error} onRetry={reload} />}
         {cluster && (
           <>
             <Health cluster={cluster} />
-            {cluster.topics === 0 && <FirstMessage />}
+            {cluster.topics === 0 && <GettingStarted />}
             <Figures cluster={cluster} history={history} />
             {history && history.samples.length > 1 && <Charts history={history} />}
             {history && history.missingNodes.length > 0 && (
-              <p className="muted">{text.without(history.missingNodes.join(", "))}</p>
+              <p className="muted">{text.missingNodes(history.missingNodes.join(", "))}</p>
             )}
             <div className="cards">
-              <BusyTopics everyMs={topsEveryMs(cluster)} />
-              <SlowGroups everyMs={topsEveryMs(cluster)} />
+              <BusyTopics pollMs={topListPollMs(cluster)} />
+              <LaggingGroups pollMs={topListPollMs(cluster)} />
             </div>
             <Nodes nodes={cluster.nodes} />
           </>

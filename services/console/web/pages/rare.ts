@@ -1,4 +1,4 @@
-/** Pages that are opened now and then: they come together, after those that people begin with. */
+/** The less frequently used pages. They share one chunk, which loads after the main pages. */
 export { default as Access } from "./access.tsx";
 export { default as Api } from "./api.tsx";
 export { default as Clients } from "./clients.tsx";

@@ -1,10 +1,10 @@
 /** The labels and messages of the import dialog. */
 import { count } from "../format.ts";
-import { counted, texts } from "../text.ts";
+import { pluralize, texts } from "../text.ts";
 
 export const useImportText = texts({
   title: (topic: string) => `Import into ${topic}`,
-  about: "Produces the records of a CSV, JSON Lines or JSON file.",
+  description: "Produces the records of a CSV, JSON Lines or JSON file.",
   file: "File",
   chooseFile: "Choose a file to preview its records.",
   fileUnreadable: "The file has changed or was moved. Choose it again.",
@@ -13,39 +13,39 @@ export const useImportText = texts({
   table: "Import each row as one JSON object",
   unchecked: (label: string) => `“${label}” turned off`,
   moreOptions: "More options",
-  auto: "Detect",
+  auto: "Auto-detect",
   none: "None",
   encoding: "Encoding",
   separator: "Separator",
   comma: "Comma",
   semicolon: "Semicolon",
   tab: "Tab",
-  pipe: "Vertical bar",
+  pipe: "Pipe",
   columns: "Column names",
   columnsHint: "For a CSV file without a header row: key,value",
   keyColumn: "Key column",
   columnTypes: "Column types",
-  dialect: "JSON form",
+  dialect: "JSON dialect",
   dialectExport: "Export",
   dialectCompact: "consume --json",
-  message: "Protobuf message of values",
-  keyMessage: "Protobuf message of keys",
+  message: "Protobuf message for values",
+  keyMessage: "Protobuf message for keys",
   resumeToken: "Resume token",
   resumeHint: "From an earlier import of this file. Only the missing records are written.",
   chooseEncoding: (line: number) =>
-    `Line ${line} is not valid UTF-8. Choose the encoding in which it reads correctly.`,
+    `Line ${line} is not valid UTF-8. Choose the encoding that displays it correctly.`,
   useTable: "Import rows as JSON objects",
   preview: "Preview",
   reading: "Reading the file…",
-  planned: (n: number) => `${counted(n, "record")} will be written.`,
+  planned: (n: number) => `${pluralize(n, "record")} will be written.`,
   plannedPrefix: (n: number, part: string, size: string) =>
-    `The first ${part} of ${size} contain ${counted(n, "record")} to write.`,
+    `The first ${part} of ${size} contain ${pluralize(n, "record")} to write.`,
   tombstones: (n: number) =>
-    `${counted(n, "record is a tombstone", "records are tombstones")} (null value). ` +
+    `${pluralize(n, "record is a tombstone", "records are tombstones")} (null value). ` +
     "On a compacted topic, a tombstone deletes its key.",
-  skipped: (n: number) => `${counted(n, "aborted, pending or control record")} skipped.`,
-  alreadyWritten: (n: number) => `${counted(n, "record")} written by the earlier import.`,
-  rejected: (n: number) => `${counted(n, "record")} rejected:`,
+  skipped: (n: number) => `${pluralize(n, "aborted, pending or control record")} skipped.`,
+  alreadyWritten: (n: number) => `${pluralize(n, "record")} written by the earlier import.`,
+  rejected: (n: number) => `${pluralize(n, "record")} rejected:`,
   moreRejected: (n: number) => `and ${count(n)} more`,
   line: "Line",
   lineNumber: (n: number) => `Line ${n}`,
@@ -64,22 +64,22 @@ export const useImportText = texts({
   stopped: "The import was stopped.",
   resume: "Resume…",
   progress: "Progress",
-  written: (n: number) => `${counted(n, "record")} written.`,
+  written: (n: number) => `${pluralize(n, "record")} written.`,
   unknown: (n: number) =>
-    `The connection to the node was lost. At least ${counted(n, "record")} written; ` +
+    `The connection to the broker was lost. At least ${pluralize(n, "record")} written; ` +
     "the exact number is unknown, so resuming may write duplicates.",
   unconfirmed: (n: number) =>
-    `${counted(n, "record")} sent but not acknowledged. They may be in the topic; ` +
+    `${pluralize(n, "record")} sent but not acknowledged. They may be in the topic; ` +
     "resuming sends them again.",
   range: (partition: number, n: number, first: number, last: number) =>
-    `Partition ${partition}: ${counted(n, "record")} in lines ${first} to ${last}`,
+    `Partition ${partition}: ${pluralize(n, "record")} in lines ${first} to ${last}`,
   howToResume: "Fix the cause, without adding or removing records in the file, and resume. " +
     "To resume later, keep this token.",
 }, {
   title: (topic: string) => `导入到 ${topic}`,
-  about: "将 CSV、JSON Lines 或 JSON 文件中的记录写入主题。",
+  description: "将 CSV、JSON Lines 或 JSON 文件中的消息写入主题。",
   file: "文件",
-  chooseFile: "选择文件以预览其中的记录。",
+  chooseFile: "选择文件以预览其中的消息。",
   fileUnreadable: "文件已被修改或移动，请重新选择。",
   keepTimestamps: "保留原时间戳",
   keepPartitions: "保留原分区",
@@ -98,25 +98,25 @@ export const useImportText = texts({
   columnsHint: "用于没有表头的 CSV 文件：key,value",
   keyColumn: "键所在的列",
   columnTypes: "列类型",
-  dialect: "JSON 形式",
+  dialect: "JSON 格式",
   dialectExport: "导出文件",
   dialectCompact: "consume --json",
-  message: "值的 Protobuf 消息",
-  keyMessage: "键的 Protobuf 消息",
+  message: "值的 Protobuf 消息类型",
+  keyMessage: "键的 Protobuf 消息类型",
   resumeToken: "续传令牌",
-  resumeHint: "来自此文件之前的一次导入，只写入缺少的记录。",
+  resumeHint: "来自此文件之前的一次导入，只写入缺少的消息。",
   chooseEncoding: (line: number) => `第 ${line} 行不是有效的 UTF-8。请选择能正确显示该行的编码。`,
   useTable: "将各行导入为 JSON 对象",
   preview: "预览",
   reading: "正在读取文件…",
-  planned: (n: number) => `将写入 ${count(n)} 条记录。`,
+  planned: (n: number) => `将写入 ${count(n)} 条消息。`,
   plannedPrefix: (n: number, part: string, size: string) =>
-    `文件共 ${size}，前 ${part} 中有 ${count(n)} 条待写入的记录。`,
+    `文件共 ${size}，前 ${part} 中有 ${count(n)} 条待写入的消息。`,
   tombstones: (n: number) =>
-    `其中 ${count(n)} 条是墓碑记录（值为 null）。在 compact 主题中，墓碑记录会删除对应的键。`,
-  skipped: (n: number) => `跳过 ${count(n)} 条已中止、未提交的记录或控制记录。`,
-  alreadyWritten: (n: number) => `之前的导入已写入 ${count(n)} 条记录。`,
-  rejected: (n: number) => `${count(n)} 条记录被拒绝：`,
+    `其中 ${count(n)} 条是墓碑消息（值为 null）。在 compact 主题中，墓碑消息会删除对应的键。`,
+  skipped: (n: number) => `跳过 ${count(n)} 条已中止、未提交的消息或控制消息。`,
+  alreadyWritten: (n: number) => `之前的导入已写入 ${count(n)} 条消息。`,
+  rejected: (n: number) => `${count(n)} 条消息被拒绝：`,
   moreRejected: (n: number) => `另有 ${count(n)} 条`,
   line: "行",
   lineNumber: (n: number) => `第 ${n} 行`,
@@ -135,12 +135,12 @@ export const useImportText = texts({
   stopped: "导入已停止。",
   resume: "续传…",
   progress: "进度",
-  written: (n: number) => `已写入 ${count(n)} 条记录。`,
+  written: (n: number) => `已写入 ${count(n)} 条消息。`,
   unknown: (n: number) =>
-    `与节点的连接已断开。至少已写入 ${count(n)} 条记录，确切数量未知，续传可能产生重复记录。`,
+    `与 Broker 的连接已断开。至少已写入 ${count(n)} 条消息，确切数量未知，续传可能产生重复消息。`,
   unconfirmed: (n: number) =>
-    `${count(n)} 条记录已发送但未得到确认。它们可能已在主题中，续传时会再次发送。`,
+    `${count(n)} 条消息已发送但未得到确认。它们可能已在主题中，续传时会再次发送。`,
   range: (partition: number, n: number, first: number, last: number) =>
-    `分区 ${partition}：第 ${first} 至 ${last} 行中的 ${count(n)} 条记录`,
-  howToResume: "请先排除原因（不要在文件中增删记录），然后续传。如需稍后续传，请保存此令牌。",
+    `分区 ${partition}：第 ${first} 至 ${last} 行中的 ${count(n)} 条消息`,
+  howToResume: "请先排除原因（不要在文件中增删消息），然后续传。如需稍后续传，请保存此令牌。",
 });

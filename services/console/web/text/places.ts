@@ -1,23 +1,23 @@
 import { texts } from "../text.ts";
 
-export const usePlaceText = texts({
+export const useSectionText = texts({
   overview: "Overview",
   topics: "Topics",
-  groups: "Groups",
+  groups: "Consumer groups",
   schemas: "Schemas",
   configuration: "Configuration",
   clients: "Clients",
-  access: "Access",
+  access: "Security",
   api: "API",
   more: "More",
 }, {
   overview: "概览",
   topics: "主题",
   groups: "消费组",
-  schemas: "模式",
+  schemas: "Schema",
   configuration: "配置",
   clients: "客户端",
-  access: "权限",
+  access: "安全",
   api: "API",
   more: "更多",
 });

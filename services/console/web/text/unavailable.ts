@@ -1,6 +1,6 @@
-/** How pages show values that are unknown or incomplete during an outage. */
+/** Strings and formatting for values that are unknown or incomplete during an outage. */
 import { count } from "../format.ts";
-import { counted, texts } from "../text.ts";
+import { pluralize, texts } from "../text.ts";
 
 /** A notice names at most this many partitions or brokers. */
 const NAMED_MAX = 20;
@@ -16,17 +16,17 @@ const brokers = (ids: readonly number[]) =>
 export const useUnavailableText = texts({
   atLeast: (value: string) => `at least ${value}`,
   unavailable: "unavailable",
-  noController: "There is no active controller: the quorum may be lost.",
+  noController: "There is no active controller. The quorum may be lost.",
   brokersDown: (ids: readonly number[]) =>
-    `${ids.length === 1 ? "Broker" : "Brokers"} ${named(ids)} ${isAre(ids.length)} down.`,
+    `${ids.length === 1 ? "Broker" : "Brokers"} ${named(ids)} ${isAre(ids.length)} offline.`,
   partitionCount: (n: number) =>
-    `${counted(n, "partition")} ${isAre(n)} unavailable, so counts and lists may be incomplete.`,
+    `${pluralize(n, "partition")} ${isAre(n)} unavailable, so counts and lists may be incomplete.`,
   partitions: (indexes: readonly number[]) =>
     indexes.length === 1
-      ? `Partition ${indexes[0]} is unavailable. Its messages are not shown.`
-      : `Partitions ${named(indexes)} are unavailable. Their messages are not shown.`,
-  noMessages: "Messages cannot be read right now",
-  noMessagesWhy: "The unavailable partitions may contain messages.",
+      ? `Partition ${indexes[0]} is unavailable. Its records are not shown.`
+      : `Partitions ${named(indexes)} are unavailable. Their records are not shown.`,
+  unreadable: "Records cannot be read right now",
+  unreadableHint: "The unavailable partitions may contain records.",
   lag: (partitions: readonly string[]) =>
     `Lag is unknown for unavailable partitions: ${named(partitions)}.`,
   lagUnknown: "Lag unknown",
@@ -37,12 +37,12 @@ export const useUnavailableText = texts({
 }, {
   atLeast: (value: string) => `至少 ${value}`,
   unavailable: "不可用",
-  noController: "没有活跃的控制器，仲裁可能已丢失。",
+  noController: "没有活跃的 Controller，可能已失去多数派。",
   brokersDown: (ids: readonly number[]) => `Broker ${named(ids)} 已离线。`,
   partitionCount: (n: number) => `${count(n)} 个分区不可用，数量和列表可能不完整。`,
   partitions: (indexes: readonly number[]) => `分区 ${named(indexes)} 不可用，其中的消息未显示。`,
-  noMessages: "暂时无法读取消息",
-  noMessagesWhy: "不可用的分区中可能有消息。",
+  unreadable: "暂时无法读取消息",
+  unreadableHint: "不可用的分区中可能有消息。",
   lag: (partitions: readonly string[]) => `以下分区不可用，积压未知：${named(partitions)}。`,
   lagUnknown: "积压未知",
   someLagUnknown: "部分消费组的积压未知。",

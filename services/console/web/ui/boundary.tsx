@@ -1,34 +1,36 @@
 import { Component, type ReactNode } from "react";
 import { texts } from "../text.ts";
 import { Button } from "./button.tsx";
-import { Empty } from "./notice.tsx";
+import { EmptyState } from "./notice.tsx";
 
 const useText = texts({
-  title: "This page has failed",
-  why: "It may be older than the node, which was upgraded. If it fails again, please report this:",
-  reload: "Load it anew",
+  title: "Something went wrong",
+  hint: "The broker may have been upgraded since this page loaded. If reloading does not help, " +
+    "please report this error:",
+  reload: "Reload",
 }, {
   title: "页面出错",
-  why: "页面可能比升级后的节点旧。如果再次出错，请报告以下信息：",
+  hint: "页面加载后 Broker 可能已升级。如果重新加载后仍然出错，请报告以下错误：",
   reload: "重新加载",
 });
 
-function Failed({ error }: { readonly error: Error }) {
+function ErrorFallback({ error }: { readonly error: Error }) {
   const text = useText();
   return (
-    <Empty
+    <EmptyState
       icon="warning"
       title={text.title}
-      actions={<Button kind="main" onClick={() => location.reload()}>{text.reload}</Button>}
+      actions={<Button kind="primary" onClick={() => location.reload()}>{text.reload}</Button>}
     >
-      {text.why}
+      {text.hint}
       <pre className="code">{error.message}</pre>
-    </Empty>
+    </EmptyState>
   );
 }
 
-/** Keeps the rest of the page where a part of it fails. */
-export class Boundary extends Component<{ readonly children: ReactNode }, { error: Error | null }> {
+/** Keeps the rest of the console working if a page throws while rendering. */
+export class ErrorBoundary
+  extends Component<{ readonly children: ReactNode }, { error: Error | null }> {
   override state = { error: null };
 
   static getDerivedStateFromError(error: Error): { error: Error } {
@@ -37,6 +39,6 @@ export class Boundary extends Component<{ readonly children: ReactNode }, { erro
 
   override render(): ReactNode {
     const { error } = this.state;
-    return error === null ? this.props.children : <Failed error={error} />;
+    return error === null ? this.props.children : <ErrorFallback error={error} />;
   }
 }

@@ -1,13 +1,13 @@
 import type { ComponentProps, ReactNode } from "react";
 import { Icon, type IconName } from "./icon.tsx";
 
-interface Look {
-  readonly kind?: "main" | "danger" | "quiet";
+interface Appearance {
+  readonly kind?: "primary" | "danger" | "quiet";
   readonly small?: boolean;
   readonly icon?: IconName;
 }
 
-function lookOf({ kind, small, icon }: Look, children: ReactNode) {
+function attributesOf({ kind, small, icon }: Appearance, children: ReactNode) {
   const isIcon = icon !== undefined && children === undefined;
   return {
     className: "button",
@@ -17,21 +17,23 @@ function lookOf({ kind, small, icon }: Look, children: ReactNode) {
   };
 }
 
-/** A button that shows an icon alone needs an `aria-label`. */
+/** An icon-only button needs an `aria-label`. */
 export function Button(
-  { kind, small, icon, children, ...others }: Look & ComponentProps<"button">,
+  { kind, small, icon, children, ...rest }: Appearance & ComponentProps<"button">,
 ) {
   return (
-    <button type="button" {...lookOf({ kind, small, icon }, children)} {...others}>
+    <button type="button" {...attributesOf({ kind, small, icon }, children)} {...rest}>
       {icon && <Icon name={icon} />}
       {children}
     </button>
   );
 }
 
-export function LinkButton({ kind, small, icon, children, ...others }: Look & ComponentProps<"a">) {
+export function LinkButton(
+  { kind, small, icon, children, ...rest }: Appearance & ComponentProps<"a">,
+) {
   return (
-    <a {...lookOf({ kind, small, icon }, children)} {...others}>
+    <a {...attributesOf({ kind, small, icon }, children)} {...rest}>
       {icon && <Icon name={icon} />}
       {children}
     </a>

@@ -1,21 +1,21 @@
-/** A dialog for changes: a form, what they are going to do, and the button that does it. */
+/** A dialog with a form, a dry-run preview of its changes, and a button that applies them. */
 import { type ReactNode, useState } from "react";
 import { type Change, type Outcome, type Plan, sendAll } from "../data/change.ts";
 import { RequestError } from "../data/request.ts";
 import { texts } from "../text.ts";
 import { Button } from "./button.tsx";
 import { Dialog } from "./dialog.tsx";
-import { NodeNotice, Problem } from "./notice.tsx";
+import { ErrorNotice, ServerNotice } from "./notice.tsx";
 import type { Notice } from "../../api/common.ts";
 
 const useText = texts({
   cancel: "Cancel",
-  plan: "What this does",
-  partly: (done: number, all: number) => `${done} of ${all} are done; the others failed:`,
+  preview: "Preview",
+  partialFailure: (done: number, all: number) => `${done} of ${all} succeeded. The rest failed:`,
 }, {
   cancel: "取消",
-  plan: "将要执行的操作",
-  partly: (done: number, all: number) => `已完成 ${done}/${all}，其余失败：`,
+  preview: "预览",
+  partialFailure: (done: number, all: number) => `已完成 ${done}/${all}，其余失败：`,
 });
 
 interface Planned {
@@ -24,84 +24,86 @@ interface Planned {
 
 interface ChangeDialogProps<T extends Planned> {
   readonly title: ReactNode;
-  readonly about?: ReactNode;
+  readonly description?: ReactNode;
   readonly isWide?: boolean;
-  /** What is sent; null while the form is not complete. */
+  /** The requests to send. Null while the form is incomplete. */
   readonly changes: readonly Change[] | null;
   readonly plan: Plan<T>;
-  /** What the button says. */
+  /** The submit button's label. */
   readonly action: string;
   readonly isDangerous?: boolean;
-  /** False where the plan changes nothing. */
-  readonly canApply?: (answers: readonly T[]) => boolean;
+  /** Returns false if the dry run shows that nothing would change. */
+  readonly canApply?: (responses: readonly T[]) => boolean;
   readonly form?: ReactNode;
-  /** Shows what the changes do. */
-  readonly children: (answers: readonly T[]) => ReactNode;
-  readonly onDone: (answers: readonly T[]) => void;
+  /** Renders the preview. */
+  readonly children: (responses: readonly T[]) => ReactNode;
+  readonly onDone: (responses: readonly T[]) => void;
   readonly onClose: () => void;
 }
 
-function answersOf<T>(outcomes: readonly Outcome<T>[]): T[] {
-  return outcomes.flatMap(({ answer }) => answer === null ? [] : [answer]);
+function responsesOf<T>(outcomes: readonly Outcome<T>[]): T[] {
+  return outcomes.flatMap(({ response }) => response === null ? [] : [response]);
 }
 
-/** The same error is told once, however many changes have it. */
+/** Shows each distinct error once. */
 function Errors({ errors }: { readonly errors: readonly (RequestError | null)[] }) {
   const distinct = new Map(
     errors.flatMap((error) => error === null ? [] : [[error.message, error]]),
   );
-  return [...distinct.values()].map((error) => <Problem key={error.message} error={error} />);
+  return [...distinct.values()].map((error) => <ErrorNotice key={error.message} error={error} />);
 }
 
 export function ChangeDialog<T extends Planned>(props: ChangeDialogProps<T>) {
-  const { title, about, isWide, changes, plan, action, isDangerous, canApply, form } = props;
+  const { title, description, isWide, changes, plan, action, isDangerous, canApply, form } = props;
   const { children, onDone, onClose } = props;
   const text = useText();
   const [isSending, setSending] = useState(false);
   const [failed, setFailed] = useState<readonly Outcome<T>[]>([]);
-  const answers = answersOf(plan.outcomes ?? []);
-  const isReady = changes !== null && plan.isCurrent && answers.length > 0 && !isSending &&
-    answers.length === plan.outcomes?.length && (canApply?.(answers) ?? true);
+  const responses = responsesOf(plan.outcomes ?? []);
+  const isReady = changes !== null && plan.isCurrent && responses.length > 0 && !isSending &&
+    responses.length === plan.outcomes?.length && (canApply?.(responses) ?? true);
 
   const apply = async () => {
     if (!isReady) return;
     setSending(true);
     try {
       const outcomes = await sendAll<T>(changes, { dryRun: false });
-      if (outcomes.every(({ error }) => error === null)) onDone(answersOf(outcomes));
+      if (outcomes.every(({ error }) => error === null)) onDone(responsesOf(outcomes));
       else setFailed(outcomes);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      setFailed([{ answer: null, error }]);
+      setFailed([{ response: null, error }]);
     } finally {
       setSending(false);
     }
   };
-  const warnings = answers.flatMap((answer) => answer.warnings);
+  const warnings = responses.flatMap((response) => response.warnings);
   return (
     <Dialog
       title={title}
-      about={about}
+      description={description}
       isWide={isWide}
       onClose={onClose}
       onSubmit={() => void apply()}
-      foot={
+      footer={
         <>
           <Button onClick={onClose}>{text.cancel}</Button>
-          <Button type="submit" kind={isDangerous ? "danger" : "main"} disabled={!isReady}>
+          <Button type="submit" kind={isDangerous ? "danger" : "primary"} disabled={!isReady}>
             {action}
           </Button>
         </>
       }
     >
       {form}
-      <section className="plan" aria-label={text.plan} aria-live="polite">
-        <h3>{text.plan}</h3>
-        {answers.length > 0 && children(answers)}
+      <section className="plan" aria-label={text.preview} aria-live="polite">
+        <h3>{text.preview}</h3>
+        {responses.length > 0 && children(responses)}
         <Errors errors={[plan.error, ...(plan.outcomes ?? []).map(({ error }) => error)]} />
       </section>
-      {warnings.map((warning, i) => <NodeNotice key={i} notice={warning} />)}
-      {failed.length > 1 && <div>{text.partly(answersOf(failed).length, failed.length)}</div>}
+      {warnings.map((warning, i) => <ServerNotice key={i} notice={warning} />)}
+      {failed.length > 1 && (
+        <div>{text.partialFailure(responsesOf(failed).length, failed.length)}</div>
+      )}
       <Errors errors={failed.map(({ error }) => error)} />
     </Dialog>
   );

@@ -1,16 +1,16 @@
-/** Values before and after. */
+/** A table of current and new values. */
 import { texts } from "../text.ts";
 
 const useText = texts({
-  name: "Setting",
-  before: "Now",
-  after: "Then",
-  nothing: "Nothing changes.",
+  name: "Config",
+  before: "Current",
+  after: "New",
+  noChanges: "No changes.",
 }, {
-  name: "设置项",
-  before: "当前",
-  after: "修改后",
-  nothing: "没有变化。",
+  name: "配置项",
+  before: "当前值",
+  after: "新值",
+  noChanges: "没有变更。",
 });
 
 interface ChangesTableProps {
@@ -23,7 +23,7 @@ interface ChangesTableProps {
 
 export function ChangesTable({ changes }: ChangesTableProps) {
   const text = useText();
-  if (changes.length === 0) return <p className="muted">{text.nothing}</p>;
+  if (changes.length === 0) return <p className="muted">{text.noChanges}</p>;
   return (
     <table className="changes">
       <thead>

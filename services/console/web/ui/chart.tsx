@@ -7,12 +7,12 @@ interface ChartProps {
   readonly label: string;
   readonly data: PlotData;
   readonly format: (value: number) => string;
-  /** Above a list, which wants the room. */
-  readonly isLow?: boolean;
+  /** Reduces the height, to leave space for a list below. */
+  readonly isCompact?: boolean;
 }
 
-/** Lines over time, with what they are at the end or under the mouse. */
-export function Chart({ label, data, format, isLow }: ChartProps) {
+/** A time series chart. The legend shows the latest values, or those under the pointer. */
+export function Chart({ label, data, format, isCompact }: ChartProps) {
   const element = useRef<HTMLDivElement>(null);
   const plot = useRef<Plot | null>(null);
   const latest = useRef(data);
@@ -23,10 +23,10 @@ export function Chart({ label, data, format, isLow }: ChartProps) {
   const dark = isDark(settings);
 
   useEffect(() => {
-    let isOver = false;
+    let isCanceled = false;
     const observer = new ResizeObserver(() => plot.current?.resize());
     void import("./plot.ts").then(({ Plot }) => {
-      if (isOver) return;
+      if (isCanceled) return;
       const { zone } = settings;
       plot.current = new Plot(element.current!, latest.current, {
         zone,
@@ -36,7 +36,7 @@ export function Chart({ label, data, format, isLow }: ChartProps) {
       observer.observe(element.current!);
     });
     return () => {
-      isOver = true;
+      isCanceled = true;
       observer.disconnect();
       plot.current?.close();
       plot.current = null;
@@ -60,7 +60,7 @@ export function Chart({ label, data, format, isLow }: ChartProps) {
           {point !== null && time !== undefined && <span>{formatTime(time, false).slice(11)}</span>}
         </span>
       </figcaption>
-      <div ref={element} className="plot" data-low={isLow || undefined} />
+      <div ref={element} className="plot" data-compact={isCompact || undefined} />
     </figure>
   );
 }

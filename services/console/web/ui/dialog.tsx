@@ -1,23 +1,23 @@
 import { type ReactNode, Suspense } from "react";
 import { texts } from "../text.ts";
-import { later } from "./later.ts";
+import { lazyComponent } from "./later.ts";
 
 const useText = texts({ close: "Close" }, { close: "关闭" });
 
 export interface DialogProps {
   readonly title: ReactNode;
-  readonly about?: ReactNode;
+  readonly description?: ReactNode;
   readonly isWide?: boolean;
   readonly onClose: () => void;
   readonly children: ReactNode;
-  readonly foot?: ReactNode;
-  /** Called with Enter in a field. */
+  readonly footer?: ReactNode;
+  /** Called on submit, including Enter in a field. */
   readonly onSubmit?: () => void;
 }
 
-const OpenDialog = later(() => import("./overlays.tsx"), ({ OpenDialog }) => OpenDialog);
+const OpenDialog = lazyComponent(() => import("./overlays.tsx"), ({ OpenDialog }) => OpenDialog);
 
-/** It is open as long as it is rendered. */
+/** The dialog is open while it is rendered. */
 export function Dialog(props: DialogProps) {
   const { close } = useText();
   return (

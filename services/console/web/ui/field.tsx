@@ -16,19 +16,19 @@ interface FieldProps {
   }) => ReactNode;
 }
 
-/** A label, what it is for, and what is wrong with what was written. */
+/** A form control with a label, and a hint or validation error. */
 export function Field({ label, hint, error, children }: FieldProps) {
   const id = useId();
-  const said = error ?? hint;
+  const note = error ?? hint;
   return (
     <div className="field">
       <label className="field-label" htmlFor={id}>{label}</label>
       {children({
         id,
-        "aria-describedby": said ? `${id}-said` : undefined,
+        "aria-describedby": note ? `${id}-note` : undefined,
         "aria-invalid": error ? true : undefined,
       })}
-      {said && <div id={`${id}-said`} className={error ? "field-error" : "field-hint"}>{said}</div>}
+      {note && <div id={`${id}-note`} className={error ? "field-error" : "field-hint"}>{note}</div>}
     </div>
   );
 }
@@ -38,7 +38,7 @@ type TextProps =
   & Omit<ComponentProps<"input">, "onChange" | "value">
   & { readonly value: string; readonly onChange: (value: string) => void };
 
-export function TextField({ label, hint, error, value, onChange, ...others }: TextProps) {
+export function TextField({ label, hint, error, value, onChange, ...rest }: TextProps) {
   return (
     <Field label={label} hint={hint} error={error}>
       {(ids) => (
@@ -49,7 +49,7 @@ export function TextField({ label, hint, error, value, onChange, ...others }: Te
           value={value}
           onChange={(event) => onChange(event.target.value)}
           {...ids}
-          {...others}
+          {...rest}
         />
       )}
     </Field>
@@ -61,14 +61,14 @@ export function SelectField<V extends string>(props: Omit<SelectProps<V>, "id" |
   return <Field label={props.label}>{({ id }) => <Select {...props} id={id} hidesLabel />}</Field>;
 }
 
-type CheckProps = {
+type CheckboxProps = {
   readonly label: ReactNode;
   readonly checked: boolean;
   readonly onChange: (checked: boolean) => void;
   readonly disabled?: boolean;
 };
 
-export function Check({ label, checked, onChange, disabled }: CheckProps) {
+export function Checkbox({ label, checked, onChange, disabled }: CheckboxProps) {
   return (
     <label className="check">
       <input
@@ -82,27 +82,27 @@ export function Check({ label, checked, onChange, disabled }: CheckProps) {
   );
 }
 
-/** How long somebody may pause while he types, in milliseconds. */
-const PAUSE_MS = 150;
+/** The filter applies once its input has been unchanged for this long. */
+const DEBOUNCE_MS = 150;
 
 interface FilterProps {
   readonly value: string;
   readonly onChange: (value: string) => void;
   readonly placeholder?: string;
-  /** For a list in a dialog. */
+  /** Set it for a filter in a dialog. */
   readonly autoFocus?: boolean;
 }
 
-/** `/` goes to this field, from anywhere on the page. */
+/** Pressing `/` anywhere on the page focuses this field. */
 export function Filter({ value, onChange, placeholder, autoFocus = false }: FilterProps) {
   const text = useText();
-  const [written, setWritten] = useState(value);
-  useEffect(() => setWritten(value), [value]);
+  const [input, setInput] = useState(value);
+  useEffect(() => setInput(value), [value]);
   useEffect(() => {
-    if (written === value) return;
-    const timer = setTimeout(() => onChange(written), PAUSE_MS);
+    if (input === value) return;
+    const timer = setTimeout(() => onChange(input), DEBOUNCE_MS);
     return () => clearTimeout(timer);
-  }, [written]);
+  }, [input]);
   return (
     <div className="filter">
       <Icon name="search" />
@@ -115,15 +115,15 @@ export function Filter({ value, onChange, placeholder, autoFocus = false }: Filt
         placeholder={placeholder ?? text.filter}
         autoComplete="off"
         spellCheck={false}
-        value={written}
-        onChange={(event) => setWritten(event.target.value)}
+        value={input}
+        onChange={(event) => setInput(event.target.value)}
         onKeyDown={(event) => {
           if (event.key !== "Escape") return;
-          if (written === "") event.currentTarget.blur();
-          setWritten("");
+          if (input === "") event.currentTarget.blur();
+          setInput("");
         }}
       />
-      {written === "" && !autoFocus && <kbd className="key">/</kbd>}
+      {input === "" && !autoFocus && <kbd className="key">/</kbd>}
     </div>
   );
 }

@@ -1,6 +1,6 @@
 /**
- * A list of any length: only the rows in view exist, and all of it works by keyboard. Arrows, Page keys,
- * Home and End move, Enter opens, the space bar chooses.
+ * A virtualized table with full keyboard support: arrow keys, Page Up/Down, Home and End move,
+ * Enter opens a row, and Space selects it.
  */
 import { useVirtualizer } from "@tanstack/react-virtual";
 import {
@@ -19,12 +19,12 @@ import { Icon } from "./icon.tsx";
 
 const ROW_PX = 34;
 const HEAD_PX = 32;
-/** Rows beyond the view on each side. */
+/** The number of rows rendered beyond each edge of the viewport. */
 const OVERSCAN = 12;
 
 const useText = texts(
-  { chooseAll: "Choose all that are loaded", choose: (name: string) => `Choose ${name}` },
-  { chooseAll: "选择全部已加载的行", choose: (name: string) => `选择 ${name}` },
+  { selectAll: "Select all loaded rows", select: (name: string) => `Select ${name}` },
+  { selectAll: "选择全部已加载的行", select: (name: string) => `选择 ${name}` },
 );
 
 export interface Column<T> {
@@ -33,10 +33,10 @@ export interface Column<T> {
   /** As in `grid-template-columns`. */
   readonly width: string;
   readonly isNumber?: boolean;
-  /** The name by which the list can be sorted by this. */
+  /** The sort key, if the column is sortable. */
   readonly sort?: string;
-  /** It is left out where the list is narrower, in pixels. */
-  readonly from?: number;
+  /** The column is hidden if the grid is narrower than this, in pixels. */
+  readonly minGridWidth?: number;
   readonly cell: (row: T, index: number) => ReactNode;
 }
 
@@ -49,25 +49,25 @@ export interface GridProps<T> {
   readonly label: string;
   readonly columns: readonly Column<T>[];
   readonly rows: readonly T[];
-  /** Of all rows, also of those that are not loaded yet. */
+  /** The number of rows, including those that are not loaded yet. */
   readonly total?: number;
   readonly keyOf: (row: T) => string;
   readonly sort?: Sort;
   readonly onSort?: (sort: Sort) => void;
   readonly onOpen?: (row: T) => void;
   /**
-   * How many rows have come before the first one since the list began. Whoever has scrolled down goes on seeing
-   * what he sees.
+   * The total number of rows inserted at the top so far. If the user has scrolled down, the grid
+   * compensates so that the same rows stay in view.
    */
-  readonly grown?: number;
-  /** The row that is open beside the list. */
-  readonly opened?: string;
-  /** Goes to the next row at once, where opening costs nothing. */
+  readonly prependedCount?: number;
+  /** The key of the row that is open in the detail pane. */
+  readonly openKey?: string;
+  /** While a row is open, moving opens the next one. Use it if opening is cheap. */
   readonly opensOnMove?: boolean;
-  readonly chosen?: ReadonlySet<string>;
-  readonly onChoose?: (chosen: ReadonlySet<string>) => void;
-  /** Told which rows are in view, and whether somebody wants to see the very last one. */
-  readonly onLook?: (first: number, last: number, toTheEnd: boolean) => void;
+  readonly selected?: ReadonlySet<string>;
+  readonly onSelect?: (selected: ReadonlySet<string>) => void;
+  /** Reports the rows in view, and whether the user has jumped to the end. */
+  readonly onVisibleRange?: (first: number, last: number, toTheEnd: boolean) => void;
 }
 
 function useWidth(element: React.RefObject<HTMLElement | null>): number {
@@ -82,7 +82,7 @@ function useWidth(element: React.RefObject<HTMLElement | null>): number {
 
 /** Virtualizes the rows, and tracks the active row as the user moves and as rows are added. */
 function useRows<T>(props: GridProps<T>, total: number) {
-  const { rows, onOpen, onLook, grown = 0, opened, opensOnMove = false } = props;
+  const { rows, onOpen, onVisibleRange, prependedCount = 0, openKey, opensOnMove = false } = props;
   const scroller = useRef<HTMLDivElement>(null);
   const [active, setActive] = useState(0);
 
@@ -96,25 +96,25 @@ function useRows<T>(props: GridProps<T>, total: number) {
   });
   const items = virtualizer.getVirtualItems();
   const [first, last] = [items[0]?.index ?? 0, items.at(-1)?.index ?? 0];
-  // Whoever went to the end stays there while more is loaded, as far as there is any.
+  // After the user presses End, the view stays at the end while more rows load.
   const staysAtEnd = useRef(false);
-  useEffect(() => onLook?.(first, last, staysAtEnd.current), [first, last, onLook]);
+  useEffect(() => onVisibleRange?.(first, last, staysAtEnd.current), [first, last, onVisibleRange]);
 
-  const grownBefore = useRef(grown);
+  const previousPrepended = useRef(prependedCount);
   useLayoutEffect(() => {
-    const more = grown - grownBefore.current;
-    grownBefore.current = grown;
-    if (more <= 0 || scroller.current!.scrollTop === 0) return;
-    scroller.current!.scrollTop += more * ROW_PX;
-    setActive((active) => active + more);
-  }, [grown]);
+    const added = prependedCount - previousPrepended.current;
+    previousPrepended.current = prependedCount;
+    if (added <= 0 || scroller.current!.scrollTop === 0) return;
+    scroller.current!.scrollTop += added * ROW_PX;
+    setActive((active) => active + added);
+  }, [prependedCount]);
 
   const move = (to: number) => {
     const index = Math.max(0, Math.min(total - 1, to));
     staysAtEnd.current = to === Infinity;
     setActive(index);
     virtualizer.scrollToIndex(index, { align: "auto" });
-    if (opensOnMove && opened !== undefined && rows[index] !== undefined) onOpen?.(rows[index]);
+    if (opensOnMove && openKey !== undefined && rows[index] !== undefined) onOpen?.(rows[index]);
   };
   useEffect(() => {
     if (staysAtEnd.current) move(Infinity);
@@ -127,10 +127,10 @@ function useRows<T>(props: GridProps<T>, total: number) {
   return { scroller, items, height, active, setActive, move, releaseEnd };
 }
 
-function toggleRow<T>({ keyOf, chosen, onChoose }: GridProps<T>, row: T): void {
-  const next = new Set(chosen);
+function toggleRow<T>({ keyOf, selected, onSelect }: GridProps<T>, row: T): void {
+  const next = new Set(selected);
   if (!next.delete(keyOf(row))) next.add(keyOf(row));
-  onChoose?.(next);
+  onSelect?.(next);
 }
 
 function handleKey<T>(
@@ -142,9 +142,9 @@ function handleKey<T>(
   if (event.target !== event.currentTarget || event.ctrlKey || event.metaKey || event.altKey) {
     return;
   }
-  const { rows, onOpen, onChoose } = grid;
+  const { rows, onOpen, onSelect } = grid;
   const page = Math.max(1, Math.floor((scroller.current?.clientHeight ?? 0) / ROW_PX) - 2);
-  const steps: Record<string, () => void> = {
+  const handlers: Record<string, () => void> = {
     ArrowDown: () => move(active + 1),
     ArrowUp: () => move(active - 1),
     PageDown: () => move(active + page),
@@ -152,21 +152,21 @@ function handleKey<T>(
     Home: () => move(0),
     End: () => move(Infinity),
     Enter: () => rows[active] !== undefined && onOpen?.(rows[active]),
-    " ": () => rows[active] !== undefined && onChoose && toggleRow(grid, rows[active]),
+    " ": () => rows[active] !== undefined && onSelect && toggleRow(grid, rows[active]),
   };
-  if (steps[event.key] === undefined) return;
+  if (handlers[event.key] === undefined) return;
   event.preventDefault();
-  steps[event.key]();
+  handlers[event.key]();
 }
 
 export function Grid<T>(props: GridProps<T>) {
-  const { label, columns, rows, total = rows.length, keyOf, onChoose } = props;
+  const { label, columns, rows, total = rows.length, keyOf, onSelect } = props;
   const id = useId();
   const state = useRows(props, total);
   const { scroller, items, height, active, setActive, releaseEnd } = state;
   const width = useWidth(scroller);
-  const shown = columns.filter(({ from = 0 }) => width >= from);
-  const template = [onChoose && "42px", ...shown.map((column) => column.width)]
+  const shown = columns.filter(({ minGridWidth = 0 }) => width >= minGridWidth);
+  const template = [onSelect && "42px", ...shown.map((column) => column.width)]
     .filter(Boolean).join(" ");
   return (
     <div
@@ -212,10 +212,10 @@ interface RowLayout<T> {
 }
 
 function HeaderRow<T>({ grid, columns, template }: RowLayout<T>) {
-  const { rows, keyOf, sort, onSort, chosen, onChoose } = grid;
+  const { rows, keyOf, sort, onSort, selected, onSelect } = grid;
   const text = useText();
-  const isAllChosen = rows.length > 0 && chosen !== undefined &&
-    rows.every((row) => chosen.has(keyOf(row)));
+  const isAllSelected = rows.length > 0 && selected !== undefined &&
+    rows.every((row) => selected.has(keyOf(row)));
   return (
     <div
       className="grid-head"
@@ -223,13 +223,13 @@ function HeaderRow<T>({ grid, columns, template }: RowLayout<T>) {
       aria-rowindex={1}
       style={{ gridTemplateColumns: template }}
     >
-      {onChoose && (
+      {onSelect && (
         <div className="cell" role="columnheader">
           <input
             type="checkbox"
-            aria-label={text.chooseAll}
-            checked={isAllChosen}
-            onChange={() => onChoose(new Set(isAllChosen ? [] : rows.map(keyOf)))}
+            aria-label={text.selectAll}
+            checked={isAllSelected}
+            onChange={() => onSelect(new Set(isAllSelected ? [] : rows.map(keyOf)))}
           />
         </div>
       )}
@@ -256,7 +256,7 @@ interface RowProps<T> extends RowLayout<T> {
 
 /** Shows placeholders until the row is loaded. */
 function Row<T>({ id, grid, columns, template, index, top, isActive, onActivate }: RowProps<T>) {
-  const { rows, keyOf, opened, chosen, onOpen, onChoose } = grid;
+  const { rows, keyOf, openKey, selected, onOpen, onSelect } = grid;
   const text = useText();
   const row = rows[index];
   const key = row === undefined ? null : keyOf(row);
@@ -274,20 +274,20 @@ function Row<T>({ id, grid, columns, template, index, top, isActive, onActivate 
       className="grid-row"
       role="row"
       aria-rowindex={index + 2}
-      aria-selected={key !== null && (chosen?.has(key) || key === opened) || undefined}
+      aria-selected={key !== null && (selected?.has(key) || key === openKey) || undefined}
       data-active={isActive || undefined}
-      data-opens={onOpen !== undefined || undefined}
+      data-clickable={onOpen !== undefined || undefined}
       style={{ gridTemplateColumns: template, transform: `translateY(${top}px)` }}
       onClick={onClick}
     >
-      {onChoose && (
+      {onSelect && (
         <div className="cell" role="gridcell">
           {row !== undefined && (
             <input
               type="checkbox"
               tabIndex={-1}
-              aria-label={text.choose(keyOf(row))}
-              checked={chosen?.has(keyOf(row)) ?? false}
+              aria-label={text.select(keyOf(row))}
+              checked={selected?.has(keyOf(row)) ?? false}
               onChange={() => toggleRow(grid, row)}
             />
           )}
@@ -300,7 +300,7 @@ function Row<T>({ id, grid, columns, template, index, top, isActive, onActivate 
           role="gridcell"
           data-end={column.isNumber || undefined}
         >
-          {row === undefined ? <span className="ghost" /> : column.cell(row, index)}
+          {row === undefined ? <span className="skeleton" /> : column.cell(row, index)}
         </div>
       ))}
     </div>
@@ -316,9 +316,9 @@ interface HeadProps<T> {
 function Head<T>({ column: { title, sort: by, isNumber }, sort, onSort }: HeadProps<T>) {
   const isSorted = by !== undefined && sort?.by === by;
   const direction = sort?.order === "asc" ? "ascending" : "descending";
-  // Numbers are wanted from the largest down.
-  const usual: SortOrder = isNumber ? "desc" : "asc";
-  const turned: SortOrder = sort?.order === "asc" ? "desc" : "asc";
+  // Numeric columns sort in descending order first.
+  const defaultOrder: SortOrder = isNumber ? "desc" : "asc";
+  const reversed: SortOrder = sort?.order === "asc" ? "desc" : "asc";
   return (
     <div
       className="cell"
@@ -330,7 +330,7 @@ function Head<T>({ column: { title, sort: by, isNumber }, sort, onSort }: HeadPr
         <button
           type="button"
           className="sorter"
-          onClick={() => onSort({ by, order: isSorted ? turned : usual })}
+          onClick={() => onSort({ by, order: isSorted ? reversed : defaultOrder })}
         >
           {title}
           {isSorted && <Icon name={sort!.order === "asc" ? "up" : "down"} />}

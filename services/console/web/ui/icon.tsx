@@ -1,4 +1,4 @@
-/** Small line drawings on 16 by 16 points. */
+/** Line icons on a 16×16 grid. */
 const PATHS = {
   overview: "M2.5 9.5 5.5 6l3 3 5-5.5M2.5 13.5h11",
   topics: "M3 4h10M3 8h6M12 8h1M3 12h2M8 12h5",

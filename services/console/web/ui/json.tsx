@@ -1,12 +1,12 @@
 /**
- * JSON as it was written: no number passes through JavaScript's, which have 53 bits. So it is not parsed
- * but taken apart into its signs.
+ * Highlights and indents JSON by tokenizing it. Parsing would round numbers to JavaScript's 53
+ * bits.
  */
 import type { ReactNode } from "react";
 import { LongText } from "./long_text.tsx";
 
 /** Matches all but whitespace, so that truncated or invalid JSON loses no characters. */
-const SIGNS = /"(?:[^"\\]+|\\[^]?)*"?|[{}[\],:]|[^ \t\r\n"{}[\],:]+/g;
+const TOKEN_PATTERN = /"(?:[^"\\]+|\\[^]?)*"?|[{}[\],:]|[^ \t\r\n"{}[\],:]+/g;
 
 /** Deeper levels are not indented further, which keeps the output linear in the input. */
 const INDENT_MAX = 32;
@@ -16,7 +16,7 @@ const FORMATTED_LENGTH_MAX = 1024 * 1024;
 
 type Kind = "key" | "text" | "number" | "word" | null;
 
-interface Sign {
+interface Token {
   readonly text: string;
   readonly kind: Kind;
 }
@@ -27,39 +27,39 @@ function kindOf(text: string, next: string | undefined): Kind {
   return /^[tfn]/.test(text) ? "word" : null;
 }
 
-function signsOf(json: string): Sign[] {
-  const texts = json.match(SIGNS) ?? [];
-  return texts.map((text, i) => ({ text, kind: kindOf(text, texts[i + 1]) }));
+function tokenize(json: string): Token[] {
+  const matches = json.match(TOKEN_PATTERN) ?? [];
+  return matches.map((text, i) => ({ text, kind: kindOf(text, matches[i + 1]) }));
 }
 
-function coloured({ text, kind }: Sign, key: number): ReactNode {
+function highlight({ text, kind }: Token, key: number): ReactNode {
   return kind === null ? text : <span key={key} className={`code-${kind}`}>{text}</span>;
 }
 
-/** So much is coloured; a browser takes long over a page of a million pieces. */
-const COLOURED_MAX = 20_000;
-const COLOURED_LENGTH_MAX = 64 * 1024;
+/** Larger documents are not highlighted, because browsers render that many elements slowly. */
+const HIGHLIGHTED_TOKENS_MAX = 20_000;
+const HIGHLIGHTED_LENGTH_MAX = 64 * 1024;
 
-/** In one line, for lists. */
+/** A single line, for list cells. */
 export function JsonLine({ json }: { readonly json: string }) {
-  // What is cut off costs nothing.
-  return signsOf(json.slice(0, 400)).map((sign, i) => coloured(sign, i));
+  // Tokenize only the start, because the cell clips the rest.
+  return tokenize(json.slice(0, 400)).map((token, i) => highlight(token, i));
 }
 
-/** Each member on a line of its own. */
-function indented(json: string): Sign[] {
-  const signs = signsOf(json);
+/** Puts each member on its own line. */
+function indented(json: string): Token[] {
+  const tokens = tokenize(json);
   let depth = 0;
   const line = () => `\n${"  ".repeat(Math.max(0, Math.min(depth, INDENT_MAX)))}`;
-  return signs.map(({ text, kind }, i) => {
-    const next = signs[i + 1]?.text;
+  return tokens.map(({ text, kind }, i) => {
+    const next = tokens[i + 1]?.text;
     if (text === "{" || text === "[") {
       if (next === "}" || next === "]") return { text, kind };
       depth++;
       return { text: text + line(), kind };
     }
     if (text === "}" || text === "]") {
-      const isEmpty = signs[i - 1]?.text === "{" || signs[i - 1]?.text === "[";
+      const isEmpty = tokens[i - 1]?.text === "{" || tokens[i - 1]?.text === "[";
       if (isEmpty) return { text, kind };
       depth--;
       return { text: line() + text, kind };
@@ -71,9 +71,9 @@ function indented(json: string): Sign[] {
 
 export function JsonText({ json }: { readonly json: string }) {
   if (json.length > FORMATTED_LENGTH_MAX) return <LongText text={json} />;
-  const signs = indented(json);
-  if (signs.length > COLOURED_MAX || json.length > COLOURED_LENGTH_MAX) {
-    return <LongText text={signs.map(({ text }) => text).join("")} />;
+  const tokens = indented(json);
+  if (tokens.length > HIGHLIGHTED_TOKENS_MAX || json.length > HIGHLIGHTED_LENGTH_MAX) {
+    return <LongText text={tokens.map(({ text }) => text).join("")} />;
   }
-  return signs.map((sign, i) => coloured(sign, i));
+  return tokens.map((token, i) => highlight(token, i));
 }

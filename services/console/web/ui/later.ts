@@ -1,15 +1,15 @@
-/** What a page does not begin with: it is loaded while nobody waits, or when it is needed. */
+/** Code that the first page does not need. It is preloaded when idle, or loaded on first use. */
 import { type ComponentType, lazy } from "react";
 
 const loads = new Set<() => Promise<unknown>>();
 
-/** A component of a module that comes later; it stands within a `Suspense`. */
-export function later<M, P>(load: () => Promise<M>, find: (module: M) => ComponentType<P>) {
+/** Returns a lazily loaded component. Render it inside `Suspense`. */
+export function lazyComponent<M, P>(load: () => Promise<M>, find: (module: M) => ComponentType<P>) {
   loads.add(load);
   return lazy(async () => ({ default: find(await load()) }));
 }
 
-/** Loads all of it. What does not come now is asked for when somebody needs it. */
-export function loadLater(): void {
+/** Preloads all lazy components. A failure is ignored, because the load is retried on first use. */
+export function preloadComponents(): void {
   for (const load of loads) load().catch(() => {});
 }

@@ -1,31 +1,31 @@
 import { cloneElement, type ReactElement, type ReactNode, Suspense, useState } from "react";
 import type { IconName } from "./icon.tsx";
-import { later } from "./later.ts";
+import { lazyComponent } from "./later.ts";
 
 export interface MenuItem {
   readonly label: ReactNode;
   readonly icon?: IconName;
   readonly isDangerous?: boolean;
-  readonly isChosen?: boolean;
+  readonly isSelected?: boolean;
   readonly onClick: () => void;
 }
 
 export interface MenuProps {
-  /** What opens it: an element that takes a button's properties. */
+  /** The element that opens the menu. It must accept button props. */
   readonly trigger: ReactElement<Record<string, unknown>>;
   readonly items: readonly MenuItem[];
 }
 
-const OpenMenu = later(() => import("./overlays.tsx"), ({ OpenMenu }) => OpenMenu);
+const OpenMenu = lazyComponent(() => import("./overlays.tsx"), ({ OpenMenu }) => OpenMenu);
 
 export function Menu({ trigger, items }: MenuProps) {
-  const [isWanted, setWanted] = useState(false);
+  const [isActivated, setActivated] = useState(false);
   const closed = cloneElement(trigger, {
     "aria-haspopup": "menu",
     "aria-expanded": false,
-    onClick: () => setWanted(true),
+    onClick: () => setActivated(true),
   });
-  if (!isWanted) return closed;
+  if (!isActivated) return closed;
   return (
     <Suspense fallback={closed}>
       <OpenMenu trigger={trigger} items={items} />

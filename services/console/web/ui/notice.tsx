@@ -1,4 +1,4 @@
-/** What a person is told in place: what is wrong and what helps, or why there is nothing to see. */
+/** Inline warnings, errors and empty states. */
 import type { ReactNode } from "react";
 import type { Notice as ApiNotice } from "../../api/common.ts";
 import { type RequestError, UNREACHABLE } from "../data/request.ts";
@@ -8,13 +8,14 @@ import { Button } from "./button.tsx";
 import { Icon, type IconName } from "./icon.tsx";
 
 const useText = texts({
-  unreachable: "The node does not answer. Is it running? This page goes on as soon as it does.",
-  forbidden: "You may not see this.",
-  again: "Try again",
+  unreachable:
+    "Cannot reach the broker. Check that it is running; this page reconnects automatically.",
+  forbidden: "You do not have permission to view this.",
+  retry: "Retry",
 }, {
-  unreachable: "节点没有响应。它在运行吗？节点恢复后，本页会自动继续。",
+  unreachable: "无法连接 Broker，请检查其是否在运行。页面会自动重连。",
   forbidden: "你无权查看此内容。",
-  again: "重试",
+  retry: "重试",
 });
 
 interface NoticeProps {
@@ -33,15 +34,15 @@ export function Notice({ kind = "warn", children, action }: NoticeProps) {
   );
 }
 
-interface NodeNoticeProps {
+interface ServerNoticeProps {
   readonly notice: ApiNotice;
-  /** What it is about, where that is not plain. */
+  /** A prefix that names what the notice is about. */
   readonly subject?: string;
   readonly children?: ReactNode;
 }
 
-/** What the node tells, in the page's language where there are words for it. */
-export function NodeNotice({ notice, subject, children }: NodeNoticeProps) {
+/** A notice from the server, translated if a translation exists. */
+export function ServerNotice({ notice, subject, children }: ServerNoticeProps) {
   const { message, remedy } = useNoticeText(notice);
   return (
     <Notice>
@@ -55,44 +56,47 @@ export function NodeNotice({ notice, subject, children }: NodeNoticeProps) {
   );
 }
 
-interface ProblemProps {
+interface ErrorNoticeProps {
   readonly error: RequestError;
   readonly onRetry?: () => void;
 }
 
-/** Why a request has failed. */
-export function Problem({ error, onRetry }: ProblemProps) {
+/** Shows why a request failed. */
+export function ErrorNotice({ error, onRetry }: ErrorNoticeProps) {
   const text = useText();
   const message = error.code === UNREACHABLE ? text.unreachable : error.message || text.forbidden;
   return (
     <Notice
       kind="bad"
-      action={onRetry && <Button small onClick={onRetry}>{text.again}</Button>}
+      action={onRetry && <Button small onClick={onRetry}>{text.retry}</Button>}
     >
       {message}
     </Notice>
   );
 }
 
-/** The same for a whole page. That the node does not answer is told above all pages (`away_bar.tsx`). */
-export function PageProblem({ error, onRetry }: ProblemProps) {
+/**
+ * A page-level error. Shows nothing if the server is unreachable, because `ConnectionBanner`
+ * reports that.
+ */
+export function PageError({ error, onRetry }: ErrorNoticeProps) {
   if (error.code === UNREACHABLE) return null;
   return (
     <div className="bar">
-      <Problem error={error} onRetry={onRetry} />
+      <ErrorNotice error={error} onRetry={onRetry} />
     </div>
   );
 }
 
-interface EmptyProps {
+interface EmptyStateProps {
   readonly icon?: IconName;
   readonly title: ReactNode;
   readonly children?: ReactNode;
   readonly actions?: ReactNode;
 }
 
-/** There is nothing here: why, and what to do next. */
-export function Empty({ icon = "inbox", title, children, actions }: EmptyProps) {
+/** Explains why there is nothing to show, and what to do next. */
+export function EmptyState({ icon = "inbox", title, children, actions }: EmptyStateProps) {
   return (
     <div className="empty">
       <Icon name={icon} />

@@ -1,6 +1,7 @@
 /**
- * What opens above the page. Its library is as large as all the rest, so it comes once the page is there:
- * `dialog.tsx`, `menu.tsx`, `select.tsx` and `tip.tsx` stand in for it until then.
+ * Dialogs, menus, dropdowns and tooltips. Their library is as large as the rest of the console, so
+ * this module loads lazily. `dialog.tsx`, `menu.tsx`, `select.tsx` and `tooltip.tsx` render
+ * placeholders until then.
  */
 import { CSPProvider } from "@base-ui/react/csp-provider";
 import { Dialog } from "@base-ui/react/dialog";
@@ -16,7 +17,7 @@ import type { SelectProps } from "./select.tsx";
 import { SelectText } from "./select.tsx";
 
 export function OpenDialog(props: DialogProps & { readonly close: string }) {
-  const { title, about, isWide, onClose, children, foot, onSubmit, close } = props;
+  const { title, description, isWide, onClose, children, footer, onSubmit, close } = props;
   return (
     <Dialog.Root open onOpenChange={(isOpen) => !isOpen && onClose()}>
       <Dialog.Portal>
@@ -28,7 +29,8 @@ export function OpenDialog(props: DialogProps & { readonly close: string }) {
             <form
               onSubmit={(event) => {
                 event.preventDefault();
-                // What opens from a dialog is its child for React, though not on the page.
+                // React events bubble through portals, so a nested dialog would also submit its
+                // parent.
                 event.stopPropagation();
                 onSubmit?.();
               }}
@@ -38,34 +40,36 @@ export function OpenDialog(props: DialogProps & { readonly close: string }) {
           <div className="dialog-head">
             <div>
               <Dialog.Title>{title}</Dialog.Title>
-              {about && (
-                <Dialog.Description className="muted" render={<div />}>{about}</Dialog.Description>
+              {description && (
+                <Dialog.Description className="muted" render={<div />}>
+                  {description}
+                </Dialog.Description>
               )}
             </div>
             <Button icon="close" kind="quiet" aria-label={close} onClick={onClose} />
           </div>
           <div className="dialog-body">{children}</div>
-          {foot && <div className="dialog-foot">{foot}</div>}
+          {footer && <div className="dialog-foot">{footer}</div>}
         </Dialog.Popup>
       </Dialog.Portal>
     </Dialog.Root>
   );
 }
 
-/** It is open at first: somebody has asked for it. */
+/** Starts open, because it is mounted when the user activates the placeholder. */
 export function OpenMenu({ trigger, items }: MenuProps) {
   return (
     <Menu.Root defaultOpen>
       <Menu.Trigger render={trigger} />
       <Menu.Portal>
-        <Menu.Positioner className="above" sideOffset={4} align="end">
+        <Menu.Positioner className="overlay" sideOffset={4} align="end">
           <Menu.Popup className="popup">
-            {items.map(({ label, icon, isDangerous, isChosen, onClick }, i) => (
+            {items.map(({ label, icon, isDangerous, isSelected, onClick }, i) => (
               <Menu.Item
                 key={i}
                 className="choice"
                 data-danger={isDangerous || undefined}
-                data-selected={isChosen || undefined}
+                data-selected={isSelected || undefined}
                 onClick={onClick}
               >
                 {icon && <Icon name={icon} />}
@@ -79,7 +83,7 @@ export function OpenMenu({ trigger, items }: MenuProps) {
   );
 }
 
-/** It is open at first, too. */
+/** Starts open, like `OpenMenu`. */
 export function OpenSelect<V extends string>(props: SelectProps<V>) {
   const { label, value, choices, onChange, id } = props;
   return (
@@ -94,7 +98,7 @@ export function OpenSelect<V extends string>(props: SelectProps<V>) {
           <SelectText {...props} />
         </Select.Trigger>
         <Select.Portal>
-          <Select.Positioner className="above" sideOffset={4} alignItemWithTrigger={false}>
+          <Select.Positioner className="overlay" sideOffset={4} alignItemWithTrigger={false}>
             <Select.Popup className="popup">
               <Select.List>
                 {choices.map(({ value, label }) => (
@@ -111,22 +115,21 @@ export function OpenSelect<V extends string>(props: SelectProps<V>) {
   );
 }
 
-export interface TipProps {
+export interface TooltipProps {
   readonly text: ReactNode;
-  /** What it belongs to: an element that can have the focus. */
+  /** The trigger, which must be focusable. */
   readonly children: ReactElement<Record<string, unknown>>;
 }
 
-/** How long somebody has to rest on something, in milliseconds. */
-const REST_MS = 400;
+const TOOLTIP_DELAY_MS = 400;
 
-export function RestingTip({ text, children }: TipProps) {
+export function DelayedTooltip({ text, children }: TooltipProps) {
   return (
     <Tooltip.Root>
-      <Tooltip.Trigger delay={REST_MS} render={children} />
+      <Tooltip.Trigger delay={TOOLTIP_DELAY_MS} render={children} />
       <Tooltip.Portal>
-        <Tooltip.Positioner className="above" sideOffset={6}>
-          <Tooltip.Popup className="tip">{text}</Tooltip.Popup>
+        <Tooltip.Positioner className="overlay" sideOffset={6}>
+          <Tooltip.Popup className="tooltip">{text}</Tooltip.Popup>
         </Tooltip.Positioner>
       </Tooltip.Portal>
     </Tooltip.Root>

@@ -2,16 +2,16 @@ import { type ReactNode, useEffect } from "react";
 
 interface PageProps {
   readonly title: ReactNode;
-  /** For the browser's tab, where `title` is no text. */
+  /** The document title, if `title` is not a string. */
   readonly name?: string;
-  readonly crumb?: ReactNode;
-  readonly facts?: ReactNode;
+  readonly breadcrumb?: ReactNode;
+  readonly summary?: ReactNode;
   readonly actions?: ReactNode;
   readonly children: ReactNode;
 }
 
-/** Title, a few facts, what can be done here; then the rest. */
-export function Page({ title, name, crumb, facts, actions, children }: PageProps) {
+/** The page layout: a header with title, summary and actions, followed by the content. */
+export function Page({ title, name, breadcrumb, summary, actions, children }: PageProps) {
   const shown = name ?? (typeof title === "string" ? title : "");
   useEffect(() => {
     document.title = shown === "" ? "Takhin" : `${shown} · Takhin`;
@@ -20,9 +20,9 @@ export function Page({ title, name, crumb, facts, actions, children }: PageProps
     <>
       <header className="page-head">
         <div className="page-title">
-          {crumb && <div className="crumb">{crumb}</div>}
+          {breadcrumb && <div className="crumb">{breadcrumb}</div>}
           <h1>{title}</h1>
-          {facts && <div className="page-facts">{facts}</div>}
+          {summary && <div className="page-summary">{summary}</div>}
         </div>
         {actions && <div className="page-actions">{actions}</div>}
       </header>
@@ -43,7 +43,7 @@ interface TabsProps {
   readonly current: string;
 }
 
-/** Each is a link: a view can be opened beside this one, or sent to somebody. */
+/** Tabs are links, so that each can be shared or opened in a new browser tab. */
 export function Tabs({ label, tabs, current }: TabsProps) {
   return (
     <nav className="tabs" aria-label={label}>

@@ -1,4 +1,4 @@
-/** Draws lines over time. Loaded when the first chart is shown. */
+/** Draws time series with uPlot. Loaded when the first chart is shown. */
 import UPlot from "uplot";
 
 export interface PlotSeries {
@@ -7,7 +7,7 @@ export interface PlotSeries {
 }
 
 export interface PlotData {
-  /** Milliseconds since 1970, ascending. */
+  /** Unix time in milliseconds, ascending. */
   readonly timestamps: readonly number[];
   readonly series: readonly PlotSeries[];
 }
@@ -15,7 +15,7 @@ export interface PlotData {
 export interface PlotOptions {
   readonly zone: string;
   readonly format: (value: number) => string;
-  /** The point under the mouse; null where it is elsewhere. */
+  /** Called with the index of the point under the pointer, or null if the pointer has left. */
   readonly onPoint: (index: number | null) => void;
 }
 
@@ -25,11 +25,11 @@ export class Plot {
   private readonly plot: UPlot;
 
   constructor(private readonly element: HTMLElement, data: PlotData, options: PlotOptions) {
-    const colour = (name: string) => getComputedStyle(element).getPropertyValue(name);
+    const color = (name: string) => getComputedStyle(element).getPropertyValue(name);
     const axis = {
-      stroke: colour("--muted"),
+      stroke: color("--muted"),
       font: FONT,
-      grid: { stroke: colour("--line"), width: 1 },
+      grid: { stroke: color("--line"), width: 1 },
       ticks: { show: false },
     };
     this.plot = new UPlot(
@@ -37,7 +37,8 @@ export class Plot {
         width: element.clientWidth,
         height: element.clientHeight,
         tzDate: (seconds) => UPlot.tzDate(new Date(seconds * 1000), options.zone),
-        // The last time stands below the end of the lines, half beyond it.
+        // The last axis label is centered on the end of the lines, so it needs padding on the
+        // right.
         padding: [8, 17, 0, 0],
         cursor: { y: false, drag: { x: false, y: false }, points: { size: 7 } },
         legend: { show: false },
@@ -64,9 +65,9 @@ export class Plot {
           {},
           ...data.series.map(({ label }, i) => ({
             label,
-            stroke: colour(`--plot-${i + 1}`),
+            stroke: color(`--plot-${i + 1}`),
             width: 1.75,
-            fill: i === 0 ? `color-mix(in srgb, ${colour("--plot-1")} 9%, transparent)` : undefined,
+            fill: i === 0 ? `color-mix(in srgb, ${color("--plot-1")} 9%, transparent)` : undefined,
             points: { show: false },
           })),
         ],

@@ -1,45 +1,44 @@
-/** A line at the bottom that tells what was done, and goes by itself. */
+/** A toast that confirms an action and disappears automatically. */
 import { useEffect, useSyncExternalStore } from "react";
 import { Listeners } from "../listeners.ts";
 import { texts } from "../text.ts";
 import { Icon } from "./icon.tsx";
 
-interface Said {
+interface Toast {
   readonly text: string;
   readonly link?: { readonly to: string; readonly text: string };
 }
 
-/** How long it stays, in milliseconds. */
-const STAYS_MS = 7_000;
+const TOAST_DURATION_MS = 7_000;
 
 const useText = texts({ dismiss: "Dismiss" }, { dismiss: "关闭" });
 
-let current: Said | null = null;
+let current: Toast | null = null;
 const listeners = new Listeners();
 
-export function say(text: string, link?: Said["link"]): void {
+export function showToast(text: string, link?: Toast["link"]): void {
   show({ text, link });
 }
 
-function show(said: Said | null): void {
-  current = said;
-  listeners.tell();
+function show(toast: Toast | null): void {
+  current = toast;
+  listeners.notify();
 }
 
-export function SaidBar() {
+export function ToastHost() {
   const text = useText();
-  const said = useSyncExternalStore(listeners.subscribe, () => current);
+  const toast = useSyncExternalStore(listeners.subscribe, () => current);
   useEffect(() => {
-    if (said === null) return;
-    const timer = setTimeout(() => show(null), STAYS_MS);
+    if (toast === null) return;
+    const timer = setTimeout(() => show(null), TOAST_DURATION_MS);
     return () => clearTimeout(timer);
-  }, [said]);
+  }, [toast]);
   return (
     <div role="status">
-      {said && (
-        <div className="said-bar">
-          <span>{said.text}</span>
-          {said.link && <a href={said.link.to} onClick={() => show(null)}>{said.link.text}</a>}
+      {toast && (
+        <div className="toast">
+          <span>{toast.text}</span>
+          {toast.link && <a href={toast.link.to} onClick={() => show(null)}>{toast.link.text}</a>}
           <button type="button" aria-label={text.dismiss} onClick={() => show(null)}>
             <Icon name="close" />
           </button>

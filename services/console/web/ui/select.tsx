@@ -1,6 +1,6 @@
 import { type ReactNode, Suspense, useState } from "react";
 import { Icon } from "./icon.tsx";
-import { later } from "./later.ts";
+import { lazyComponent } from "./later.ts";
 
 export interface Choice<V extends string> {
   readonly value: V;
@@ -13,17 +13,17 @@ export function plainChoices<V extends string>(values: readonly V[]): Choice<V>[
 }
 
 export interface SelectProps<V extends string> {
-  /** What is chosen here; it stands before the value. */
+  /** Shown before the value. */
   readonly label: string;
   readonly value: V;
   readonly choices: readonly Choice<V>[];
   readonly onChange: (value: V) => void;
   readonly id?: string;
-  /** A field of a form has its label above. */
+  /** Set it if the label is rendered elsewhere, as in a form field. */
   readonly hidesLabel?: boolean;
 }
 
-/** What is chosen, as the closed list shows it. */
+/** The content of the closed dropdown. */
 export function SelectText<V extends string>(
   { label, value, choices, hidesLabel = false }: SelectProps<V>,
 ) {
@@ -38,17 +38,17 @@ export function SelectText<V extends string>(
   );
 }
 
-const OpenSelect = later(
+const OpenSelect = lazyComponent(
   () => import("./overlays.tsx"),
-  // It gives back the kind of value that it was given.
+  // The cast is safe, because `onChange` only receives values from `choices`.
   ({ OpenSelect }) => OpenSelect as (props: SelectProps<string>) => ReactNode,
 );
 
-/** Keys that open a closed list, besides those that press a button. */
-const OPENING = ["ArrowDown", "ArrowUp"];
+/** Keys that open the dropdown, in addition to Enter and Space. */
+const OPEN_KEYS = ["ArrowDown", "ArrowUp"];
 
 export function Select<V extends string>(props: SelectProps<V>) {
-  const [isWanted, setWanted] = useState(false);
+  const [isActivated, setActivated] = useState(false);
   const closed = (
     <button
       type="button"
@@ -58,17 +58,17 @@ export function Select<V extends string>(props: SelectProps<V>) {
       aria-haspopup="listbox"
       aria-expanded={false}
       aria-label={props.label}
-      onClick={() => setWanted(true)}
+      onClick={() => setActivated(true)}
       onKeyDown={(event) => {
-        if (!OPENING.includes(event.key)) return;
+        if (!OPEN_KEYS.includes(event.key)) return;
         event.preventDefault();
-        setWanted(true);
+        setActivated(true);
       }}
     >
       <SelectText {...props} />
     </button>
   );
-  if (!isWanted) return closed;
+  if (!isActivated) return closed;
   return (
     <Suspense fallback={closed}>
       <OpenSelect {...props as unknown as SelectProps<string>} />

@@ -1,14 +1,17 @@
 import { Suspense } from "react";
-import { later } from "./later.ts";
-import type { TipProps } from "./overlays.tsx";
+import { lazyComponent } from "./later.ts";
+import type { TooltipProps } from "./overlays.tsx";
 
-const RestingTip = later(() => import("./overlays.tsx"), ({ RestingTip }) => RestingTip);
+const DelayedTooltip = lazyComponent(
+  () => import("./overlays.tsx"),
+  ({ DelayedTooltip }) => DelayedTooltip,
+);
 
-/** Says more about something to whoever rests on it. */
-export function Tip(props: TipProps) {
+/** Shows `text` on hover or focus. */
+export function Tooltip(props: TooltipProps) {
   return (
     <Suspense fallback={props.children}>
-      <RestingTip {...props} />
+      <DelayedTooltip {...props} />
     </Suspense>
   );
 }

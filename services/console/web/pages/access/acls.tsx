@@ -3,82 +3,82 @@ import type { Acl, Acls as AclList, AclsChanged } from "../../../api/access.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { useCan } from "../../data/me.ts";
 import { useResource } from "../../data/resource.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { SelectField, TextField } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
-import { Empty, Notice } from "../../ui/notice.tsx";
-import { say } from "../../ui/said.tsx";
+import { EmptyState, Notice } from "../../ui/notice.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { plainChoices } from "../../ui/select.tsx";
 import { ListView } from "../list_view.tsx";
 
 const useText = texts({
-  label: "Rights",
-  filter: "User, topic or group",
-  count: (n: number) => counted(n, "rule"),
-  who: "Who",
-  may: "May",
-  mayNot: "may not",
-  what: "What",
-  host: "From",
-  add: "New rule",
-  addTitle: "New rule",
-  removeTitle: "Remove this rule?",
-  remove: "Remove",
-  create: "Add",
-  permission: "It",
-  allow: "allows",
-  deny: "forbids",
-  operation: "To",
-  kind: "Of",
-  pattern: "Name",
-  literal: "exactly",
-  prefixed: "begins with",
-  whoHint: "Such as User:app; User:* for everybody",
-  nameHint: "* for all",
+  label: "ACLs",
+  filter: "Filter by principal or resource",
+  count: (n: number) => pluralize(n, "ACL"),
+  principal: "Principal",
+  operationColumn: "Operation",
+  denied: "Deny",
+  resource: "Resource",
+  host: "Host",
+  add: "Create ACL",
+  createTitle: "Create ACL",
+  deleteTitle: "Delete this ACL?",
+  delete: "Delete",
+  create: "Create",
+  permission: "Permission",
+  allow: "Allow",
+  deny: "Deny",
+  operation: "Operation",
+  resourceType: "Resource type",
+  patternType: "Pattern type",
+  literal: "Literal",
+  prefixed: "Prefixed",
+  principalHint: "For example, User:app. User:* matches all users.",
+  nameHint: "* matches any name",
   resourceName: "Resource name",
-  added: "The rule holds.",
-  removed: "The rule is removed.",
-  none: "No rules yet",
-  noneWhy: "Rules say which user may read, write or change what.",
-  off:
-    "These rules are not checked: the nodes have no authorizer. Set authorizer.class.name to have " +
-    "them checked.",
-  adds: "Adds: ",
-  removes: "Removes: ",
+  created: "ACL created.",
+  deleted: "ACL deleted.",
+  empty: "No ACLs yet",
+  emptyHint: "ACLs allow or deny a principal's operations on topics, groups and other resources.",
+  notEnforced:
+    "ACLs are not enforced because no authorizer is configured. Set authorizer.class.name " +
+    "on the brokers.",
+  creates: "Creates: ",
+  deletes: "Deletes: ",
 }, {
-  label: "访问规则",
-  filter: "用户、主题或消费组",
-  count: (n: number) => `${n} 条规则`,
-  who: "对象",
-  may: "允许",
-  mayNot: "禁止",
-  what: "资源",
-  host: "来源",
-  add: "新建规则",
-  addTitle: "新建规则",
-  removeTitle: "移除这条规则？",
-  remove: "移除",
-  create: "添加",
-  permission: "类型",
+  label: "ACL",
+  filter: "按 Principal 或资源筛选",
+  count: (n: number) => `${n} 条 ACL`,
+  principal: "Principal",
+  operationColumn: "操作",
+  denied: "拒绝",
+  resource: "资源",
+  host: "主机",
+  add: "新建 ACL",
+  createTitle: "新建 ACL",
+  deleteTitle: "删除这条 ACL？",
+  delete: "删除",
+  create: "创建",
+  permission: "权限类型",
   allow: "允许",
-  deny: "禁止",
+  deny: "拒绝",
   operation: "操作",
-  kind: "资源类型",
-  pattern: "名称",
+  resourceType: "资源类型",
+  patternType: "匹配方式",
   literal: "完全匹配",
   prefixed: "前缀匹配",
-  whoHint: "例如 User:app；User:* 表示所有人",
-  nameHint: "* 表示全部",
+  principalHint: "例如 User:app；User:* 匹配所有用户",
+  nameHint: "* 匹配所有名称",
   resourceName: "资源名称",
-  added: "规则已生效。",
-  removed: "规则已移除。",
-  none: "还没有规则",
-  noneWhy: "规则规定哪个用户可以读取、写入或修改什么。",
-  off: "这些规则未生效：节点没有启用授权器。请设置 authorizer.class.name。",
-  adds: "添加：",
-  removes: "移除：",
+  created: "ACL 已创建。",
+  deleted: "ACL 已删除。",
+  empty: "暂无 ACL",
+  emptyHint: "ACL 用于允许或拒绝 Principal 对主题、消费组等资源的操作。",
+  notEnforced: "未配置授权器，ACL 不会生效。请在 Broker 上设置 authorizer.class.name。",
+  creates: "创建：",
+  deletes: "删除：",
 });
 
 const OPERATIONS = [
@@ -95,7 +95,7 @@ const OPERATIONS = [
   "cluster-action",
 ] as const satisfies readonly Acl["operation"][];
 
-const KINDS = [
+const RESOURCE_TYPES = [
   "topic",
   "group",
   "cluster",
@@ -104,20 +104,20 @@ const KINDS = [
   "user",
 ] as const satisfies readonly Acl["resourceType"][];
 
-function told(acl: Acl): string {
+function describeAcl(acl: Acl): string {
   const { principal, permission, operation, resourceType, resourceName, patternType } = acl;
   const name = patternType === "prefixed" ? `${resourceName}…` : resourceName;
   return `${principal} ${permission} ${operation} ${resourceType} ${name}`;
 }
 
-interface ChangeAclsProps {
-  /** The rule that goes; without one, a new one is written. */
-  readonly removed: Acl | null;
+interface AclDialogProps {
+  /** The ACL to delete, or null to create one. */
+  readonly aclToDelete: Acl | null;
   readonly onClose: () => void;
   readonly onDone: () => void;
 }
 
-const NEW: Acl = {
+const DEFAULT_ACL: Acl = {
   resourceType: "topic",
   resourceName: "",
   patternType: "literal",
@@ -133,8 +133,8 @@ function AclForm({ acl, onChange }: { readonly acl: Acl; readonly onChange: (acl
   return (
     <>
       <TextField
-        label={text.who}
-        hint={text.whoHint}
+        label={text.principal}
+        hint={text.principalHint}
         value={acl.principal}
         onChange={(principal) => change({ principal })}
         autoFocus
@@ -156,9 +156,9 @@ function AclForm({ acl, onChange }: { readonly acl: Acl; readonly onChange: (acl
           onChange={(operation) => change({ operation })}
         />
         <SelectField<Acl["resourceType"]>
-          label={text.kind}
+          label={text.resourceType}
           value={acl.resourceType}
-          choices={plainChoices(KINDS)}
+          choices={plainChoices(RESOURCE_TYPES)}
           onChange={(resourceType) =>
             change({
               resourceType,
@@ -168,7 +168,7 @@ function AclForm({ acl, onChange }: { readonly acl: Acl; readonly onChange: (acl
       </div>
       <div className="columns">
         <SelectField
-          label={text.pattern}
+          label={text.patternType}
           value={acl.patternType}
           choices={[
             { value: "literal", label: text.literal },
@@ -188,31 +188,35 @@ function AclForm({ acl, onChange }: { readonly acl: Acl; readonly onChange: (acl
   );
 }
 
-function ChangeAcls({ removed, onClose, onDone }: ChangeAclsProps) {
+function AclDialog({ aclToDelete, onClose, onDone }: AclDialogProps) {
   const text = useText();
-  const [acl, setAcl] = useState(NEW);
+  const [acl, setAcl] = useState(DEFAULT_ACL);
   const isComplete = /^[^:]+:.+$/.test(acl.principal) && acl.resourceName !== "";
-  const body = removed !== null ? { delete: [removed] } : isComplete ? { create: [acl] } : null;
+  const body = aclToDelete !== null
+    ? { delete: [aclToDelete] }
+    : isComplete
+    ? { create: [acl] }
+    : null;
   const changes: Change[] | null = body && [{ method: "POST", path: "acls", body }];
   const plan = usePlan<AclsChanged>(changes);
   return (
     <ChangeDialog
-      title={removed === null ? text.addTitle : text.removeTitle}
+      title={aclToDelete === null ? text.createTitle : text.deleteTitle}
       changes={changes}
       plan={plan}
-      action={removed === null ? text.create : text.remove}
-      isDangerous={removed !== null}
+      action={aclToDelete === null ? text.create : text.delete}
+      isDangerous={aclToDelete !== null}
       onClose={onClose}
       onDone={() => {
-        say(removed === null ? text.added : text.removed);
+        showToast(aclToDelete === null ? text.created : text.deleted);
         onDone();
       }}
-      form={removed === null && <AclForm acl={acl} onChange={setAcl} />}
+      form={aclToDelete === null && <AclForm acl={acl} onChange={setAcl} />}
     >
       {([{ created, deleted }]) => (
         <>
-          {created.map((acl, i) => <p key={i}>{text.adds}{told(acl)}</p>)}
-          {deleted.map((acl, i) => <p key={i}>{text.removes}{told(acl)}</p>)}
+          {created.map((acl, i) => <p key={i}>{text.creates}{describeAcl(acl)}</p>)}
+          {deleted.map((acl, i) => <p key={i}>{text.deletes}{describeAcl(acl)}</p>)}
         </>
       )}
     </ChangeDialog>
@@ -223,25 +227,25 @@ function columnsOf(text: ReturnType<typeof useText>): Column<Acl>[] {
   return [
     {
       id: "principal",
-      title: text.who,
+      title: text.principal,
       width: "minmax(120px, 1.4fr)",
       sort: "principal",
       cell: ({ principal }) => principal,
     },
     {
       id: "operation",
-      title: text.may,
+      title: text.operationColumn,
       width: "minmax(100px, 1fr)",
       cell: ({ operation, permission }) => (
         <>
-          {permission === "deny" && <span className="tag" data-kind="bad">{text.mayNot}</span>}{" "}
+          {permission === "deny" && <span className="tag" data-kind="bad">{text.denied}</span>}{" "}
           {operation}
         </>
       ),
     },
     {
       id: "resourceName",
-      title: text.what,
+      title: text.resource,
       width: "minmax(140px, 2fr)",
       sort: "resourceName",
       cell: ({ resourceType, resourceName, patternType }) => (
@@ -255,7 +259,7 @@ function columnsOf(text: ReturnType<typeof useText>): Column<Acl>[] {
       id: "host",
       title: text.host,
       width: "minmax(80px, 0.7fr)",
-      from: 620,
+      minGridWidth: 620,
       cell: ({ host }) => host,
     },
   ];
@@ -265,7 +269,7 @@ export function Acls() {
   const text = useText();
   const { data } = useResource<AclList>("acls?limit=1");
   const canChange = useCan("admin") && data?.isEnforced === true;
-  const [removed, setRemoved] = useState<Acl | null | undefined>(undefined);
+  const [aclToDelete, setAclToDelete] = useState<Acl | null | undefined>(undefined);
   const columns: Column<Acl>[] = [
     ...columnsOf(text),
     ...(canChange
@@ -273,7 +277,9 @@ export function Acls() {
         id: "remove",
         title: "",
         width: "100px",
-        cell: (acl: Acl) => <Button small onClick={() => setRemoved(acl)}>{text.remove}</Button>,
+        cell: (acl: Acl) => (
+          <Button small onClick={() => setAclToDelete(acl)}>{text.delete}</Button>
+        ),
       }]
       : []),
   ];
@@ -281,7 +287,7 @@ export function Acls() {
     <>
       {data?.isEnforced === false && (
         <div className="bar">
-          <Notice>{text.off}</Notice>
+          <Notice>{text.notEnforced}</Notice>
         </div>
       )}
       <ListView
@@ -290,19 +296,21 @@ export function Acls() {
         filter={text.filter}
         count={text.count}
         columns={columns}
-        keyOf={told}
-        empty={<Empty icon="access" title={text.none}>{text.noneWhy}</Empty>}
+        keyOf={describeAcl}
+        empty={<EmptyState icon="access" title={text.empty}>{text.emptyHint}</EmptyState>}
         actions={({ reload }) => (
           <>
             {canChange && (
-              <Button kind="main" icon="add" onClick={() => setRemoved(null)}>{text.add}</Button>
+              <Button kind="primary" icon="add" onClick={() => setAclToDelete(null)}>
+                {text.add}
+              </Button>
             )}
-            {removed !== undefined && (
-              <ChangeAcls
-                removed={removed}
-                onClose={() => setRemoved(undefined)}
+            {aclToDelete !== undefined && (
+              <AclDialog
+                aclToDelete={aclToDelete}
+                onClose={() => setAclToDelete(undefined)}
                 onDone={() => {
-                  setRemoved(undefined);
+                  setAclToDelete(undefined);
                   reload();
                 }}
               />

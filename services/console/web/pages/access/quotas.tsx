@@ -3,110 +3,115 @@ import type { Quota, QuotaChanged, QuotaEntity } from "../../../api/access.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { useCan } from "../../data/me.ts";
 import { bytes, count } from "../../format.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { ChangesTable } from "../../ui/changes_table.tsx";
 import { TextField } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
-import { Empty } from "../../ui/notice.tsx";
-import { say } from "../../ui/said.tsx";
+import { EmptyState } from "../../ui/notice.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { ListView } from "../list_view.tsx";
 
 const useText = texts({
   label: "Quotas",
-  filter: "User, client or address",
-  count: (n: number) => counted(n, "quota"),
-  who: "For",
+  filter: "Filter by user, client ID or IP",
+  count: (n: number) => pluralize(n, "quota"),
+  entity: "Entity",
   limits: "Limits",
-  everybody: "everybody else",
-  add: "New quota",
-  change: "Change",
-  title: "Quota",
+  defaultEntity: "(default)",
+  add: "Create quota",
+  edit: "Edit",
+  title: "Edit quota",
   user: "User",
-  clientId: "Client id",
-  ip: "Address",
-  entityHint: "Empty: whoever it is. *: all that have no quota of their own.",
-  none: "No quotas yet",
-  noneWhy: "A quota limits how much a user, a client or an address may send, read and ask.",
-  noLimit: "no limit",
-  done: "The quota is changed.",
-  producer_byte_rate: "Bytes written a second",
-  consumer_byte_rate: "Bytes read a second",
-  request_percentage: "Share of the request time, in percent",
-  controller_mutation_rate: "Partitions made or deleted a second",
-  connection_creation_rate: "New connections a second",
+  clientId: "Client ID",
+  ip: "IP address",
+  entityHint: "Leave unused fields empty. Enter * to set the default quota.",
+  empty: "No quotas yet",
+  emptyHint:
+    "Quotas limit the byte, request and connection rates of a user, client ID or IP address.",
+  noLimit: "Unlimited",
+  done: "Quota saved.",
+  producer_byte_rate: "Producer byte rate (bytes/s)",
+  consumer_byte_rate: "Consumer byte rate (bytes/s)",
+  request_percentage: "Request percentage",
+  controller_mutation_rate: "Controller mutation rate (partitions/s)",
+  connection_creation_rate: "Connection creation rate (connections/s)",
+  save: "Save",
 }, {
   label: "配额",
-  filter: "用户、客户端或地址",
+  filter: "按用户、客户端 ID 或 IP 筛选",
   count: (n: number) => `${n} 个配额`,
-  who: "对象",
+  entity: "对象",
   limits: "限制",
-  everybody: "其他所有人",
+  defaultEntity: "（默认）",
   add: "新建配额",
-  change: "修改",
-  title: "配额",
+  edit: "编辑",
+  title: "编辑配额",
   user: "用户",
   clientId: "客户端 ID",
-  ip: "地址",
-  entityHint: "留空表示不限定；* 表示所有没有单独配额的对象。",
-  none: "还没有配额",
-  noneWhy: "配额限制用户、客户端或地址的写入、读取和请求量。",
+  ip: "IP 地址",
+  entityHint: "不需要的字段请留空；输入 * 可设置默认配额。",
+  empty: "暂无配额",
+  emptyHint: "配额用于限制用户、客户端 ID 或 IP 地址的流量、请求量和建连速率。",
   noLimit: "不限制",
-  done: "配额已修改。",
-  producer_byte_rate: "每秒写入字节数",
-  consumer_byte_rate: "每秒读取字节数",
+  done: "配额已保存。",
+  producer_byte_rate: "生产速率（字节/秒）",
+  consumer_byte_rate: "消费速率（字节/秒）",
   request_percentage: "请求处理时间占比（%）",
-  controller_mutation_rate: "每秒创建或删除的分区数",
-  connection_creation_rate: "每秒新建连接数",
+  controller_mutation_rate: "分区变更速率（个/秒）",
+  connection_creation_rate: "建连速率（个/秒）",
+  save: "保存",
 });
 
 type Name = keyof Quota["values"];
-const OF_CLIENTS: readonly Name[] = [
+const CLIENT_QUOTAS: readonly Name[] = [
   "producer_byte_rate",
   "consumer_byte_rate",
   "request_percentage",
   "controller_mutation_rate",
 ];
-const OF_ADDRESSES: readonly Name[] = ["connection_creation_rate"];
+const IP_QUOTAS: readonly Name[] = ["connection_creation_rate"];
 
 function limitText(name: Name, value: number): string {
   return name.endsWith("byte_rate") ? bytes(value) : count(Math.round(value));
 }
 
-const PARTS = ["user", "clientId", "ip"] as const;
+const ENTITY_TYPES = ["user", "clientId", "ip"] as const;
 
-/** The API has null for all that have no quota of their own; people write `*`. */
-function entityOf(written: Readonly<Record<typeof PARTS[number], string>>): QuotaEntity | null {
-  const given = PARTS.filter((part) => written[part] !== "");
+/** Users enter `*` for the default entity, which is null in the API. */
+function entityOf(
+  input: Readonly<Record<typeof ENTITY_TYPES[number], string>>,
+): QuotaEntity | null {
+  const given = ENTITY_TYPES.filter((part) => input[part] !== "");
   if (given.length === 0) return null;
   return Object.fromEntries(
-    given.map((part) => [part, written[part] === "*" ? null : written[part]]),
+    given.map((part) => [part, input[part] === "*" ? null : input[part]]),
   );
 }
 
-interface ChangeQuotaProps {
+interface QuotaDialogProps {
   readonly quota: Quota | null;
   readonly onClose: () => void;
   readonly onDone: () => void;
 }
 
-function ChangeQuota({ quota, onClose, onDone }: ChangeQuotaProps) {
+function QuotaDialog({ quota, onClose, onDone }: QuotaDialogProps) {
   const text = useText();
-  const [who, setWho] = useState({ user: "", clientId: "", ip: "" });
+  const [entityInput, setEntityInput] = useState({ user: "", clientId: "", ip: "" });
   const [limits, setLimits] = useState<Partial<Record<Name, string>>>(
     Object.fromEntries(Object.entries(quota?.values ?? {}).map(([name, n]) => [name, String(n)])),
   );
-  const entity = quota?.entity ?? entityOf(who);
-  const names = entity?.ip !== undefined ? OF_ADDRESSES : OF_CLIENTS;
-  const isWrong = (text = "") => text !== "" && !(Number(text) > 0);
+  const entity = quota?.entity ?? entityOf(entityInput);
+  const names = entity?.ip !== undefined ? IP_QUOTAS : CLIENT_QUOTAS;
+  const isInvalid = (text = "") => text !== "" && !(Number(text) > 0);
   const values = Object.fromEntries(
     names
       .filter((name) => limits[name] !== undefined)
       .map((name) => [name, limits[name] === "" ? null : Number(limits[name])]),
   );
   const isComplete = entity !== null && Object.keys(values).length > 0 &&
-    !names.some((name) => isWrong(limits[name]));
+    !names.some((name) => isInvalid(limits[name]));
   const changes: Change[] | null = isComplete
     ? [{ method: "PATCH", path: "quotas", body: { entity, values } }]
     : null;
@@ -116,11 +121,11 @@ function ChangeQuota({ quota, onClose, onDone }: ChangeQuotaProps) {
       title={quota === null ? text.add : text.title}
       changes={changes}
       plan={plan}
-      action={text.change}
+      action={text.save}
       canApply={([{ changes }]) => changes.length > 0}
       onClose={onClose}
       onDone={() => {
-        say(text.done);
+        showToast(text.done);
         onDone();
       }}
       form={
@@ -128,12 +133,12 @@ function ChangeQuota({ quota, onClose, onDone }: ChangeQuotaProps) {
           {quota === null && (
             <>
               <div className="columns">
-                {PARTS.map((part) => (
+                {ENTITY_TYPES.map((part) => (
                   <TextField
                     key={part}
                     label={text[part]}
-                    value={who[part]}
-                    onChange={(value) => setWho({ ...who, [part]: value.trim() })}
+                    value={entityInput[part]}
+                    onChange={(value) => setEntityInput({ ...entityInput, [part]: value.trim() })}
                   />
                 ))}
               </div>
@@ -146,7 +151,7 @@ function ChangeQuota({ quota, onClose, onDone }: ChangeQuotaProps) {
               label={text[name]}
               inputMode="decimal"
               placeholder={text.noLimit}
-              aria-invalid={isWrong(limits[name]) || undefined}
+              aria-invalid={isInvalid(limits[name]) || undefined}
               value={limits[name] ?? ""}
               onChange={(value) => setLimits({ ...limits, [name]: value.trim() })}
             />
@@ -164,12 +169,12 @@ export function Quotas() {
   const canChange = useCan("admin");
   const [edited, setEdited] = useState<Quota | null | undefined>(undefined);
   const entityText = (entity: QuotaEntity) =>
-    PARTS.filter((part) => entity[part] !== undefined)
-      .map((part) => `${text[part]} ${entity[part] ?? text.everybody}`).join(", ");
+    ENTITY_TYPES.filter((part) => entity[part] !== undefined)
+      .map((part) => `${text[part]} ${entity[part] ?? text.defaultEntity}`).join(", ");
   const columns: Column<Quota>[] = [
     {
       id: "entity",
-      title: text.who,
+      title: text.entity,
       width: "minmax(140px, 1fr)",
       cell: ({ entity }) => entityText(entity),
     },
@@ -187,9 +192,7 @@ export function Quotas() {
         id: "change",
         title: "",
         width: "100px",
-        cell: (quota: Quota) => (
-          <Button small onClick={() => setEdited(quota)}>{text.change}</Button>
-        ),
+        cell: (quota: Quota) => <Button small onClick={() => setEdited(quota)}>{text.edit}</Button>,
       }]
       : []),
   ];
@@ -201,14 +204,14 @@ export function Quotas() {
       count={text.count}
       columns={columns}
       keyOf={({ entity }) => JSON.stringify(entity)}
-      empty={<Empty icon="access" title={text.none}>{text.noneWhy}</Empty>}
+      empty={<EmptyState icon="access" title={text.empty}>{text.emptyHint}</EmptyState>}
       actions={({ reload }) => (
         <>
           {canChange && (
-            <Button kind="main" icon="add" onClick={() => setEdited(null)}>{text.add}</Button>
+            <Button kind="primary" icon="add" onClick={() => setEdited(null)}>{text.add}</Button>
           )}
           {edited !== undefined && (
-            <ChangeQuota
+            <QuotaDialog
               quota={edited}
               onClose={() => setEdited(undefined)}
               onDone={() => {

@@ -3,96 +3,101 @@ import type { User, UserChanged } from "../../../api/access.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { useCan } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
-import { Empty } from "../../ui/notice.tsx";
-import { say } from "../../ui/said.tsx";
+import { EmptyState } from "../../ui/notice.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { ListView } from "../list_view.tsx";
 
 const useText = texts({
   label: "Users",
   filter: "Filter users",
-  count: (n: number) => counted(n, "user"),
-  name: "Name",
-  logins: "Logs in by",
-  add: "New user",
-  remove: "Remove",
+  count: (n: number) => pluralize(n, "user"),
+  name: "Username",
+  mechanism: "Mechanism",
+  add: "Create user",
+  delete: "Delete",
   password: "Password",
-  set: "Set the password",
-  title: (name: string) => name === "" ? "New user" : `New password for ${name}`,
-  removeTitle: (name: string) => `Remove ${name}?`,
-  removeAbout: "Clients that log in with this name are refused from then on.",
-  sets: (name: string) => `${name} logs in with this password from then on.`,
-  removes: (name: string) => `${name} cannot log in any more.`,
-  done: (name: string) => `${name} is changed.`,
-  none: "No users yet",
-  noneWhy:
-    "Users with a password (SCRAM) are kept in the cluster. Others stand in the nodes' files.",
+  setPassword: "Set password",
+  title: (name: string) => name === "" ? "Create user" : `Change password for ${name}`,
+  deleteTitle: (name: string) => `Delete user ${name}?`,
+  deleteDescription: "Clients will no longer be able to authenticate as this user.",
+  setPreview: (name: string) => `Sets the SCRAM credentials of ${name}.`,
+  deletePreview: (name: string) => `Deletes the SCRAM credentials of ${name}.`,
+  updated: (name: string) => `Password of ${name} changed.`,
+  empty: "No SCRAM users yet",
+  emptyHint: "SCRAM users are stored in the cluster metadata. Other users are defined in broker " +
+    "config files.",
+  deleted: (name: string) => `User ${name} deleted.`,
+  created: (name: string) => `User ${name} created.`,
+  create: "Create",
 }, {
   label: "用户",
   filter: "筛选用户",
   count: (n: number) => `${n} 个用户`,
-  name: "名称",
-  logins: "登录方式",
+  name: "用户名",
+  mechanism: "认证机制",
   add: "新建用户",
-  remove: "移除",
+  delete: "删除",
   password: "密码",
-  set: "设置密码",
-  title: (name: string) => name === "" ? "新建用户" : `为 ${name} 设置新密码`,
-  removeTitle: (name: string) => `移除 ${name}？`,
-  removeAbout: "此后使用该用户名登录的客户端将被拒绝。",
-  sets: (name: string) => `${name} 此后使用此密码登录。`,
-  removes: (name: string) => `${name} 将无法再登录。`,
-  done: (name: string) => `${name} 已更新。`,
-  none: "还没有用户",
-  noneWhy: "使用密码（SCRAM）的用户保存在集群中，其他用户在节点的文件中配置。",
+  setPassword: "设置密码",
+  title: (name: string) => name === "" ? "新建用户" : `修改 ${name} 的密码`,
+  deleteTitle: (name: string) => `删除用户 ${name}？`,
+  deleteDescription: "客户端将无法再以该用户身份认证。",
+  setPreview: (name: string) => `设置 ${name} 的 SCRAM 凭据。`,
+  deletePreview: (name: string) => `删除 ${name} 的 SCRAM 凭据。`,
+  updated: (name: string) => `${name} 的密码已修改。`,
+  empty: "暂无 SCRAM 用户",
+  emptyHint: "SCRAM 用户保存在集群元数据中，其他用户在 Broker 配置文件中定义。",
+  deleted: (name: string) => `用户 ${name} 已删除。`,
+  created: (name: string) => `用户 ${name} 已创建。`,
+  create: "创建",
 });
 
 interface Edited {
   /** Empty for a new user. */
   readonly name: string;
-  readonly isRemoved: boolean;
+  readonly isDeleting: boolean;
 }
 
-interface ChangeUserProps extends Edited {
+interface UserDialogProps extends Edited {
   readonly onClose: () => void;
   readonly onDone: () => void;
 }
 
-function ChangeUser({ name: given, isRemoved, onClose, onDone }: ChangeUserProps) {
+function UserDialog({ name: initialName, isDeleting, onClose, onDone }: UserDialogProps) {
   const text = useText();
-  const [name, setName] = useState(given);
+  const [name, setName] = useState(initialName);
   const [password, setPassword] = useState("");
-  const isComplete = isRemoved || (name !== "" && password !== "");
+  const isNew = initialName === "";
+  const isComplete = isDeleting || (name !== "" && password !== "");
   const changes: Change[] | null = isComplete
     ? [{
-      method: isRemoved ? "DELETE" : "PUT",
+      method: isDeleting ? "DELETE" : "PUT",
       path: path("users", name),
-      body: isRemoved ? undefined : { password },
+      body: isDeleting ? undefined : { password },
     }]
     : null;
   const plan = usePlan<UserChanged>(changes);
   return (
     <ChangeDialog
-      title={isRemoved ? text.removeTitle(given) : text.title(given)}
-      about={isRemoved && text.removeAbout}
+      title={isDeleting ? text.deleteTitle(initialName) : text.title(initialName)}
+      description={isDeleting && text.deleteDescription}
       changes={changes}
       plan={plan}
-      action={isRemoved ? text.remove : text.set}
-      isDangerous={isRemoved}
+      action={isDeleting ? text.delete : isNew ? text.create : text.setPassword}
+      isDangerous={isDeleting}
       onClose={onClose}
       onDone={() => {
-        say(text.done(name));
+        showToast((isDeleting ? text.deleted : isNew ? text.created : text.updated)(name));
         onDone();
       }}
-      form={!isRemoved && (
+      form={!isDeleting && (
         <>
-          {given === "" && (
-            <TextField label={text.name} value={name} onChange={setName} autoFocus />
-          )}
+          {isNew && <TextField label={text.name} value={name} onChange={setName} autoFocus />}
           <TextField
             label={text.password}
             type="password"
@@ -103,7 +108,7 @@ function ChangeUser({ name: given, isRemoved, onClose, onDone }: ChangeUserProps
         </>
       )}
     >
-      {([{ name }]) => <p>{isRemoved ? text.removes(name) : text.sets(name)}</p>}
+      {([{ name }]) => <p>{isDeleting ? text.deletePreview(name) : text.setPreview(name)}</p>}
     </ChangeDialog>
   );
 }
@@ -116,7 +121,7 @@ export function Users() {
     { id: "name", title: text.name, width: "minmax(120px, 1fr)", cell: ({ name }) => name },
     {
       id: "credentials",
-      title: text.logins,
+      title: text.mechanism,
       width: "minmax(140px, 1.4fr)",
       cell: ({ credentials }) => credentials.map(({ mechanism }) => mechanism).join(", "),
     },
@@ -127,11 +132,11 @@ export function Users() {
         width: "minmax(190px, 0.8fr)",
         cell: ({ name }: User) => (
           <>
-            <Button small onClick={() => setEdited({ name, isRemoved: false })}>
+            <Button small onClick={() => setEdited({ name, isDeleting: false })}>
               {text.password}
             </Button>{" "}
-            <Button small onClick={() => setEdited({ name, isRemoved: true })}>
-              {text.remove}
+            <Button small onClick={() => setEdited({ name, isDeleting: true })}>
+              {text.delete}
             </Button>
           </>
         ),
@@ -146,20 +151,20 @@ export function Users() {
       count={text.count}
       columns={columns}
       keyOf={({ name }) => name}
-      empty={<Empty icon="access" title={text.none}>{text.noneWhy}</Empty>}
+      empty={<EmptyState icon="access" title={text.empty}>{text.emptyHint}</EmptyState>}
       actions={({ reload }) => (
         <>
           {canChange && (
             <Button
-              kind="main"
+              kind="primary"
               icon="add"
-              onClick={() => setEdited({ name: "", isRemoved: false })}
+              onClick={() => setEdited({ name: "", isDeleting: false })}
             >
               {text.add}
             </Button>
           )}
           {edited && (
-            <ChangeUser
+            <UserDialog
               {...edited}
               onClose={() => setEdited(null)}
               onDone={() => {

@@ -1,49 +1,49 @@
 import type { Client } from "../../../api/activity.ts";
 import { bytes, duration } from "../../format.ts";
 import { changeQuery, useRoute } from "../../router.ts";
-import { counted, texts } from "../../text.ts";
-import { Check } from "../../ui/field.tsx";
+import { pluralize, texts } from "../../text.ts";
+import { Checkbox } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
-import { Empty } from "../../ui/notice.tsx";
+import { EmptyState } from "../../ui/notice.tsx";
 import { ListView } from "../list_view.tsx";
 
 const useText = texts({
   label: "Connections",
   filter: "Filter by client, user or topic",
-  count: (n: number) => counted(n, "client"),
-  internal: "Nodes, too",
-  client: "Client",
-  unnamed: "no name",
+  count: (n: number) => pluralize(n, "client"),
+  internal: "Show broker connections",
+  client: "Client ID",
+  unnamed: "(none)",
   software: "Software",
-  host: "From",
-  user: "User",
+  host: "Host",
+  user: "Principal",
   listener: "Listener",
   connections: "Connections",
-  produced: "Writes",
-  fetched: "Reads",
+  produced: "Produced",
+  fetched: "Fetched",
   throttled: "Throttled",
-  none: "Nobody is connected",
-  noneWhy: "Producers and consumers are shown here with their software and its version.",
+  empty: "No connected clients",
+  emptyHint: "Producers and consumers appear here with their client library and version.",
 }, {
   label: "连接",
   filter: "按客户端、用户或主题筛选",
   count: (n: number) => `${n} 个客户端`,
-  internal: "包括节点",
-  client: "客户端",
-  unnamed: "未命名",
+  internal: "显示 Broker 连接",
+  client: "客户端 ID",
+  unnamed: "（无）",
   software: "软件",
-  host: "来源",
-  user: "用户",
+  host: "主机",
+  user: "Principal",
   listener: "监听器",
   connections: "连接数",
-  produced: "写入",
-  fetched: "读取",
-  throttled: "被限流",
-  none: "没有客户端连接",
-  noneWhy: "生产者和消费者连接后，会在这里显示其软件和版本。",
+  produced: "已生产",
+  fetched: "已拉取",
+  throttled: "限流时长",
+  empty: "暂无客户端连接",
+  emptyHint: "生产者和消费者连接后，这里会显示其客户端库和版本。",
 });
 
-/** How much, and where to or from. */
+/** The bytes that a client has produced or fetched, and the topics involved. */
 function Flow({ flow: { bytes: amount, topics } }: { readonly flow: Client["produced"] }) {
   if (amount === 0) return <span className="muted">–</span>;
   const names = topics.join(", ");
@@ -85,7 +85,7 @@ function trafficColumns(text: Text): Column<Client>[] {
       width: "90px",
       isNumber: true,
       sort: "throttledMs",
-      from: 560,
+      minGridWidth: 560,
       cell: ({ throttledMs }) =>
         throttledMs === 0 ? <span className="muted">–</span> : duration(throttledMs / 1000),
     },
@@ -99,7 +99,7 @@ function connectionColumns(text: Text): Column<Client>[] {
       title: text.software,
       width: "minmax(130px, 1.6fr)",
       sort: "software",
-      from: 720,
+      minGridWidth: 720,
       cell: ({ software }) => software ?? "–",
     },
     {
@@ -107,7 +107,7 @@ function connectionColumns(text: Text): Column<Client>[] {
       title: text.host,
       width: "minmax(100px, 1fr)",
       sort: "host",
-      from: 840,
+      minGridWidth: 840,
       cell: ({ host }) => host,
     },
     {
@@ -115,14 +115,14 @@ function connectionColumns(text: Text): Column<Client>[] {
       title: text.user,
       width: "minmax(130px, 1.2fr)",
       sort: "user",
-      from: 1080,
+      minGridWidth: 1080,
       cell: ({ user }) => user,
     },
     {
       id: "listener",
       title: text.listener,
       width: "minmax(100px, 1fr)",
-      from: 1300,
+      minGridWidth: 1300,
       cell: ({ listener }) => listener,
     },
     {
@@ -131,7 +131,7 @@ function connectionColumns(text: Text): Column<Client>[] {
       width: "106px",
       isNumber: true,
       sort: "connections",
-      from: 950,
+      minGridWidth: 950,
       cell: ({ connections }) => connections,
     },
   ];
@@ -146,7 +146,7 @@ export function Connections() {
       path="clients"
       query={{ internal: internal || undefined }}
       actions={() => (
-        <Check
+        <Checkbox
           label={text.internal}
           checked={internal}
           onChange={(internal) => changeQuery({ internal })}
@@ -158,7 +158,7 @@ export function Connections() {
       columns={columns}
       keyOf={({ clientId, host, user, listener, software }) =>
         [clientId, host, user, listener, software].join(" ")}
-      empty={<Empty icon="clients" title={text.none}>{text.noneWhy}</Empty>}
+      empty={<EmptyState icon="clients" title={text.empty}>{text.emptyHint}</EmptyState>}
     />
   );
 }

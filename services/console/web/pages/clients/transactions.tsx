@@ -4,32 +4,34 @@ import { type Change, usePlan } from "../../data/change.ts";
 import { useCan } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { duration } from "../../format.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
+import { useStateName } from "../../text/states.ts";
 import { useTime } from "../../time.ts";
 import { Button } from "../../ui/button.tsx";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import type { Column } from "../../ui/grid.tsx";
-import { Empty } from "../../ui/notice.tsx";
-import { say } from "../../ui/said.tsx";
+import { EmptyState } from "../../ui/notice.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { ListView } from "../list_view.tsx";
 
 const useText = texts({
   label: "Transactions",
   filter: "Filter transactions",
-  count: (n: number) => counted(n, "transaction"),
-  id: "Transactional id",
+  count: (n: number) => pluralize(n, "transaction"),
+  id: "Transactional ID",
   state: "State",
-  started: "Began",
-  duration: "Open for",
+  started: "Started",
+  duration: "Duration",
   topics: "Topics",
   abort: "Abort",
   title: (id: string) => `Abort the transaction of ${id}?`,
-  about: "Its records are never seen by consumers of committed data. The producer gets an error.",
-  plan: (topics: string) => `Ends it in ${topics}.`,
-  done: (id: string) => `The transaction of ${id} is aborted.`,
-  none: "No transactional producer",
-  noneWhy:
-    "Transactions that stay open make consumers of committed data wait. They are shown here.",
+  description:
+    "Its records will never be visible to read_committed consumers, and the producer will " +
+    "get an error.",
+  preview: (topics: string) => `Aborts the transaction in ${topics}.`,
+  done: (id: string) => `Transaction of ${id} aborted.`,
+  empty: "No transactional producers",
+  emptyHint: "Transactions appear here. An open transaction blocks read_committed consumers.",
 }, {
   label: "事务",
   filter: "筛选事务",
@@ -37,15 +39,15 @@ const useText = texts({
   id: "事务 ID",
   state: "状态",
   started: "开始时间",
-  duration: "已持续",
+  duration: "持续时间",
   topics: "主题",
   abort: "中止",
   title: (id: string) => `中止 ${id} 的事务？`,
-  about: "只读已提交数据的消费者永远不会看到其中的记录，生产者会收到错误。",
-  plan: (topics: string) => `将在 ${topics} 中结束该事务。`,
+  description: "read_committed 消费者将永远看不到其中的消息，生产者会收到错误。",
+  preview: (topics: string) => `将在 ${topics} 中中止该事务。`,
   done: (id: string) => `${id} 的事务已中止。`,
-  none: "没有事务性生产者",
-  noneWhy: "未结束的事务会让只读已提交数据的消费者等待，会显示在这里。",
+  empty: "暂无事务生产者",
+  emptyHint: "事务会显示在这里。未结束的事务会阻塞 read_committed 消费者。",
 });
 
 function topicsOf({ topics }: Transaction): string {
@@ -65,18 +67,18 @@ function Abort({ id, onClose, onDone }: AbortProps) {
   return (
     <ChangeDialog
       title={text.title(id)}
-      about={text.about}
+      description={text.description}
       changes={changes}
       plan={plan}
       action={text.abort}
       isDangerous
       onClose={onClose}
       onDone={() => {
-        say(text.done(id));
+        showToast(text.done(id));
         onDone();
       }}
     >
-      {([{ transaction }]) => <p>{text.plan(topicsOf(transaction))}</p>}
+      {([{ transaction }]) => <p>{text.preview(topicsOf(transaction))}</p>}
     </ChangeDialog>
   );
 }
@@ -84,6 +86,7 @@ function Abort({ id, onClose, onDone }: AbortProps) {
 function useColumns(onAbort: (id: string) => void): Column<Transaction>[] {
   const text = useText();
   const formatTime = useTime();
+  const stateName = useStateName();
   const canAbort = useCan("admin");
   return [
     {
@@ -99,14 +102,16 @@ function useColumns(onAbort: (id: string) => void): Column<Transaction>[] {
       width: "minmax(110px, 1fr)",
       sort: "state",
       cell: ({ state }) => (
-        <span className={`state ${state === "Ongoing" ? "warn" : "muted"}`}>{state}</span>
+        <span className={`state ${state === "Ongoing" ? "warn" : "muted"}`}>
+          {stateName(state)}
+        </span>
       ),
     },
     {
       id: "started",
       title: text.started,
       width: "172px",
-      from: 760,
+      minGridWidth: 760,
       cell: ({ startedAt }) => startedAt === null ? "–" : formatTime(startedAt, false),
     },
     {
@@ -115,14 +120,14 @@ function useColumns(onAbort: (id: string) => void): Column<Transaction>[] {
       width: "100px",
       isNumber: true,
       sort: "durationMs",
-      from: 480,
+      minGridWidth: 480,
       cell: ({ durationMs }) => durationMs === null ? "–" : duration(durationMs / 1000),
     },
     {
       id: "topics",
       title: text.topics,
       width: "minmax(130px, 2fr)",
-      from: 860,
+      minGridWidth: 860,
       cell: (transaction) => topicsOf(transaction) || "–",
     },
     ...(canAbort
@@ -151,7 +156,7 @@ export function Transactions() {
       count={text.count}
       columns={columns}
       keyOf={({ transactionalId }) => transactionalId}
-      empty={<Empty icon="clients" title={text.none}>{text.noneWhy}</Empty>}
+      empty={<EmptyState icon="clients" title={text.empty}>{text.emptyHint}</EmptyState>}
       actions={({ reload }) =>
         aborted !== null && (
           <Abort

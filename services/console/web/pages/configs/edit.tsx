@@ -5,23 +5,23 @@ import { path } from "../../data/request.ts";
 import { texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { ChangesTable } from "../../ui/changes_table.tsx";
-import { Check, SelectField, TextField } from "../../ui/field.tsx";
-import { say } from "../../ui/said.tsx";
+import { Checkbox, SelectField, TextField } from "../../ui/field.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { plainChoices } from "../../ui/select.tsx";
-import { readable } from "./readable.ts";
+import { formatConfigValue } from "./readable.ts";
 
 const useText = texts({
   value: "Value",
-  inherit: (value: string) => `Follow the default: ${value}`,
-  nothing: "none",
-  change: "Change",
-  done: (name: string) => `${name} is changed.`,
+  inherit: (value: string) => `Reset to default: ${value}`,
+  none: "none",
+  save: "Save",
+  done: (name: string) => `${name} updated.`,
 }, {
   value: "值",
-  inherit: (value: string) => `使用默认值：${value}`,
-  nothing: "无",
-  change: "修改",
-  done: (name: string) => `${name} 已修改。`,
+  inherit: (value: string) => `恢复默认值：${value}`,
+  none: "无",
+  save: "保存",
+  done: (name: string) => `${name} 已更新。`,
 });
 
 interface EditConfigProps {
@@ -47,10 +47,10 @@ export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfig
   return (
     <ChangeDialog
       title={<code>{name}</code>}
-      about={documentation}
+      description={documentation}
       changes={changes}
       plan={plan}
-      action={text.change}
+      action={text.save}
       canApply={([{ changes }]) => changes.length > 0}
       form={
         <>
@@ -69,7 +69,7 @@ export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfig
             : (
               <TextField
                 label={text.value}
-                hint={readable(name, value)}
+                hint={formatConfigValue(name, value)}
                 className="input mono"
                 type={isSensitive ? "password" : "text"}
                 value={inherits ? "" : value}
@@ -79,8 +79,8 @@ export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfig
               />
             )}
           {isSet && (
-            <Check
-              label={text.inherit(inherited?.value ?? text.nothing)}
+            <Checkbox
+              label={text.inherit(inherited?.value ?? text.none)}
               checked={inherits}
               onChange={setInherits}
             />
@@ -89,7 +89,7 @@ export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfig
       }
       onClose={onClose}
       onDone={() => {
-        say(text.done(name));
+        showToast(text.done(name));
         onDone();
       }}
     >

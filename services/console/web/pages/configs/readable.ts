@@ -1,11 +1,11 @@
-/** What a setting's value means, where its number says little. */
+/** Human-readable forms of numeric config values. */
 import { bytes, duration } from "../../format.ts";
 
-/** `7 d` for 604800000 of `retention.ms`; null where the value is clear by itself. */
-export function readable(name: string, value: string | null): string | null {
+/** Returns `7 d` for `retention.ms=604800000`, or null if the value needs no explanation. */
+export function formatConfigValue(name: string, value: string | null): string | null {
   if (value === null || !/^\d{4,19}$/.test(value)) return null;
   const number = Number(value);
-  // Kafka's way to say "without a limit".
+  // Kafka uses `Long.MAX_VALUE` for "unlimited".
   if (number >= Number.MAX_SAFE_INTEGER) return "∞";
   if (/[._]ms$/.test(name)) return duration(number / 1000);
   if (/[._]seconds$/.test(name)) return duration(number);

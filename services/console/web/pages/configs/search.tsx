@@ -1,32 +1,32 @@
 import type { FoundConfig } from "../../../api/configs.ts";
 import { linkTo } from "../../router.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import type { Column } from "../../ui/grid.tsx";
-import { Empty } from "../../ui/notice.tsx";
+import { EmptyState } from "../../ui/notice.tsx";
 import { ListView } from "../list_view.tsx";
-import { readable } from "./readable.ts";
+import { formatConfigValue } from "./readable.ts";
 
 const useText = texts({
-  filter: "Name, value or meaning",
-  count: (n: number) => counted(n, "setting"),
-  kind: "Of",
-  name: "Setting",
+  filter: "Filter by name, value or description",
+  count: (n: number) => pluralize(n, "config"),
+  resource: "Resource",
+  name: "Config",
   value: "Value",
-  secret: "secret",
-  none: "Nothing is set, or nothing fits",
-  noneWhy: "Settings that follow their defaults are not listed here.",
+  sensitive: "(sensitive)",
+  empty: "No overrides found",
+  emptyHint: "Configs that use their default value are not listed.",
 }, {
-  filter: "名称、值或说明",
-  count: (n: number) => `${n} 项设置`,
-  kind: "对象",
-  name: "设置项",
+  filter: "按名称、值或说明筛选",
+  count: (n: number) => `${n} 项配置`,
+  resource: "资源",
+  name: "配置项",
   value: "值",
-  secret: "保密",
-  none: "没有已设置或匹配的项",
-  noneWhy: "使用默认值的设置不会列在这里。",
+  sensitive: "（敏感信息）",
+  empty: "未找到覆盖默认值的配置",
+  emptyHint: "使用默认值的配置不在此列出。",
 });
 
-const EVERY_MS = 30_000;
+const POLL_INTERVAL_MS = 30_000;
 
 function linkOf({ kind, entity }: FoundConfig): string | null {
   if (kind === "topic") return linkTo(["topics", entity, "settings"]);
@@ -39,7 +39,7 @@ export function ConfigSearch() {
   const columns: Column<FoundConfig>[] = [
     {
       id: "entity",
-      title: text.kind,
+      title: text.resource,
       width: "minmax(130px, 1.4fr)",
       cell: (config) => {
         const link = linkOf(config);
@@ -59,8 +59,8 @@ export function ConfigSearch() {
       width: "minmax(100px, 2fr)",
       cell: ({ name, value, isSensitive }) => (
         <>
-          <code>{isSensitive ? text.secret : value}</code>{" "}
-          <span className="muted">{readable(name, value)}</span>
+          <code>{isSensitive ? text.sensitive : value}</code>{" "}
+          <span className="muted">{formatConfigValue(name, value)}</span>
         </>
       ),
     },
@@ -74,8 +74,8 @@ export function ConfigSearch() {
       count={text.count}
       columns={columns}
       keyOf={({ kind, entity, name }) => `${kind} ${entity} ${name}`}
-      empty={<Empty icon="configuration" title={text.none}>{text.noneWhy}</Empty>}
-      everyMs={EVERY_MS}
+      empty={<EmptyState icon="configuration" title={text.empty}>{text.emptyHint}</EmptyState>}
+      pollMs={POLL_INTERVAL_MS}
     />
   );
 }

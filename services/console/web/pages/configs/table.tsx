@@ -1,44 +1,44 @@
-/** Settings of a topic, a broker or a group: what is set comes first, and a word finds the others. */
+/** The configs of a topic, broker or group, with overrides first. */
 import { useState } from "react";
 import type { Config, ConfigKind } from "../../../api/configs.ts";
 import { useCan } from "../../data/me.ts";
 import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
-import { Check, Filter } from "../../ui/field.tsx";
+import { Checkbox, Filter } from "../../ui/field.tsx";
 import { EditConfig } from "./edit.tsx";
-import { readable } from "./readable.ts";
+import { formatConfigValue } from "./readable.ts";
 
 const useText = texts({
-  filter: "Find a setting",
-  onlySet: "Only what is set here",
-  change: "Change",
-  secret: "secret",
-  none: "not set",
-  noMatch: "No setting fits.",
-  setHere: "set here",
+  filter: "Filter configs",
+  overridesOnly: "Overrides only",
+  edit: "Edit",
+  sensitive: "(sensitive)",
+  notSet: "not set",
+  noMatch: "No matching configs.",
+  override: "override",
   topic: "topic",
   group: "group",
   "client-metrics": "client metrics",
   "broker-logger": "logger",
-  broker: "this broker",
-  "all-brokers": "all brokers",
-  file: "configuration file",
+  broker: "broker",
+  "all-brokers": "cluster default",
+  file: "static config",
   default: "default",
 }, {
-  filter: "查找设置",
-  onlySet: "仅显示在此设置的项",
-  change: "修改",
-  secret: "保密",
-  none: "未设置",
-  noMatch: "没有匹配的设置。",
-  setHere: "在此设置",
+  filter: "筛选配置",
+  overridesOnly: "仅显示已覆盖的配置",
+  edit: "编辑",
+  sensitive: "（敏感信息）",
+  notSet: "未设置",
+  noMatch: "没有匹配的配置。",
+  override: "已覆盖",
   topic: "主题",
   group: "消费组",
   "client-metrics": "客户端指标",
   "broker-logger": "日志级别",
-  broker: "本节点",
-  "all-brokers": "所有节点",
-  file: "配置文件",
+  broker: "Broker",
+  "all-brokers": "集群默认",
+  file: "静态配置",
   default: "默认",
 });
 
@@ -52,13 +52,13 @@ interface ConfigTableProps {
 function ConfigValue({ config }: { readonly config: Config }) {
   const text = useText();
   const { name, value, isSensitive } = config;
-  const meaning = readable(name, value);
-  if (isSensitive) return <span className="muted">{text.secret}</span>;
-  if (value === null || value === "") return <span className="muted">{text.none}</span>;
+  const meaning = formatConfigValue(name, value);
+  if (isSensitive) return <span className="muted">{text.sensitive}</span>;
+  if (value === null || value === "") return <span className="muted">{text.notSet}</span>;
   return (
     <>
       <span className="mono">{value}</span>
-      {meaning !== null && <span className="muted beside">{meaning}</span>}
+      {meaning !== null && <span className="muted aside">{meaning}</span>}
     </>
   );
 }
@@ -66,10 +66,10 @@ function ConfigValue({ config }: { readonly config: Config }) {
 export function ConfigTable({ kind, entity, configs, onChanged }: ConfigTableProps) {
   const text = useText();
   const canChange = useCan("admin");
-  const [wanted, setWanted] = useState("");
+  const [filter, setFilter] = useState("");
   const [isOnlySet, setOnlySet] = useState(false);
   const [edited, setEdited] = useState<Config | null>(null);
-  const words = wanted.toLowerCase().split(/\s+/);
+  const words = filter.toLowerCase().split(/\s+/);
   const shown = configs
     .filter(({ name, documentation }) => {
       const all = `${name} ${documentation ?? ""}`.toLowerCase();
@@ -80,8 +80,8 @@ export function ConfigTable({ kind, entity, configs, onChanged }: ConfigTablePro
   return (
     <section>
       <div className="bar config-bar">
-        <Filter value={wanted} onChange={setWanted} placeholder={text.filter} />
-        <Check label={text.onlySet} checked={isOnlySet} onChange={setOnlySet} />
+        <Filter value={filter} onChange={setFilter} placeholder={text.filter} />
+        <Checkbox label={text.overridesOnly} checked={isOnlySet} onChange={setOnlySet} />
       </div>
       <ul className="configs">
         {shown.map((config) => (
@@ -94,17 +94,17 @@ export function ConfigTable({ kind, entity, configs, onChanged }: ConfigTablePro
               <ConfigValue config={config} />
               <div>
                 <span className="tag" data-kind={config.isSet ? "accent" : undefined}>
-                  {config.isSet ? text.setHere : text[config.source]}
+                  {config.isSet ? text.override : text[config.source]}
                 </span>
               </div>
             </div>
             {canChange && !config.isReadOnly && (
               <Button
                 small
-                aria-label={`${text.change} ${config.name}`}
+                aria-label={`${text.edit} ${config.name}`}
                 onClick={() => setEdited(config)}
               >
-                {text.change}
+                {text.edit}
               </Button>
             )}
           </li>

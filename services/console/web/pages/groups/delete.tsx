@@ -1,22 +1,22 @@
 import type { GroupDeleted } from "../../../api/groups.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
-import { say } from "../../ui/said.tsx";
+import { showToast } from "../../ui/said.tsx";
 
 const useText = texts({
-  title: (id: string) => `Delete ${id}?`,
-  about: "Consumers that come back begin as new ones do.",
+  title: (id: string) => `Delete consumer group ${id}?`,
+  description: "Consumers that rejoin will start according to their auto.offset.reset.",
   delete: "Delete",
-  plan: (n: number) => `Forgets the offsets of ${counted(n, "partition")}.`,
-  done: (id: string) => `${id} is deleted.`,
+  preview: (n: number) => `Deletes the committed offsets of ${pluralize(n, "partition")}.`,
+  done: (id: string) => `Consumer group ${id} deleted.`,
 }, {
-  title: (id: string) => `删除 ${id}？`,
-  about: "之后重新加入的消费者会像新消费者一样开始读取。",
+  title: (id: string) => `删除消费组 ${id}？`,
+  description: "重新加入的消费者将按 auto.offset.reset 确定起始位置。",
   delete: "删除",
-  plan: (n: number) => `将清除 ${n} 个分区的位移。`,
-  done: (id: string) => `${id} 已删除。`,
+  preview: (n: number) => `将删除 ${n} 个分区的已提交位移。`,
+  done: (id: string) => `消费组 ${id} 已删除。`,
 });
 
 interface DeleteGroupProps {
@@ -32,18 +32,18 @@ export function DeleteGroup({ id, onClose, onDone }: DeleteGroupProps) {
   return (
     <ChangeDialog
       title={text.title(id)}
-      about={text.about}
+      description={text.description}
       changes={changes}
       plan={plan}
       action={text.delete}
       isDangerous
       onClose={onClose}
       onDone={() => {
-        say(text.done(id));
+        showToast(text.done(id));
         onDone();
       }}
     >
-      {([{ partitions }]) => <p>{text.plan(partitions.length)}</p>}
+      {([{ partitions }]) => <p>{text.preview(partitions.length)}</p>}
     </ChangeDialog>
   );
 }

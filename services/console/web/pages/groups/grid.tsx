@@ -1,17 +1,17 @@
-/** Groups, of all topics or of one. */
+/** Lists all consumer groups, or those of one topic. */
 import { type ReactNode, useState } from "react";
 import type { Group } from "../../../api/groups.ts";
 import type { RequestOptions } from "../../data/request.ts";
-import { type LongList, useList } from "../../data/list.ts";
+import { type PagedList, useList } from "../../data/list.ts";
 import { count, duration } from "../../format.ts";
-import { go, linkTo } from "../../router.ts";
+import { linkTo, navigate } from "../../router.ts";
 import { useGroupsText } from "../../text/groups.ts";
 import { type FormatTotal, useTotal } from "../../text/unavailable.ts";
 import type { Column, Sort } from "../../ui/grid.tsx";
 import { ListGrid } from "../list_view.tsx";
-import { Behind, GroupState } from "./state.tsx";
+import { GroupState, TimeLag } from "./state.tsx";
 
-const EVERY_MS = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 
 function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): Column<Group>[] {
   return [
@@ -29,7 +29,7 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
       title: text.state,
       width: "minmax(110px, 1fr)",
       sort: "state",
-      from: 520,
+      minGridWidth: 520,
       cell: ({ state }) => <GroupState state={state} />,
     },
     {
@@ -38,7 +38,7 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
       width: "84px",
       isNumber: true,
       sort: "members",
-      from: 720,
+      minGridWidth: 720,
       cell: ({ members }) => members === null ? "–" : count(members),
     },
     {
@@ -47,7 +47,7 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
       width: "76px",
       isNumber: true,
       sort: "topics",
-      from: 820,
+      minGridWidth: 820,
       cell: ({ topics }) => topics === null ? "–" : count(topics),
     },
     {
@@ -64,30 +64,30 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
       width: "minmax(110px, 1.2fr)",
       isNumber: true,
       sort: "lagSeconds",
-      from: 360,
+      minGridWidth: 360,
       cell: ({ lagSeconds, trend, unavailablePartitions }) =>
         unavailablePartitions.length > 0
           ? total(lagSeconds, unavailablePartitions, duration)
-          : <Behind seconds={lagSeconds} trend={trend} />,
+          : <TimeLag seconds={lagSeconds} trend={trend} />,
     },
   ];
 }
 
 interface GroupGridProps {
   readonly query: RequestOptions["query"];
-  /** Where the address keeps it; otherwise this list does. */
+  /** Set if the URL holds the sort order. Otherwise, it is local state. */
   readonly sort?: Sort;
   readonly onSort?: (sort: Sort) => void;
   readonly empty: ReactNode;
-  readonly bar?: (list: LongList<Group>) => ReactNode;
+  readonly bar?: (list: PagedList<Group>) => ReactNode;
 }
 
 export function GroupGrid({ query, sort, onSort, empty, bar }: GroupGridProps) {
   const text = useGroupsText();
   const total = useTotal();
-  const [own, setOwn] = useState<Sort>({ by: "lagSeconds", order: "desc" });
-  const { by, order } = sort ?? own;
-  const list = useList<Group>("groups", { ...query, sort: by, order }, EVERY_MS);
+  const [localSort, setLocalSort] = useState<Sort>({ by: "lagSeconds", order: "desc" });
+  const { by, order } = sort ?? localSort;
+  const list = useList<Group>("groups", { ...query, sort: by, order }, POLL_INTERVAL_MS);
   return (
     <>
       {bar?.(list)}
@@ -97,8 +97,8 @@ export function GroupGrid({ query, sort, onSort, empty, bar }: GroupGridProps) {
         columns={columnsOf(text, total)}
         keyOf={({ groupId }) => groupId}
         sort={{ by, order }}
-        onSort={onSort ?? setOwn}
-        onOpen={({ groupId }) => go(linkTo(["groups", groupId]))}
+        onSort={onSort ?? setLocalSort}
+        onOpen={({ groupId }) => navigate(linkTo(["groups", groupId]))}
         empty={empty}
       />
     </>

@@ -1,4 +1,4 @@
-/** One group: how far behind it is, why, and where it is to go on. */
+/** A consumer group's page: its lag, likely causes, and offset resets. */
 import { useState } from "react";
 import type { Notice } from "../../../api/common.ts";
 import type { GroupDetails, GroupMember, GroupPartition } from "../../../api/groups.ts";
@@ -6,63 +6,63 @@ import { useCan } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { count, duration } from "../../format.ts";
-import { go, linkTo } from "../../router.ts";
-import { counted, texts } from "../../text.ts";
+import { linkTo, navigate } from "../../router.ts";
+import { pluralize, texts } from "../../text.ts";
 import { useGroupsText } from "../../text/groups.ts";
 import { useTotal, useUnavailableText } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
 import { type Column, Grid } from "../../ui/grid.tsx";
-import { Empty, NodeNotice, Notice as InlineNotice, PageProblem } from "../../ui/notice.tsx";
+import { EmptyState, Notice as InlineNotice, PageError, ServerNotice } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
-import { Tip } from "../../ui/tip.tsx";
+import { Tooltip } from "../../ui/tip.tsx";
 import { DeleteGroup } from "./delete.tsx";
 import { LagChart } from "./lag_chart.tsx";
-import { SetGroupOffsets } from "./set_offsets.tsx";
-import { Behind, GroupState } from "./state.tsx";
+import { ResetOffsets } from "./set_offsets.tsx";
+import { GroupState, TimeLag } from "./state.tsx";
 
 const useText = texts({
-  groups: "Groups",
-  members: (n: number) => counted(n, "member"),
-  behind: (records: string) => `${counted(records, "record")} behind`,
-  time: (time: string) => `the oldest has waited ${time}`,
-  set: "Set offsets…",
+  groups: "Consumer groups",
+  members: (n: number) => pluralize(n, "member"),
+  totalLag: (records: string) => `Lag: ${pluralize(records, "record")}`,
+  totalTimeLag: (time: string) => `Time lag: ${time}`,
+  resetOffsets: "Reset offsets…",
   delete: "Delete",
   topic: "Topic",
-  partition: "Part.",
-  committed: "Committed",
-  end: "End",
-  lag: "Behind",
-  seconds: "Time behind",
+  partition: "Partition",
+  committed: "Committed offset",
+  end: "End offset",
+  lag: "Lag",
+  timeLag: "Time lag",
   member: "Member",
-  nobody: "nobody",
-  where: (partitions: string) => `Partitions: ${partitions}`,
-  missing: (id: string) => `There is no group ${id}`,
-  missingWhy: "Groups go by themselves some time after their last member has left.",
-  noOffsets: "No offsets yet",
-  noOffsetsWhy: "The group has committed nothing so far.",
+  unassigned: "unassigned",
+  affectedPartitions: (partitions: string) => `Partitions: ${partitions}`,
+  notFound: (id: string) => `Consumer group ${id} not found`,
+  notFoundHint: "An empty group is deleted automatically when its offsets expire.",
+  noOffsets: "No committed offsets",
+  noOffsetsHint: "This group has not committed any offsets yet.",
 }, {
   groups: "消费组",
   members: (n: number) => `${n} 个成员`,
-  behind: (records: string) => `积压 ${records} 条记录`,
-  time: (time: string) => `最早的已等待 ${time}`,
-  set: "设置位移…",
+  totalLag: (records: string) => `积压：${records} 条消息`,
+  totalTimeLag: (time: string) => `积压时间：${time}`,
+  resetOffsets: "重置消费位移…",
   delete: "删除",
   topic: "主题",
   partition: "分区",
-  committed: "已提交",
-  end: "末尾",
+  committed: "已提交位移",
+  end: "结束位移",
   lag: "积压",
-  seconds: "积压时间",
+  timeLag: "积压时间",
   member: "成员",
-  nobody: "无",
-  where: (partitions: string) => `分区：${partitions}`,
-  missing: (id: string) => `没有消费组 ${id}`,
-  missingWhy: "最后一个成员离开一段时间后，消费组会自动消失。",
-  noOffsets: "还没有位移",
-  noOffsetsWhy: "该消费组尚未提交任何位移。",
+  unassigned: "未分配",
+  affectedPartitions: (partitions: string) => `分区：${partitions}`,
+  notFound: (id: string) => `消费组 ${id} 不存在`,
+  notFoundHint: "没有成员的消费组会在位移过期后自动删除。",
+  noOffsets: "暂无已提交位移",
+  noOffsetsHint: "该消费组尚未提交任何位移。",
 });
 
-const EVERY_MS = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 
 function columnsOf(
   text: ReturnType<typeof useText>,
@@ -78,16 +78,16 @@ function columnsOf(
     {
       id: "partition",
       title: text.partition,
-      width: "58px",
+      width: "80px",
       isNumber: true,
       cell: ({ partition }) => partition,
     },
     {
       id: "committed",
       title: text.committed,
-      width: "minmax(90px, 1fr)",
+      width: "minmax(126px, 1fr)",
       isNumber: true,
-      from: 640,
+      minGridWidth: 640,
       cell: ({ committed }) => committed === null ? "–" : count(committed),
     },
     {
@@ -95,7 +95,7 @@ function columnsOf(
       title: text.end,
       width: "minmax(90px, 1fr)",
       isNumber: true,
-      from: 720,
+      minGridWidth: 720,
       cell: ({ end }) => end === null ? "–" : count(end),
     },
     {
@@ -107,53 +107,53 @@ function columnsOf(
     },
     {
       id: "seconds",
-      title: text.seconds,
+      title: text.timeLag,
       width: "minmax(110px, 1.2fr)",
       isNumber: true,
-      from: 380,
-      cell: ({ lagSeconds, trend }) => <Behind seconds={lagSeconds} trend={trend} />,
+      minGridWidth: 420,
+      cell: ({ lagSeconds, trend }) => <TimeLag seconds={lagSeconds} trend={trend} />,
     },
     {
       id: "member",
       title: text.member,
       width: "minmax(130px, 1.6fr)",
-      from: 860,
+      minGridWidth: 880,
       cell: ({ memberId }) => {
         const member = memberId === null ? undefined : members.get(memberId);
-        if (member === undefined) return <span className="muted">{text.nobody}</span>;
+        if (member === undefined) return <span className="muted">{text.unassigned}</span>;
         return (
-          <Tip text={member.memberId}>
+          <Tooltip text={member.memberId}>
             <span>
               {member.clientId} <span className="muted">{member.host}</span>
             </span>
-          </Tip>
+          </Tooltip>
         );
       },
     },
   ];
 }
 
-/** Named of those that have the same problem. */
-const NAMED_MAX = 20;
+/** At most this many partitions are listed per problem. */
+const LISTED_MAX = 20;
 
-interface Told {
+interface GroupProblem {
   readonly notice: Notice;
   readonly partitions: string[];
 }
 
-/** What is wrong, each once, with the partitions that it is about. */
-function problemsOf({ problems, partitions }: GroupDetails): Told[] {
-  const told = new Map(
-    problems.map((notice): [string, Told] => [notice.message, { notice, partitions: [] }]),
+/** Returns each distinct problem with the partitions that it affects. */
+function problemsOf({ problems, partitions }: GroupDetails): GroupProblem[] {
+  const byMessage = new Map(
+    problems.map((notice): [string, GroupProblem] => [notice.message, { notice, partitions: [] }]),
   );
   for (const { topic, partition, problems } of partitions) {
     for (const notice of problems) {
-      const known = told.get(notice.message) ?? { notice, partitions: [] };
-      told.set(notice.message, known);
-      known.partitions.push(`${topic}-${partition}`);
+      const problem = byMessage.get(notice.message) ?? { notice, partitions: [] };
+      byMessage.set(notice.message, problem);
+      problem.partitions.push(`${topic}-${partition}`);
     }
   }
-  return [...told.values()];
+  return [...byMessage.values()];
 }
 
 function GroupSummary({ group }: { readonly group: GroupDetails }) {
@@ -168,11 +168,11 @@ function GroupSummary({ group }: { readonly group: GroupDetails }) {
       <span className="number">
         {group.lag === null
           ? outage.lagUnknown
-          : text.behind(total(group.lag, group.unavailablePartitions))}
+          : text.totalLag(total(group.lag, group.unavailablePartitions))}
       </span>
       {group.lagSeconds !== null && group.lagSeconds > 0 && (
         <span className="number">
-          {text.time(total(group.lagSeconds, group.unavailablePartitions, duration))}
+          {text.totalTimeLag(total(group.lagSeconds, group.unavailablePartitions, duration))}
         </span>
       )}
       {group.trend !== null && (group.lag ?? 0) > 0 && <span>{common[group.trend]}</span>}
@@ -192,11 +192,13 @@ function GroupProblems({ group }: { readonly group: GroupDetails }) {
     <div className="problems">
       {unavailable.length > 0 && <InlineNotice>{outage.lag(unavailable)}</InlineNotice>}
       {problems.map(({ notice, partitions }) => (
-        <NodeNotice key={notice.message} notice={notice}>
+        <ServerNotice key={notice.message} notice={notice}>
           {partitions.length > 0 && (
-            <div className="muted">{text.where(partitions.slice(0, NAMED_MAX).join(", "))}</div>
+            <div className="muted">
+              {text.affectedPartitions(partitions.slice(0, LISTED_MAX).join(", "))}
+            </div>
           )}
-        </NodeNotice>
+        </ServerNotice>
       ))}
     </div>
   );
@@ -208,7 +210,7 @@ function GroupActions({ onOpen }: { readonly onOpen: (dialog: "offsets" | "delet
   const canDelete = useCan("admin");
   return (
     <>
-      {canWrite && <Button onClick={() => onOpen("offsets")}>{text.set}</Button>}
+      {canWrite && <Button onClick={() => onOpen("offsets")}>{text.resetOffsets}</Button>}
       {canDelete && (
         <Button
           icon="delete"
@@ -223,17 +225,17 @@ function GroupActions({ onOpen }: { readonly onOpen: (dialog: "offsets" | "delet
 
 export function GroupPage({ id }: { readonly id: string }) {
   const text = useText();
-  const [opened, setOpened] = useState<"offsets" | "delete" | null>(null);
+  const [openDialog, setOpenDialog] = useState<"offsets" | "delete" | null>(null);
   const resource = path("groups", id);
   const { data: group, error, reload } = useResource<GroupDetails>(resource, {
-    everyMs: EVERY_MS,
+    pollMs: POLL_INTERVAL_MS,
     channel: `group:${id}`,
   });
-  const crumb = <a href="#/groups">{text.groups}</a>;
+  const breadcrumb = <a href="#/groups">{text.groups}</a>;
   if (error?.status === 404) {
     return (
-      <Page title="" name={id} crumb={crumb}>
-        <Empty icon="groups" title={text.missing(id)}>{text.missingWhy}</Empty>
+      <Page title="" name={id} breadcrumb={breadcrumb}>
+        <EmptyState icon="groups" title={text.notFound(id)}>{text.notFoundHint}</EmptyState>
       </Page>
     );
   }
@@ -241,14 +243,14 @@ export function GroupPage({ id }: { readonly id: string }) {
   return (
     <Page
       title={id}
-      crumb={crumb}
-      facts={group ? <GroupSummary group={group} /> : <span></span>}
-      actions={group && <GroupActions onOpen={setOpened} />}
+      breadcrumb={breadcrumb}
+      summary={group ? <GroupSummary group={group} /> : <span></span>}
+      actions={group && <GroupActions onOpen={setOpenDialog} />}
     >
-      {error && <PageProblem error={error} onRetry={reload} />}
+      {error && <PageError error={error} onRetry={reload} />}
       {group && <GroupProblems group={group} />}
       {group && group.partitions.length === 0 && (
-        <Empty icon="groups" title={text.noOffsets}>{text.noOffsetsWhy}</Empty>
+        <EmptyState icon="groups" title={text.noOffsets}>{text.noOffsetsHint}</EmptyState>
       )}
       {group && <LagChart group={group} isStale={error !== null} />}
       {group && group.partitions.length > 0 && (
@@ -259,23 +261,23 @@ export function GroupPage({ id }: { readonly id: string }) {
           keyOf={({ topic, partition }) => `${topic}-${partition}`}
         />
       )}
-      {opened === "offsets" && group && (
-        <SetGroupOffsets
+      {openDialog === "offsets" && group && (
+        <ResetOffsets
           group={group}
-          onClose={() => setOpened(null)}
+          onClose={() => setOpenDialog(null)}
           onDone={() => {
-            setOpened(null);
+            setOpenDialog(null);
             void refresh(resource);
           }}
         />
       )}
-      {opened === "delete" && (
+      {openDialog === "delete" && (
         <DeleteGroup
           id={id}
-          onClose={() => setOpened(null)}
+          onClose={() => setOpenDialog(null)}
           onDone={() => {
             void refresh("groups");
-            go("#/groups");
+            navigate("#/groups");
           }}
         />
       )}

@@ -1,4 +1,4 @@
-/** How far a group was behind in the last hour, and how that goes on while somebody looks. */
+/** Charts a group's lag over the last hour, and appends samples while the page is open. */
 import { useEffect, useMemo, useRef, useState } from "react";
 import type { GroupDetails, GroupHistory } from "../../../api/groups.ts";
 import { path } from "../../data/request.ts";
@@ -9,40 +9,39 @@ import { Chart } from "../../ui/chart.tsx";
 
 type Samples = GroupHistory["samples"];
 
-/** From one point that the page adds to the next, in milliseconds. */
-const EVERY_MS = 5_000;
-/** What is older leaves the chart, in milliseconds. */
+const SAMPLE_INTERVAL_MS = 5_000;
+/** Older samples are dropped. */
 const SPAN_MS = 60 * 60 * 1000;
-const SEEN_MAX = SPAN_MS / EVERY_MS;
+const LOCAL_SAMPLES_MAX = SPAN_MS / SAMPLE_INTERVAL_MS;
 
-/** What the node knew, and then what the page has seen since, by the node's clock. */
+/** Returns the server's history followed by local samples, timestamped by the server's clock. */
 function useSamples(
   { groupId, lag, unavailablePartitions }: GroupDetails,
   isStale: boolean,
 ): Samples {
   const isKnown = !isStale && unavailablePartitions.length === 0;
   const { data } = useResource<GroupHistory>(isKnown ? path("groups", groupId, "history") : null);
-  const [seen, setSeen] = useState<Samples>([]);
-  const present = useRef(lag);
-  present.current = lag;
+  const [localSamples, setLocalSamples] = useState<Samples>([]);
+  const currentLag = useRef(lag);
+  currentLag.current = lag;
   useEffect(() => {
-    setSeen([]);
+    setLocalSamples([]);
     const last = data?.samples.at(-1);
     if (last === undefined) return;
-    const beganAt = performance.now();
+    const startedAt = performance.now();
     const timer = setInterval(() => {
-      if (present.current === null) return;
-      const timestamp = last.timestamp + Math.round(performance.now() - beganAt);
-      const sample = { timestamp, lag: present.current };
-      setSeen((seen) => [...seen, sample].slice(-SEEN_MAX));
-    }, EVERY_MS);
+      if (currentLag.current === null) return;
+      const timestamp = last.timestamp + Math.round(performance.now() - startedAt);
+      const sample = { timestamp, lag: currentLag.current };
+      setLocalSamples((localSamples) => [...localSamples, sample].slice(-LOCAL_SAMPLES_MAX));
+    }, SAMPLE_INTERVAL_MS);
     return () => clearInterval(timer);
   }, [data]);
   return useMemo(() => {
-    const all = [...data?.samples ?? [], ...seen];
+    const all = [...data?.samples ?? [], ...localSamples];
     const end = all.at(-1)?.timestamp ?? 0;
     return all.filter(({ timestamp }) => timestamp > end - SPAN_MS);
-  }, [data, seen]);
+  }, [data, localSamples]);
 }
 
 interface LagChartProps {
@@ -61,8 +60,8 @@ export function LagChart({ group, isStale }: LagChartProps) {
   }), [samples]);
   if (samples.length < 2) return null;
   return (
-    <div className="band">
-      <Chart label={text.lag} data={plot} format={rate} isLow />
+    <div className="chart-row">
+      <Chart label={text.lag} data={plot} format={rate} isCompact />
     </div>
   );
 }

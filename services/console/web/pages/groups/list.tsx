@@ -1,7 +1,7 @@
 import { changeQuery, useRoute } from "../../router.ts";
 import { useGroupsText } from "../../text/groups.ts";
 import { Filter } from "../../ui/field.tsx";
-import { Empty } from "../../ui/notice.tsx";
+import { EmptyState } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
 import { ListCount } from "../list_view.tsx";
 import { orderOf } from "../topics/list.tsx";
@@ -25,9 +25,9 @@ export function GroupList() {
           </div>
         )}
         empty={
-          <Empty icon="groups" title={q === "" ? text.none : text.noMatch}>
-            {q === "" && text.noneWhy}
-          </Empty>
+          <EmptyState icon="groups" title={q === "" ? text.empty : text.noMatch}>
+            {q === "" && text.emptyHint}
+          </EmptyState>
         }
       />
     </Page>

@@ -1,6 +1,6 @@
 /**
- * Where a group is to go on. What the preview shows is what is sent: the very offsets, each only if the group
- * is still where it was.
+ * Resets a group's offsets. The request contains exactly the previewed offsets, and each applies
+ * only if the committed offset has not changed since the preview.
  */
 import { useMemo, useState } from "react";
 import type { GroupDetails, OffsetsSet, OffsetTarget, SetOffsets } from "../../../api/groups.ts";
@@ -8,79 +8,82 @@ import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
 import { count } from "../../format.ts";
 import { useSettings } from "../../settings.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import { parseTime, zoneLabel } from "../../time.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { SelectField, TextField } from "../../ui/field.tsx";
 import { Notice } from "../../ui/notice.tsx";
-import { say } from "../../ui/said.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { parsePartitions } from "../messages/filter.ts";
 
 const useText = texts({
-  title: (id: string) => `Where ${id} goes on`,
-  to: "Go on",
-  earliest: "at the beginning",
-  latest: "at the end, with what comes next",
-  time: "at a time",
-  offset: "at an offset",
-  shift: "some records further, or back",
-  topic: "In",
-  allTopics: "all topics",
+  title: (id: string) => `Reset offsets for ${id}`,
+  resetTo: "Reset to",
+  earliest: "Earliest",
+  latest: "Latest",
+  time: "Timestamp",
+  offset: "Specific offset",
+  shift: "Shift by",
+  topic: "Topic",
+  allTopics: "All topics",
   partitions: "Partitions",
-  allPartitions: "all",
-  wrongPartitions: "Numbers, such as 0, 2, 5-7",
-  timeHint: (zone: string) => `Such as 2026-12-31 18:05, in ${zone}`,
+  allPartitions: "All",
+  invalidPartitions: "Enter partition numbers, such as 0, 2, 5-7",
+  timeHint: (zone: string) => `For example, 2026-12-31 18:05 (${zone})`,
   offsetLabel: "Offset",
   shiftLabel: "Records",
-  shiftHint: "With a minus it goes back: -100",
-  set: "Set",
-  active: "Stop the consumers of this group first: as long as they run, they overwrite this.",
+  shiftHint: "Use a negative number to rewind, such as -100",
+  reset: "Reset",
+  active: "This group has active members. Stop its consumers before you reset offsets.",
   topicColumn: "Topic",
   partitionColumn: "Partition",
-  before: "Now",
-  after: "Then",
-  lag: "Then behind",
-  done: (n: number) => `${counted(n, "partition")} set.`,
+  before: "Current",
+  after: "New",
+  lag: "New lag",
+  done: (n: number) => `Offsets reset for ${pluralize(n, "partition")}.`,
 }, {
-  title: (id: string) => `${id} 从哪里继续`,
-  to: "继续位置",
-  earliest: "从头开始",
-  latest: "从末尾开始，只读新消息",
+  title: (id: string) => `重置 ${id} 的消费位移`,
+  resetTo: "重置到",
+  earliest: "最早位移",
+  latest: "最新位移",
   time: "指定时间",
   offset: "指定位移",
-  shift: "向前或向后移动若干条",
-  topic: "范围",
+  shift: "按条数偏移",
+  topic: "主题",
   allTopics: "全部主题",
   partitions: "分区",
   allPartitions: "全部",
-  wrongPartitions: "请输入编号，例如 0, 2, 5-7",
-  timeHint: (zone: string) => `例如 2026-12-31 18:05，时区 ${zone}`,
+  invalidPartitions: "请输入分区号，例如 0, 2, 5-7",
+  timeHint: (zone: string) => `例如 2026-12-31 18:05（${zone}）`,
   offsetLabel: "位移",
-  shiftLabel: "记录数",
+  shiftLabel: "消息数",
   shiftHint: "负数表示回退，例如 -100",
-  set: "设置",
-  active: "请先停止该消费组的消费者：它们运行时会覆盖这里的设置。",
+  reset: "重置",
+  active: "该消费组仍有活跃成员。请先停止消费者，再重置位移。",
   topicColumn: "主题",
   partitionColumn: "分区",
   before: "当前",
-  after: "修改后",
-  lag: "修改后积压",
-  done: (n: number) => `已设置 ${n} 个分区。`,
+  after: "重置后",
+  lag: "重置后积压",
+  done: (n: number) => `已重置 ${n} 个分区的位移。`,
 });
 
-const WAYS = ["earliest", "latest", "time", "offset", "shift"] as const;
-type Way = typeof WAYS[number];
+const STRATEGIES = ["earliest", "latest", "time", "offset", "shift"] as const;
+type Strategy = typeof STRATEGIES[number];
 
-interface Written {
-  readonly way: Way;
+interface ResetInput {
+  readonly strategy: Strategy;
   readonly value: string;
-  /** Empty for all. */
+  /** Empty for all topics. */
   readonly topic: string;
   readonly partitions: string;
 }
 
-/** What the API is to be asked; null while something is missing. */
-function targetOf({ way, value, topic, partitions }: Written, zone: string): OffsetTarget | null {
+/** Returns the reset target for the API, or null if the form is incomplete. */
+function targetOf(
+  { strategy, value, topic, partitions }: ResetInput,
+  zone: string,
+): OffsetTarget | null {
   const numbers = parsePartitions(partitions);
   if (numbers === null) return null;
   const where = {
@@ -88,25 +91,25 @@ function targetOf({ way, value, topic, partitions }: Written, zone: string): Off
     ...(numbers.length === 0 ? {} : { partitions: numbers }),
   };
   const number = value.replaceAll(",", "").trim();
-  if (way === "time") {
+  if (strategy === "time") {
     const timestamp = parseTime(value, zone);
-    return timestamp === null ? null : { to: way, ...where, timestamp };
+    return timestamp === null ? null : { to: strategy, ...where, timestamp };
   }
-  if (way === "offset") {
-    return /^\d{1,19}$/.test(number) ? { to: way, ...where, offset: number } : null;
+  if (strategy === "offset") {
+    return /^\d{1,19}$/.test(number) ? { to: strategy, ...where, offset: number } : null;
   }
-  if (way === "shift") {
+  if (strategy === "shift") {
     return /^[+-]?\d{1,18}$/.test(number)
-      ? { to: way, ...where, by: number.replace("+", "") }
+      ? { to: strategy, ...where, by: number.replace("+", "") }
       : null;
   }
-  return { to: way, ...where };
+  return { to: strategy, ...where };
 }
 
 type Planned = OffsetsSet["partitions"];
 
-/** The very offsets that a plan has shown. */
-function exactly(partitions: Planned): OffsetTarget[] {
+/** Returns targets for exactly the offsets that the preview showed. */
+function previewedTargets(partitions: Planned): OffsetTarget[] {
   return partitions.map(({ topic, partition, before, after }) => ({
     to: "offset",
     topic,
@@ -119,7 +122,7 @@ function exactly(partitions: Planned): OffsetTarget[] {
 function Preview({ partitions }: { readonly partitions: Planned }) {
   const text = useText();
   return (
-    <div className="scrolls">
+    <div className="scrollable">
       <table className="changes">
         <thead>
           <tr>
@@ -146,7 +149,7 @@ function Preview({ partitions }: { readonly partitions: Planned }) {
   );
 }
 
-interface SetGroupOffsetsProps {
+interface ResetOffsetsProps {
   readonly group: GroupDetails;
   readonly onClose: () => void;
   readonly onDone: () => void;
@@ -154,27 +157,27 @@ interface SetGroupOffsetsProps {
 
 interface ResetFormProps {
   readonly group: GroupDetails;
-  readonly written: Written;
-  readonly onChange: (written: Written) => void;
+  readonly input: ResetInput;
+  readonly onChange: (input: ResetInput) => void;
 }
 
-function ResetForm({ group, written, onChange }: ResetFormProps) {
+function ResetForm({ group, input, onChange }: ResetFormProps) {
   const text = useText();
   const { zone } = useSettings();
-  const change = (change: Partial<Written>) => onChange({ ...written, ...change });
-  const { way, value, topic, partitions } = written;
+  const change = (change: Partial<ResetInput>) => onChange({ ...input, ...change });
+  const { strategy, value, topic, partitions } = input;
   const topics = [...new Set(group.partitions.map(({ topic }) => topic))].sort();
   return (
     <>
       {group.memberDetails.length > 0 && <Notice>{text.active}</Notice>}
       <div className="columns">
-        <SelectField<Way>
-          label={text.to}
-          value={way}
-          choices={WAYS.map((value) => ({ value, label: text[value] }))}
-          onChange={(way) => change({ way, value: "" })}
+        <SelectField<Strategy>
+          label={text.resetTo}
+          value={strategy}
+          choices={STRATEGIES.map((value) => ({ value, label: text[value] }))}
+          onChange={(strategy) => change({ strategy, value: "" })}
         />
-        {way === "time" && (
+        {strategy === "time" && (
           <TextField
             label={text.time}
             hint={text.timeHint(zoneLabel(zone))}
@@ -182,7 +185,7 @@ function ResetForm({ group, written, onChange }: ResetFormProps) {
             onChange={(value) => change({ value })}
           />
         )}
-        {way === "offset" && (
+        {strategy === "offset" && (
           <TextField
             label={text.offsetLabel}
             inputMode="numeric"
@@ -190,7 +193,7 @@ function ResetForm({ group, written, onChange }: ResetFormProps) {
             onChange={(value) => change({ value })}
           />
         )}
-        {way === "shift" && (
+        {strategy === "shift" && (
           <TextField
             label={text.shiftLabel}
             hint={text.shiftHint}
@@ -212,7 +215,7 @@ function ResetForm({ group, written, onChange }: ResetFormProps) {
         <TextField
           label={text.partitions}
           placeholder={text.allPartitions}
-          error={parsePartitions(partitions) === null ? text.wrongPartitions : undefined}
+          error={parsePartitions(partitions) === null ? text.invalidPartitions : undefined}
           value={partitions}
           onChange={(partitions) => change({ partitions })}
         />
@@ -221,26 +224,28 @@ function ResetForm({ group, written, onChange }: ResetFormProps) {
   );
 }
 
-export function SetGroupOffsets({ group, onClose, onDone }: SetGroupOffsetsProps) {
+export function ResetOffsets({ group, onClose, onDone }: ResetOffsetsProps) {
   const text = useText();
   const { zone } = useSettings();
-  const [written, setWritten] = useState<Written>({
-    way: "earliest",
+  const [input, setInput] = useState<ResetInput>({
+    strategy: "earliest",
     value: "",
     topic: "",
     partitions: "",
   });
-  const target = targetOf(written, zone);
+  const target = targetOf(input, zone);
   const url = path("groups", group.groupId, "offsets");
-  const asked: Change[] | null = target && [{
+  const requested: Change[] | null = target && [{
     method: "POST",
     path: url,
     body: { targets: [target] } satisfies SetOffsets,
   }];
-  const plan = usePlan<OffsetsSet>(asked);
-  const planned = plan.outcomes?.[0].answer?.partitions;
+  const plan = usePlan<OffsetsSet>(requested);
+  const planned = plan.outcomes?.[0].response?.partitions;
   const changes = useMemo(
-    () => planned && [{ method: "POST" as const, path: url, body: { targets: exactly(planned) } }],
+    () =>
+      planned &&
+      [{ method: "POST" as const, path: url, body: { targets: previewedTargets(planned) } }],
     [planned],
   );
   return (
@@ -249,14 +254,14 @@ export function SetGroupOffsets({ group, onClose, onDone }: SetGroupOffsetsProps
       isWide
       changes={changes ?? null}
       plan={plan}
-      action={text.set}
+      action={text.reset}
       canApply={([{ partitions }]) => partitions.length > 0}
       onClose={onClose}
       onDone={([{ partitions }]) => {
-        say(text.done(partitions.length));
+        showToast(text.done(partitions.length));
         onDone();
       }}
-      form={<ResetForm group={group} written={written} onChange={setWritten} />}
+      form={<ResetForm group={group} input={input} onChange={setInput} />}
     >
       {([{ partitions }]) => <Preview partitions={partitions} />}
     </ChangeDialog>

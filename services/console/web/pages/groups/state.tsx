@@ -1,23 +1,31 @@
 import type { Trend } from "../../../api/groups.ts";
 import { duration } from "../../format.ts";
 import { useGroupsText } from "../../text/groups.ts";
+import { useStateName } from "../../text/states.ts";
 
-/** States in which a group consumes; in others it waits, or nobody is there. */
-const GOOD = ["Stable"];
-const QUIET = ["Empty", "Dead"];
+/**
+ * A group consumes only while it is stable. In other states it is rebalancing or has no members.
+ */
+const ACTIVE_STATES = ["Stable"];
+const IDLE_STATES = ["Empty", "Dead"];
 
 export function GroupState({ state }: { readonly state: string }) {
-  const colour = GOOD.includes(state) ? "good" : QUIET.includes(state) ? "muted" : "warn";
-  return <span className={`state ${colour}`}>{state}</span>;
+  const stateName = useStateName();
+  const color = ACTIVE_STATES.includes(state)
+    ? "good"
+    : IDLE_STATES.includes(state)
+    ? "muted"
+    : "warn";
+  return <span className={`state ${color}`}>{stateName(state)}</span>;
 }
 
-interface BehindProps {
+interface TimeLagProps {
   readonly seconds: number | null;
   readonly trend: Trend | null;
 }
 
-/** How long the oldest record waits, and whether that gets worse. */
-export function Behind({ seconds, trend }: BehindProps) {
+/** The age of the oldest unconsumed record, and the lag's trend. */
+export function TimeLag({ seconds, trend }: TimeLagProps) {
   const text = useGroupsText();
   if (seconds === null) return <span className="muted">–</span>;
   return (

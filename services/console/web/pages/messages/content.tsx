@@ -1,7 +1,7 @@
-/** Keys and values, as they are best read. */
+/** Renders keys and values according to their encoding. */
 import { memo } from "react";
 import type { Content } from "../../../api/records.ts";
-import { useMessagesText } from "../../text/messages.ts";
+import { useRecordsText } from "../../text/messages.ts";
 import { JsonLine, JsonText } from "../../ui/json.tsx";
 import { LongText } from "../../ui/long_text.tsx";
 
@@ -9,7 +9,7 @@ function isJson({ encoding }: Content): boolean {
   return encoding === "json" || encoding === "schema";
 }
 
-/** A list shows so many characters of it, at most. */
+/** A list cell shows at most this many characters. */
 const LINE_MAX = 400;
 
 export function ContentLine({ content }: { readonly content: Content }) {
@@ -27,11 +27,11 @@ export function ContentLine({ content }: { readonly content: Content }) {
   return <code>{content.data.slice(0, LINE_MAX)}</code>;
 }
 
-/** Memoized, because a live list renders the open record again with every new message. */
+/** Memoized, because a live list re-renders the open record whenever a new one arrives. */
 export const ContentText = memo(function ContentText(
   { content }: { readonly content: Content | null },
 ) {
-  const text = useMessagesText();
+  const text = useRecordsText();
   if (content === null) return <p className="muted">{text.none}</p>;
   return (
     <pre className="code" tabIndex={0}>

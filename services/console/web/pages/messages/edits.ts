@@ -1,4 +1,4 @@
-/** The state of the produce dialog's fields, and the request that they stand for. */
+/** The state of the produce dialog's fields, and its conversion to a request. */
 import type { Content, Header, NewContent, NewHeader, RecordPart } from "../../../api/records.ts";
 
 export const FORMATS = ["text", "json", "hex", "base64", "schema", "null"] as const;
@@ -79,7 +79,7 @@ export function initialEdit(
   };
 }
 
-/** Whether the edit still stands for the original bytes. */
+/** Whether the edit still represents the original bytes. */
 export function isUnedited(edit: Edit, initial: Edit, original: Content | null): boolean {
   if (original === null) return edit.format === "null";
   const isSameSchema = JSON.stringify(edit.schema) === JSON.stringify(initial.schema);

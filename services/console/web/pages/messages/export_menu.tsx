@@ -2,21 +2,21 @@
 import { type ReactNode, useState } from "react";
 import type { ExportChoice } from "../../data/export.ts";
 import { RequestError } from "../../data/request.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import type { MenuItem } from "../../ui/menu.tsx";
-import { Notice, Problem } from "../../ui/notice.tsx";
+import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 
 const useText = texts({
   committed: (format: string) => `Export all as ${format}`,
   uncommitted: (format: string) => `Export with uncommitted (${format})`,
   blocked: (n: number) =>
-    `The export stops at an open transaction in ${counted(n, "partition")}. ` +
+    `The export stops at an open transaction in ${pluralize(n, "partition")}. ` +
     "To include later records, export with uncommitted records or wait until it ends.",
 }, {
   committed: (format: string) => `全部导出为 ${format}`,
-  uncommitted: (format: string) => `导出并包含未提交记录（${format}）`,
+  uncommitted: (format: string) => `导出并包含未提交消息（${format}）`,
   blocked: (n: number) =>
-    `${n} 个分区中有未结束的事务，导出到该事务为止。如需之后的记录，请导出并包含未提交记录，或等待事务结束。`,
+    `${n} 个分区中有未结束的事务，导出到该事务为止。如需之后的消息，请导出并包含未提交消息，或等待事务结束。`,
 });
 
 const FORMATS = [["jsonl", "JSON Lines"], ["csv", "CSV"]] as const;
@@ -48,6 +48,6 @@ export function useExportMenu(start: (choice: ExportChoice) => Promise<number>):
       onClick: () => void run({ format, isolation }),
     }))
   );
-  if (outcome instanceof RequestError) return { items, notice: <Problem error={outcome} /> };
+  if (outcome instanceof RequestError) return { items, notice: <ErrorNotice error={outcome} /> };
   return { items, notice: outcome === 0 ? null : <Notice>{text.blocked(outcome)}</Notice> };
 }

@@ -1,4 +1,4 @@
-/** What part of a topic is shown, as the address has it: a view of messages can be sent to somebody. */
+/** The record filter. It is stored in the URL, so that a view can be shared. */
 import type { Record } from "../../../api/records.ts";
 import type { RecordsFilter } from "../../data/records.ts";
 import { parseTime } from "../../time.ts";
@@ -6,14 +6,14 @@ import { parseTime } from "../../time.ts";
 export const STARTS = ["newest", "oldest", "time", "offset"] as const;
 export type Start = typeof STARTS[number];
 
-export interface Written {
+export interface FilterInput {
   readonly start: Start;
-  /** As somebody wrote it. */
+  /** The time or offset as the user entered it. */
   readonly at: string;
   readonly partitions: string;
 }
 
-export function writtenIn(query: URLSearchParams): Written {
+export function filterInputOf(query: URLSearchParams): FilterInput {
   return {
     start: STARTS.find((each) => each === query.get("from")) ?? "newest",
     at: query.get("at") ?? "",
@@ -21,15 +21,15 @@ export function writtenIn(query: URLSearchParams): Written {
   };
 }
 
-/** Names one record within its topic. */
+/** Identifies a record within its topic. */
 export function recordKey({ partition, offset }: Pick<Record, "partition" | "offset">): string {
   return `${partition}-${offset}`;
 }
 
-/** No more are listed one by one. */
+/** The maximum number of partitions that a filter can list. */
 const PARTITIONS_MAX = 1_000;
 
-/** `0, 2, 5-7`; null where it is something else. */
+/** Parses a list such as `0, 2, 5-7`. Returns null if it is invalid. */
 export function parsePartitions(text: string): number[] | null {
   const partitions = new Set<number>();
   for (const part of text.split(/[,\s]+/).filter((part) => part !== "")) {
@@ -42,8 +42,11 @@ export function parsePartitions(text: string): number[] | null {
   return partitions.size > PARTITIONS_MAX ? null : [...partitions];
 }
 
-/** Null where something is written that cannot be, or not yet. */
-export function filterOf({ start, at, partitions }: Written, zone: string): RecordsFilter | null {
+/** Returns null if the input is invalid or incomplete. */
+export function filterOf(
+  { start, at, partitions }: FilterInput,
+  zone: string,
+): RecordsFilter | null {
   const numbers = parsePartitions(partitions);
   if (numbers === null) return null;
   if (start === "newest" || start === "oldest") return { partitions: numbers, from: start };

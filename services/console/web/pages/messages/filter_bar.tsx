@@ -1,49 +1,51 @@
 import { type ReactNode, useEffect, useState } from "react";
 import { changeQuery } from "../../router.ts";
 import { useSettings } from "../../settings.ts";
-import { useMessagesText } from "../../text/messages.ts";
+import { useRecordsText } from "../../text/messages.ts";
 import { Select } from "../../ui/select.tsx";
-import { filterOf, parsePartitions, type Start, STARTS, type Written } from "./filter.ts";
+import { type FilterInput, filterOf, parsePartitions, type Start, STARTS } from "./filter.ts";
 
-interface LateInputProps {
+interface DeferredInputProps {
   readonly label: string;
   readonly placeholder: string;
   readonly value: string;
-  readonly wrong: string | null;
+  readonly error: string | null;
   readonly className: string;
   readonly onChange: (value: string) => void;
 }
 
-/** Tells what was written with Enter, or when somebody goes on. */
-function LateInput({ label, placeholder, value, wrong, className, onChange }: LateInputProps) {
-  const [written, setWritten] = useState(value);
-  useEffect(() => setWritten(value), [value]);
+/** An input that reports its value only on Enter or blur. */
+function DeferredInput(
+  { label, placeholder, value, error, className, onChange }: DeferredInputProps,
+) {
+  const [input, setInput] = useState(value);
+  useEffect(() => setInput(value), [value]);
   return (
     <input
       className={`input ${className}`}
       aria-label={label}
-      aria-invalid={wrong !== null && written === value && value !== "" || undefined}
-      title={wrong ?? undefined}
+      aria-invalid={error !== null && input === value && value !== "" || undefined}
+      title={error ?? undefined}
       placeholder={placeholder}
       autoComplete="off"
       spellCheck={false}
-      value={written}
-      onChange={(event) => setWritten(event.target.value)}
-      onBlur={() => written !== value && onChange(written)}
-      onKeyDown={(event) => event.key === "Enter" && onChange(written)}
+      value={input}
+      onChange={(event) => setInput(event.target.value)}
+      onBlur={() => input !== value && onChange(input)}
+      onKeyDown={(event) => event.key === "Enter" && onChange(input)}
     />
   );
 }
 
 export function FilterBar(
-  { written, children }: { readonly written: Written; readonly children: ReactNode },
+  { input, children }: { readonly input: FilterInput; readonly children: ReactNode },
 ) {
-  const text = useMessagesText();
+  const text = useRecordsText();
   const { zone } = useSettings();
-  const { start, at, partitions } = written;
-  const needsPlace = start === "time" || start === "offset";
-  const isWrong = filterOf({ ...written, partitions: "" }, zone) === null;
-  const example = start === "time" ? text.wrongTime : text.wrongOffset;
+  const { start, at, partitions } = input;
+  const needsPosition = start === "time" || start === "offset";
+  const isInvalid = filterOf({ ...input, partitions: "" }, zone) === null;
+  const example = start === "time" ? text.timeHint : text.offsetHint;
   return (
     <div className="bar">
       <Select<Start>
@@ -52,22 +54,22 @@ export function FilterBar(
         choices={STARTS.map((value) => ({ value, label: text[value] }))}
         onChange={(from) => changeQuery({ from: from === "newest" ? null : from, at: null })}
       />
-      {needsPlace && (
-        <LateInput
+      {needsPosition && (
+        <DeferredInput
           label={text[start]}
           className="input-time"
           placeholder={example}
           value={at}
-          wrong={isWrong ? example : null}
+          error={isInvalid ? example : null}
           onChange={(at) => changeQuery({ at })}
         />
       )}
-      <LateInput
+      <DeferredInput
         label={text.partitions}
         className="input-partitions"
         placeholder={text.allPartitions}
         value={partitions}
-        wrong={parsePartitions(partitions) === null ? text.wrongPartitions : null}
+        error={parsePartitions(partitions) === null ? text.invalidPartitions : null}
         onChange={(partition) => changeQuery({ partition })}
       />
       {children}

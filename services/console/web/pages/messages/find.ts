@@ -1,10 +1,10 @@
 /**
- * What somebody looks for, in one line: a text, `key:c-17`, conditions on fields of JSON such as
- * `$.customer.id == 17 && $.state contains "paid"`, or `tombstones`.
+ * Parses a search query: plain text, `key:c-17`, conditions on JSON fields such as `$.customer.id
+ * == 17 && $.state contains "paid"`, or `tombstones`.
  */
 import type { RecordFilter } from "../../../api/searches.ts";
 
-export function filterIn(find: string): RecordFilter | null {
+export function parseSearchQuery(find: string): RecordFilter | null {
   const text = find.trim();
   if (text === "") return null;
   if (text === "tombstones") return { tombstones: true };

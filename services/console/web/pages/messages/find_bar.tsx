@@ -1,63 +1,63 @@
-/** The line that searches the whole topic, and how far that is. */
+/** The search field for a whole topic, and the search's progress bar. */
 import { useEffect, useState } from "react";
 import { exportSearch } from "../../data/export.ts";
-import type { Found } from "../../data/search.ts";
+import type { SearchResults } from "../../data/search.ts";
 import { bytes, count } from "../../format.ts";
 import { changeQuery } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { Icon } from "../../ui/icon.tsx";
 import { Menu } from "../../ui/menu.tsx";
-import { Notice, Problem } from "../../ui/notice.tsx";
+import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { useExportMenu } from "./export_menu.tsx";
 
 const useText = texts({
-  search: "Search all messages",
-  how: "How to search",
-  forText: "paid",
-  text: "text anywhere in key, value or headers",
-  key: "this very key",
-  field: "a field of JSON; numbers are exact",
-  tombstones: "messages without a value",
+  search: "Search all records",
+  syntax: "Search syntax",
+  textExample: "paid",
+  text: "Text in the key, value or headers",
+  key: "Exact key",
+  field: "JSON field (numbers match exactly)",
+  tombstones: "Records with a null value",
   progress: (share: string, total: string, found: string) =>
-    `Searched ${share} of ${total}, ${found} found`,
-  all: (total: string, found: string) => `Searched all of ${total}, ${found} found`,
-  matches: "There may be more.",
-  bytes: "It pauses after so much.",
-  nobody: "It has paused.",
-  waiting: "Other searches run; this one waits.",
+    `Scanned ${share} of ${total}, ${found} found.`,
+  complete: (total: string, found: string) => `Search complete: ${total} scanned, ${found} found.`,
+  matches: "Result limit reached.",
+  bytes: "Scan limit reached.",
+  nobody: "Search paused.",
+  waiting: "Waiting for other searches to finish.",
   stop: "Stop",
-  goOn: "Go on",
-  end: "Show all messages",
+  continue: "Continue",
+  clear: "Clear search",
   export: "Export all",
 }, {
   search: "搜索全部消息",
-  how: "如何搜索",
-  forText: "paid",
+  syntax: "搜索语法",
+  textExample: "paid",
   text: "键、值或消息头中的任意文本",
   key: "键完全匹配",
   field: "JSON 字段，数字精确比较",
-  tombstones: "没有值的消息",
+  tombstones: "值为 null 的消息",
   progress: (share: string, total: string, found: string) =>
-    `已搜索 ${total} 中的 ${share}，找到 ${found} 条`,
-  all: (total: string, found: string) => `已搜索全部 ${total}，找到 ${found} 条`,
-  matches: "可能还有更多。",
-  bytes: "已达单次搜索上限，暂停。",
+    `已扫描 ${total} 中的 ${share}，找到 ${found} 条。`,
+  complete: (total: string, found: string) => `搜索完成：已扫描 ${total}，找到 ${found} 条。`,
+  matches: "已达结果数上限。",
+  bytes: "已达扫描上限。",
   nobody: "搜索已暂停。",
-  waiting: "其他搜索正在进行，请稍候。",
+  waiting: "正在等待其他搜索完成。",
   stop: "停止",
-  goOn: "继续",
-  end: "显示全部消息",
+  continue: "继续",
+  clear: "清除搜索",
   export: "全部导出",
 });
 
-export function FindField({ value }: { readonly value: string }) {
+export function SearchField({ value }: { readonly value: string }) {
   const text = useText();
-  const [written, setWritten] = useState(value);
-  useEffect(() => setWritten(value), [value]);
+  const [input, setInput] = useState(value);
+  useEffect(() => setInput(value), [value]);
   const find = (find: string) => changeQuery({ find, live: null, record: null });
   const examples = [
-    [text.forText, text.text],
+    [text.textExample, text.text],
     ["key:c-17", text.key],
     ["$.customer.id == 17", text.field],
     ["tombstones", text.tombstones],
@@ -73,41 +73,43 @@ export function FindField({ value }: { readonly value: string }) {
         placeholder={text.search}
         autoComplete="off"
         spellCheck={false}
-        value={written}
-        onChange={(event) => setWritten(event.target.value)}
+        value={input}
+        onChange={(event) => setInput(event.target.value)}
         onKeyDown={(event) => {
-          if (event.key === "Enter" && !event.nativeEvent.isComposing) find(written);
+          if (event.key === "Enter" && !event.nativeEvent.isComposing) find(input);
           if (event.key !== "Escape") return;
-          if (written === "") event.currentTarget.blur();
-          setWritten("");
+          if (input === "") event.currentTarget.blur();
+          setInput("");
           if (value !== "") find("");
         }}
       />
-      {written === "" && <kbd className="key">/</kbd>}
+      {input === "" && <kbd className="key">/</kbd>}
       <Menu
-        trigger={<Button small icon="down" kind="quiet" aria-label={text.how} title={text.how} />}
-        items={examples.map(([example, about]) => ({
+        trigger={
+          <Button small icon="down" kind="quiet" aria-label={text.syntax} title={text.syntax} />
+        }
+        items={examples.map(([example, description]) => ({
           label: (
             <span>
               <code>{example}</code>
-              <span className="muted beside">{about}</span>
+              <span className="muted aside">{description}</span>
             </span>
           ),
-          onClick: () => setWritten(example),
+          onClick: () => setInput(example),
         }))}
       />
     </div>
   );
 }
 
-export function Progress({ found }: { readonly found: Found }) {
+export function Progress({ found }: { readonly found: SearchResults }) {
   const text = useText();
-  const { search, error, stop, goOn } = found;
+  const { search, error, stop, resume } = found;
   const exports = useExportMenu((choice) => exportSearch(search!.id, choice));
   if (error !== null) {
     return (
       <div className="bar">
-        <Problem error={error} />
+        <ErrorNotice error={error} />
       </div>
     );
   }
@@ -122,7 +124,7 @@ export function Progress({ found }: { readonly found: Found }) {
       </div>
       <span className="number">
         {state === "done"
-          ? text.all(bytes(totalBytes), count(matches))
+          ? text.complete(bytes(totalBytes), count(matches))
           : text.progress(percent, bytes(totalBytes), count(matches))}
         {state === "waiting" && ` ${text.waiting}`}
         {state === "paused" && pausedBy !== null && ` ${text[pausedBy]}`}
@@ -130,7 +132,7 @@ export function Progress({ found }: { readonly found: Found }) {
       {(state === "running" || state === "waiting") && (
         <Button small icon="stop" onClick={stop}>{text.stop}</Button>
       )}
-      {state === "paused" && <Button small onClick={goOn}>{text.goOn}</Button>}
+      {state === "paused" && <Button small onClick={resume}>{text.continue}</Button>}
       <Menu
         trigger={<Button small icon="download">{text.export}</Button>}
         items={exports.items}
@@ -138,7 +140,7 @@ export function Progress({ found }: { readonly found: Found }) {
       {state === "failed" && <Notice kind="bad">{search.error}</Notice>}
       {exports.notice}
       <Button small kind="quiet" onClick={() => changeQuery({ find: null, record: null })}>
-        {text.end}
+        {text.clear}
       </Button>
     </div>
   );

@@ -2,12 +2,12 @@
 import type { Header } from "../../../api/records.ts";
 import { Button } from "../../ui/button.tsx";
 import type { HeaderEdit } from "./edits.ts";
-import { useWriteText } from "./write_text.ts";
+import { useProduceText } from "./write_text.ts";
 
 interface HeadersEditorProps {
   readonly headers: readonly HeaderEdit[];
   readonly originals: readonly Header[];
-  /** Whether a row is left out, because the key's or value's schema selection replaces it. */
+  /** Whether a row is omitted because the key's or value's schema selection replaces it. */
   readonly isReplaced: (header: HeaderEdit) => boolean;
   readonly error: string | null;
   readonly onChange: (headers: readonly HeaderEdit[]) => void;
@@ -15,7 +15,7 @@ interface HeadersEditorProps {
 
 export function HeadersEditor(props: HeadersEditorProps) {
   const { headers, originals, isReplaced, error, onChange } = props;
-  const text = useWriteText();
+  const text = useProduceText();
   const change = (at: number, change: Partial<HeaderEdit>) =>
     onChange(headers.map((header, i) => i === at ? { ...header, ...change } : header));
   const originalOf = ({ sourceIndex }: HeaderEdit) =>

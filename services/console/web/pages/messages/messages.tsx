@@ -1,10 +1,10 @@
-/** The messages of a topic: a list, and the one that is open beside it. */
+/** A topic's Records tab: the list, and a pane for the selected record. */
 import { useCallback, useEffect, useMemo, useState } from "react";
 import type { Record } from "../../../api/records.ts";
 import type { SearchRequest } from "../../../api/searches.ts";
 import type { TopicDetails } from "../../../api/topics.ts";
 import { useCan } from "../../data/me.ts";
-import { type RecordsFilter, type RecordsRead, useRecords } from "../../data/records.ts";
+import { type RecordPages, type RecordsFilter, useRecords } from "../../data/records.ts";
 import { path } from "../../data/request.ts";
 import { refresh } from "../../data/resource.ts";
 import { useSearch } from "../../data/search.ts";
@@ -12,21 +12,21 @@ import { followedPartitions, followingOffsets, type Tail, useTail } from "../../
 import { count } from "../../format.ts";
 import { changeQuery, useRoute } from "../../router.ts";
 import { useSettings } from "../../settings.ts";
-import { useMessagesText } from "../../text/messages.ts";
+import { useRecordsText } from "../../text/messages.ts";
 import { useUnavailableText } from "../../text/unavailable.ts";
 import { formatTime, zoneLabel } from "../../time.ts";
 import { Button } from "../../ui/button.tsx";
 import { type Column, Grid } from "../../ui/grid.tsx";
-import { Empty, Notice, Problem } from "../../ui/notice.tsx";
+import { EmptyState, ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { ContentLine } from "./content.tsx";
-import { filterOf, recordKey, writtenIn } from "./filter.ts";
+import { filterInputOf, filterOf, recordKey } from "./filter.ts";
 import { FilterBar } from "./filter_bar.tsx";
-import { filterIn } from "./find.ts";
-import { FindField, Progress } from "./find_bar.tsx";
+import { parseSearchQuery } from "./find.ts";
+import { Progress, SearchField } from "./find_bar.tsx";
 import { RecordPane } from "./record_pane.tsx";
-import { type Draft, EMPTY_DRAFT, WriteRecord } from "./write.tsx";
+import { type Draft, EMPTY_DRAFT, ProduceDialog } from "./write.tsx";
 
-type Text = ReturnType<typeof useMessagesText>;
+type Text = ReturnType<typeof useRecordsText>;
 
 function columnsOf(text: Text, zone: string): Column<Record>[] {
   return [
@@ -34,15 +34,15 @@ function columnsOf(text: Text, zone: string): Column<Record>[] {
       id: "time",
       title: text.timeColumn(zoneLabel(zone).split(", ").at(-1)!),
       width: "206px",
-      from: 560,
+      minGridWidth: 560,
       cell: ({ timestamp }) => timestamp === null ? "–" : formatTime(Number(timestamp), zone),
     },
     {
       id: "partition",
       title: text.partition,
-      width: "58px",
+      width: "80px",
       isNumber: true,
-      from: 420,
+      minGridWidth: 420,
       cell: ({ partition }) => partition,
     },
     {
@@ -88,18 +88,18 @@ function columnsOf(text: Text, zone: string): Column<Record>[] {
   ];
 }
 
-interface MessagesProps {
+interface TopicRecordsProps {
   readonly topic: string;
   readonly details?: TopicDetails;
 }
 
-/** Where a search looks, and in which order. */
+/** Builds the search request, or returns null if there is no valid query. */
 function searchOf(find: string, filter: RecordsFilter | null): SearchRequest | null {
-  const wanted = filterIn(find);
-  if (wanted === null || filter === null) return null;
+  const criteria = parseSearchQuery(find);
+  if (criteria === null || filter === null) return null;
   const { partitions, from, time } = filter;
   return {
-    ...wanted,
+    ...criteria,
     order: from,
     ...(partitions.length === 0 ? {} : { partitions: [...partitions] }),
     ...(time === undefined ? {} : { from: Number(time) }),
@@ -108,12 +108,12 @@ function searchOf(find: string, filter: RecordsFilter | null): SearchRequest | n
 
 /** Follows new records from where `records` ends, so it waits until the first page has loaded. */
 function useLiveRecords(
-  { topic, details }: MessagesProps,
+  { topic, details }: TopicRecordsProps,
   isEnabled: boolean,
   filter: RecordsFilter | null,
-  records: RecordsRead,
+  records: RecordPages,
 ): Tail {
-  const canFollow = isEnabled && records.isKnown && details !== undefined;
+  const canFollow = isEnabled && records.isLoaded && details !== undefined;
   const followed = canFollow
     ? followedPartitions(
       filter?.partitions ?? [],
@@ -133,13 +133,13 @@ function useLiveRecords(
 }
 
 /** The rows for the filter in the URL: search results, or pages of records after the live ones. */
-function useRecordList({ topic, details }: MessagesProps) {
+function useRecordList({ topic, details }: TopicRecordsProps) {
   const { zone } = useSettings();
   const { query } = useRoute();
-  const written = writtenIn(query);
+  const input = filterInputOf(query);
   const find = query.get("find") ?? "";
   const isLive = query.get("live") === "true";
-  const filter = filterOf(written, zone);
+  const filter = filterOf(input, zone);
   const search = searchOf(find, filter);
   const records = useRecords(topic, search === null ? filter : null);
   const found = useSearch(topic, search);
@@ -150,14 +150,14 @@ function useRecordList({ topic, details }: MessagesProps) {
     [search === null, found.items, tail.items, records.items],
   );
 
-  const { look } = records;
-  const onLook = useCallback(
-    (_: number, last: number, toTheEnd: boolean) => look(last >= items.length - 1, toTheEnd),
-    [items.length, look],
+  const { loadMore } = records;
+  const onVisibleRange = useCallback(
+    (_: number, last: number, toTheEnd: boolean) => loadMore(last >= items.length - 1, toTheEnd),
+    [items.length, loadMore],
   );
-  const isKnown = search === null ? records.isKnown : found.search !== null;
-  const isFiltered = written.start !== "newest" || written.partitions !== "" || find !== "";
-  const isEmpty = isKnown && items.length === 0 && found.search?.state !== "running";
+  const isLoaded = search === null ? records.isLoaded : found.search !== null;
+  const isFiltered = input.start !== "newest" || input.partitions !== "" || find !== "";
+  const isEmpty = isLoaded && items.length === 0 && found.search?.state !== "running";
   const unavailable = search !== null ? [] : [
     ...new Set([...records.unavailablePartitions, ...tail.unavailablePartitions ?? []]),
   ].sort((a, b) => a - b);
@@ -170,98 +170,98 @@ function useRecordList({ topic, details }: MessagesProps) {
     if (hasRecovered) records.reload();
   }, [hasRecovered]);
 
-  const view = { written, find, isLive, isFiltered, isSearch: search !== null };
-  const status = { isKnown, isEmpty, isUnreadable, unavailable };
-  return { ...view, ...status, records, found, tail, items, onLook };
+  const view = { input, find, isLive, isFiltered, isSearch: search !== null };
+  const status = { isLoaded, isEmpty, isUnreadable, unavailable };
+  return { ...view, ...status, records, found, tail, items, onVisibleRange };
 }
 
 interface ListProps {
   readonly list: ReturnType<typeof useRecordList>;
   /** Opens the produce dialog. Undefined if the user may not produce. */
-  readonly onWrite?: (draft: Draft) => void;
+  readonly onProduce?: (draft: Draft) => void;
 }
 
-function ProduceButton({ onWrite }: Required<Pick<ListProps, "onWrite">>) {
-  const text = useMessagesText();
-  const onClick = () => onWrite(EMPTY_DRAFT);
-  return <Button kind="main" icon="write" onClick={onClick}>{text.write}</Button>;
+function ProduceButton({ onProduce }: Required<Pick<ListProps, "onProduce">>) {
+  const text = useRecordsText();
+  const onClick = () => onProduce(EMPTY_DRAFT);
+  return <Button kind="primary" icon="write" onClick={onClick}>{text.produce}</Button>;
 }
 
 function NoRecords(
-  { list: { isUnreadable, unavailable, isFiltered, isLive }, onWrite }: ListProps,
+  { list: { isUnreadable, unavailable, isFiltered, isLive }, onProduce }: ListProps,
 ) {
-  const text = useMessagesText();
+  const text = useRecordsText();
   const outage = useUnavailableText();
   if (isUnreadable) {
     return (
-      <Empty icon="warning" title={outage.noMessages}>
-        {unavailable.length > 0 && outage.noMessagesWhy}
-      </Empty>
+      <EmptyState icon="warning" title={outage.unreadable}>
+        {unavailable.length > 0 && outage.unreadableHint}
+      </EmptyState>
     );
   }
   return (
-    <Empty
+    <EmptyState
       icon={isLive ? "live" : "inbox"}
-      title={isFiltered ? text.emptyFilter : isLive ? text.waiting : text.empty}
+      title={isFiltered ? text.noMatch : isLive ? text.waiting : text.empty}
       actions={isFiltered
         ? (
           <Button
             onClick={() => changeQuery({ from: null, at: null, partition: null, find: null })}
           >
-            {text.showAll}
+            {text.clearFilters}
           </Button>
         )
-        : onWrite && <ProduceButton onWrite={onWrite} />}
+        : onProduce && <ProduceButton onProduce={onProduce} />}
     >
-      {isFiltered ? text.emptyFilterWhy : text.emptyWhy}
-    </Empty>
+      {isFiltered ? text.noMatchHint : text.emptyHint}
+    </EmptyState>
   );
 }
 
-function RecordGrid({ topic, list, onWrite }: ListProps & { readonly topic: string }) {
-  const { items, tail, onLook } = list;
-  const text = useMessagesText();
+function RecordGrid({ topic, list, onProduce }: ListProps & { readonly topic: string }) {
+  const { items, tail, onVisibleRange } = list;
+  const text = useRecordsText();
   const { zone } = useSettings();
-  const opened = useRoute().query.get("record");
+  const openKey = useRoute().query.get("record");
   return (
-    <div className="split" data-open={opened !== null || undefined}>
+    <div className="split" data-open={openKey !== null || undefined}>
       <Grid
-        label={text.messages}
+        label={text.records}
         columns={columnsOf(text, zone)}
         rows={items}
         keyOf={recordKey}
-        grown={tail.count}
-        opened={opened ?? undefined}
+        prependedCount={tail.count}
+        openKey={openKey ?? undefined}
         opensOnMove
         onOpen={(record) => changeQuery({ record: recordKey(record) })}
-        onLook={onLook}
+        onVisibleRange={onVisibleRange}
       />
-      {opened !== null && (
+      {openKey !== null && (
         <RecordPane
           topic={topic}
-          id={opened}
-          known={items.find((record) => recordKey(record) === opened)}
+          id={openKey}
+          loaded={items.find((record) => recordKey(record) === openKey)}
           onClose={() => changeQuery({ record: null })}
-          onWrite={onWrite}
+          onProduce={onProduce}
         />
       )}
     </div>
   );
 }
 
-export function Messages({ topic, details }: MessagesProps) {
-  const text = useMessagesText();
+export function TopicRecords({ topic, details }: TopicRecordsProps) {
+  const text = useRecordsText();
   const canWrite = useCan("write");
   const [draft, setDraft] = useState<Draft | null>(null);
   const list = useRecordList({ topic, details });
-  const { written, find, isLive, isSearch, isKnown, isUnreadable, records, items } = list;
-  const onWrite = canWrite ? setDraft : undefined;
+  const { input, find, isLive, isSearch, isLoaded, isUnreadable, records, items } = list;
+  const onProduce = canWrite ? setDraft : undefined;
   return (
     <>
-      <FilterBar written={written}>
-        <FindField value={find} />
-        <span className="bar-facts">
-          {isKnown && !isUnreadable && !isSearch && text.count(items.length)}
+      <FilterBar input={input}>
+        <SearchField value={find} />
+        <span className="bar-count">
+          {isLoaded && !isUnreadable && !isSearch && text.count(items.length)}
         </span>
         <Button
           icon="live"
@@ -271,22 +271,22 @@ export function Messages({ topic, details }: MessagesProps) {
         >
           {text.live}
         </Button>
-        {onWrite && <ProduceButton onWrite={onWrite} />}
+        {onProduce && <ProduceButton onProduce={onProduce} />}
       </FilterBar>
       {isSearch && <Progress found={list.found} />}
-      <Told records={records} tail={list.tail} unavailable={list.unavailable} />
+      <RecordNotices records={records} tail={list.tail} unavailable={list.unavailable} />
       {list.isEmpty
-        ? <NoRecords list={list} onWrite={onWrite} />
-        : <RecordGrid topic={topic} list={list} onWrite={onWrite} />}
+        ? <NoRecords list={list} onProduce={onProduce} />
+        : <RecordGrid topic={topic} list={list} onProduce={onProduce} />}
       {draft && (
-        <WriteRecord
+        <ProduceDialog
           topic={topic}
           partitions={details?.partitions}
           draft={draft}
           onClose={() => setDraft(null)}
           onDone={() => {
             setDraft(null);
-            // A live list gets it by itself.
+            // A live list receives the new record automatically.
             if (!isLive) records.reload();
             void refresh(path("topics", topic));
           }}
@@ -296,28 +296,28 @@ export function Messages({ topic, details }: MessagesProps) {
   );
 }
 
-interface ToldProps {
-  readonly records: RecordsRead;
+interface RecordNoticesProps {
+  readonly records: RecordPages;
   readonly tail: Tail;
   readonly unavailable: readonly number[];
 }
 
-/** What is wrong, or missing, above the list. */
-function Told({ records, tail, unavailable }: ToldProps) {
+/** Errors and warnings about missing records, shown above the list. */
+function RecordNotices({ records, tail, unavailable }: RecordNoticesProps) {
   const outage = useUnavailableText();
-  const text = useMessagesText();
+  const text = useRecordsText();
   const notices = [
     ...records.unreadable.map(({ partition, offset, lastOffset, reason }) =>
       text.unreadable(partition, offset, lastOffset, reason)
     ),
-    ...(records.isFull ? [text.full] : []),
-    ...(tail.leftOut > 0 ? [text.leftOut(tail.leftOut)] : []),
+    ...(records.isFull ? [text.limitReached] : []),
+    ...(tail.skippedCount > 0 ? [text.skipped(tail.skippedCount)] : []),
     ...(tail.error === null ? [] : [tail.error]),
   ];
   if (notices.length === 0 && unavailable.length === 0 && records.error === null) return null;
   return (
     <div className="problems">
-      {records.error && <Problem error={records.error} onRetry={records.reload} />}
+      {records.error && <ErrorNotice error={records.error} onRetry={records.reload} />}
       {unavailable.length > 0 && (
         <Notice action={<Button small onClick={records.reload}>{outage.reload}</Button>}>
           {outage.partitions(unavailable)}

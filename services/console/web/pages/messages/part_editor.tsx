@@ -3,11 +3,11 @@ import { useId, useState } from "react";
 import type { ContentPreview } from "../../../api/records.ts";
 import { bytes } from "../../format.ts";
 import { Button } from "../../ui/button.tsx";
-import { Notice, Problem } from "../../ui/notice.tsx";
+import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { Select } from "../../ui/select.tsx";
 import { type Format, FORMATS, losesLineEndings, MASK, type SchemaChoice } from "./edits.ts";
 import type { PartState } from "./use_part.ts";
-import { useWriteText } from "./write_text.ts";
+import { useProduceText } from "./write_text.ts";
 
 /** Longer originals are put into the textarea only on request, because laying them out is slow. */
 const EDITED_LENGTH_MAX = 64 * 1024;
@@ -25,7 +25,7 @@ interface PartEditorProps {
 }
 
 function SchemaPicker({ state, subjects }: Pick<PartEditorProps, "state" | "subjects">) {
-  const text = useWriteText();
+  const text = useProduceText();
   const listId = useId();
   const { edit: { schema }, original, versions, messages, schemaError } = state;
   const change = (change: Partial<SchemaChoice>) =>
@@ -83,30 +83,30 @@ function SchemaPicker({ state, subjects }: Pick<PartEditorProps, "state" | "subj
         />
       </div>
       {isUnknown && <div className="field-error">{text.unknownSubject}</div>}
-      {schemaError && <Problem error={schemaError} onRetry={state.reloadSchema} />}
+      {schemaError && <ErrorNotice error={schemaError} onRetry={state.reloadSchema} />}
     </>
   );
 }
 
 function Warnings({ state, preview }: Pick<PartEditorProps, "state" | "preview">) {
-  const text = useWriteText();
-  const { part, edit: { format }, original, isKept, topicSubject, content } = state;
+  const text = useProduceText();
+  const { part, edit: { format }, original, isUnchanged, topicSubject, content } = state;
   const isText = format === "text" || format === "json";
   // Bytes that were copied or entered as hex may be valid schema data; only the dry run knows.
-  const isPlain = isText && !isKept
+  const isPlain = isText && !isUnchanged
     ? content !== null
     : format !== "schema" && preview?.schema === null;
   const warnings = [
     topicSubject !== null && isPlain && text.notSchemaData(topicSubject),
     part === "value" && format === "null" && text.tombstone,
-    !isKept && isText && original && losesLineEndings(original) && text.lineEndings,
+    !isUnchanged && isText && original && losesLineEndings(original) && text.lineEndings,
     preview?.dropsData && text.dropsData,
   ];
   return warnings.map((warning, i) => warning && <Notice key={i}>{warning}</Notice>);
 }
 
 function FormatSelect({ state }: Pick<PartEditorProps, "state">) {
-  const text = useWriteText();
+  const text = useProduceText();
   const { part, edit: { format } } = state;
   const isKey = part === "key";
   const labelOf = (format: Format) =>
@@ -126,22 +126,22 @@ function FormatSelect({ state }: Pick<PartEditorProps, "state">) {
 }
 
 export function PartEditor({ state, subjects, preview, error, onSubmit }: PartEditorProps) {
-  const text = useWriteText();
+  const text = useProduceText();
   const id = useId();
-  const { part, edit: { format, text: data }, original, isKept } = state;
+  const { part, edit: { format, text: data }, original, isUnchanged } = state;
   const [isExpanded, setExpanded] = useState(false);
   const isKey = part === "key";
-  const isCollapsed = isKept && !isExpanded && data.length > EDITED_LENGTH_MAX;
-  const hasMask = !isKept && original?.masked && format !== "null" && data.includes(MASK);
+  const isCollapsed = isUnchanged && !isExpanded && data.length > EDITED_LENGTH_MAX;
+  const hasMask = !isUnchanged && original?.masked && format !== "null" && data.includes(MASK);
   const shownError = hasMask ? text.hasMask : error;
   const note = shownError ??
-    (isKept && original && (original.masked ? text.keptMasked : text.kept));
+    (isUnchanged && original && (original.masked ? text.uneditedMasked : text.unedited));
   return (
     <div className="stack-small" role="group" aria-labelledby={`${id}-label`}>
       <div className="editor-head">
         <label id={`${id}-label`} className="field-label" htmlFor={id}>{text[part]}</label>
         <div className="page-actions">
-          {original !== undefined && !isKept && (
+          {original !== undefined && !isUnchanged && (
             <Button small kind="quiet" icon="back" onClick={state.revert}>{text.revert}</Button>
           )}
           <FormatSelect state={state} />

@@ -1,18 +1,18 @@
-/** One record with all that is known of it. */
+/** The pane with one record's details. */
 import { type ReactNode, useState } from "react";
 import type { Header, Record, Records } from "../../../api/records.ts";
 import { path, withQuery } from "../../data/request.ts";
-import { useFresh } from "../../data/fresh.ts";
+import { useUncached } from "../../data/fresh.ts";
 import { useResource } from "../../data/resource.ts";
 import { bytes, count } from "../../format.ts";
 import { linkTo } from "../../router.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
 import { Button } from "../../ui/button.tsx";
 import { copyText } from "../../ui/copy.ts";
 import { LongText } from "../../ui/long_text.tsx";
-import { Notice, Problem } from "../../ui/notice.tsx";
-import { say } from "../../ui/said.tsx";
+import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { Select } from "../../ui/select.tsx";
 import { Part } from "./record_part.tsx";
 import type { Draft } from "./write.tsx";
@@ -20,21 +20,21 @@ import type { Draft } from "./write.tsx";
 const useText = texts({
   title: (partition: string, offset: string) => `Partition ${partition}, offset ${offset}`,
   headers: "Headers",
-  about: "Metadata",
-  again: "Produce again…",
+  metadata: "Metadata",
+  produceAgain: "Produce again…",
   copyLink: "Copy link",
   linkCopied: "Link copied.",
   linkNotCopied: "Not copied: the browser denied access to the clipboard.",
   showAll: "Show all",
   truncated: (size: string) => `Only the start of ${size} is shown.`,
   close: "Close",
-  as: "Format",
+  format: "Format",
   auto: "Auto",
   text: "Text",
   json: "JSON",
   hex: "Hex",
   base64: "Base64",
-  gone: "This record no longer exists. It was deleted or compacted away.",
+  deleted: "This record no longer exists. It was deleted or compacted away.",
   time: "Timestamp",
   create: "set by the producer",
   append: "set by the broker",
@@ -42,9 +42,11 @@ const useText = texts({
   sizes: (key: string, value: string) => `key ${key}, value ${value}`,
   batch: "Batch",
   batched: (n: string, size: string, compression: string) =>
-    `${counted(n, "record")}, ${size}, ${compression === "none" ? "not compressed" : compression}`,
+    `${pluralize(n, "record")}, ${size}, ${
+      compression === "none" ? "not compressed" : compression
+    }`,
   producer: "Producer",
-  produced: (id: string, epoch: number | null) => `id ${id}, epoch ${epoch}`,
+  produced: (id: string, epoch: number | null) => `ID ${id}, epoch ${epoch}`,
   transaction: "Transaction",
   committed: "committed",
   aborted: "aborted: read_committed consumers never see it",
@@ -52,21 +54,21 @@ const useText = texts({
 }, {
   title: (partition: string, offset: string) => `分区 ${partition}，位移 ${offset}`,
   headers: "消息头",
-  about: "元数据",
-  again: "再次生产…",
+  metadata: "元数据",
+  produceAgain: "再次生产…",
   copyLink: "复制链接",
   linkCopied: "链接已复制。",
   linkNotCopied: "未复制：浏览器拒绝访问剪贴板。",
   showAll: "显示全部",
   truncated: (size: string) => `仅显示开头部分，共 ${size}。`,
   close: "关闭",
-  as: "格式",
+  format: "格式",
   auto: "自动",
   text: "文本",
   json: "JSON",
   hex: "十六进制",
   base64: "Base64",
-  gone: "这条记录已不存在：它被删除了，或被同键的新记录取代。",
+  deleted: "这条消息已不存在：已被删除或被 compact 清理。",
   time: "时间戳",
   create: "由生产者设置",
   append: "由 Broker 设置",
@@ -74,7 +76,7 @@ const useText = texts({
   sizes: (key: string, value: string) => `键 ${key}，值 ${value}`,
   batch: "批次",
   batched: (n: string, size: string, compression: string) =>
-    `${n} 条记录，${size}，${compression === "none" ? "未压缩" : compression}`,
+    `${n} 条消息，${size}，${compression === "none" ? "未压缩" : compression}`,
   producer: "生产者",
   produced: (id: string, epoch: number | null) => `ID ${id}，epoch ${epoch}`,
   transaction: "事务",
@@ -86,35 +88,35 @@ const useText = texts({
 /** Longer header values may scroll, so the keyboard must be able to reach them. */
 const SHORT_HEADER_BYTES = 100;
 
-const FORMS = ["auto", "text", "json", "hex", "base64"] as const;
-type Form = typeof FORMS[number];
+const FORMATS = ["auto", "text", "json", "hex", "base64"] as const;
+type Format = typeof FORMATS[number];
 
 interface RecordPaneProps {
   readonly topic: string;
-  /** Partition and offset, as `recordKey` has them. */
+  /** The partition and offset, in the format of `recordKey`. */
   readonly id: string;
-  /** The record, where the list has it. */
-  readonly known?: Record;
+  /** The record, if the list has loaded it. */
+  readonly loaded?: Record;
   readonly onClose: () => void;
-  readonly onWrite?: (draft: Draft) => void;
+  readonly onProduce?: (draft: Draft) => void;
 }
 
-/** The record at a place: from the list, or asked for, in the wanted form. */
-function useRecord({ topic, id, known }: RecordPaneProps, form: Form) {
+/** Returns the record from the list, or fetches it if it is not loaded or needs another format. */
+function useRecord({ topic, id, loaded }: RecordPaneProps, format: Format) {
   const [partition, offset] = id.split("-");
   const query = withQuery(path("topics", topic, "records"), {
     partition,
     offset,
     limit: 1,
-    ...(form === "auto" ? {} : { keyAs: form, valueAs: form }),
+    ...(format === "auto" ? {} : { keyAs: format, valueAs: format }),
   });
-  const { data, error } = useResource<Records>(known && form === "auto" ? null : query, {
-    keepsLast: true,
+  const { data, error } = useResource<Records>(loaded && format === "auto" ? null : query, {
+    keepPrevious: true,
   });
   const found = data?.items.find((record) =>
     record.offset === offset && String(record.partition) === partition
   );
-  const record = found ?? known;
+  const record = found ?? loaded;
   return { record, error, isGone: data !== undefined && record === undefined };
 }
 
@@ -122,17 +124,17 @@ function Headers({ record }: { readonly record: Record }) {
   const text = useText();
   const [showsAll, setShowsAll] = useState(false);
   const { topic, partition, offset } = record;
-  const whole = useFresh<Record>(
+  const full = useUncached<Record>(
     showsAll ? path("topics", topic, "records", partition, offset) : null,
   );
-  const headers: readonly Header[] = (whole.data ?? record).headers;
+  const headers: readonly Header[] = (full.data ?? record).headers;
   return (
     <section className="stack-small">
       <h3>{text.headers}</h3>
-      {whole.error && <Problem error={whole.error} onRetry={whole.reload} />}
-      <dl className="facts header-list">
+      {full.error && <ErrorNotice error={full.error} onRetry={full.reload} />}
+      <dl className="properties header-list">
         {headers.map(({ name, value }, i) => (
-          <div key={i} className="pairless">
+          <div key={i} className="property">
             <dt className="mono">{name}</dt>
             <dd>
               {value?.truncated && (
@@ -166,52 +168,55 @@ function Headers({ record }: { readonly record: Record }) {
   );
 }
 
-function Fact({ name, children }: { readonly name: string; readonly children: ReactNode }) {
+function Property({ name, children }: { readonly name: string; readonly children: ReactNode }) {
   return (
-    <div className="pairless">
+    <div className="property">
       <dt>{name}</dt>
       <dd>{children}</dd>
     </div>
   );
 }
 
-function Facts({ record }: { readonly record: Record }) {
+function Metadata({ record }: { readonly record: Record }) {
   const text = useText();
   const formatTime = useTime();
   const { timestamp, timestampType, key, value, transaction, batch } = record;
   return (
     <section className="stack-small">
-      <h3>{text.about}</h3>
-      <dl className="facts">
+      <h3>{text.metadata}</h3>
+      <dl className="properties">
         {timestamp !== null && timestampType !== "none" && (
-          <Fact name={text.time}>
+          <Property name={text.time}>
             <span className="number">{formatTime(Number(timestamp))}</span>
-            <span className="muted beside">{text[timestampType]}</span>
-          </Fact>
+            <span className="muted aside">{text[timestampType]}</span>
+          </Property>
         )}
-        <Fact name={text.size}>
+        <Property name={text.size}>
           {text.sizes(bytes(key?.size ?? 0), bytes(value?.size ?? 0))}
-        </Fact>
-        <Fact name={text.batch}>
+        </Property>
+        <Property name={text.batch}>
           {text.batched(count(batch.records), bytes(batch.bytes), batch.compression)}
-        </Fact>
+        </Property>
         {batch.producerId !== null && (
-          <Fact name={text.producer}>{text.produced(batch.producerId, batch.producerEpoch)}</Fact>
+          <Property name={text.producer}>
+            {text.produced(batch.producerId, batch.producerEpoch)}
+          </Property>
         )}
-        {transaction !== null && <Fact name={text.transaction}>{text[transaction]}</Fact>}
+        {transaction !== null && <Property name={text.transaction}>{text[transaction]}</Property>}
       </dl>
     </section>
   );
 }
 
 export function RecordPane(props: RecordPaneProps) {
-  const { topic, id, onClose, onWrite } = props;
+  const { topic, id, onClose, onProduce } = props;
   const text = useText();
-  const [form, setForm] = useState<Form>("auto");
-  const { record, error, isGone } = useRecord(props, form);
+  const [format, setFormat] = useState<Format>("auto");
+  const { record, error, isGone: isDeleted } = useRecord(props, format);
   const [partition, offset] = id.split("-");
-  const encoding = form === "auto" ? undefined : form;
-  const copyLink = async () => say(await copyText(link()) ? text.linkCopied : text.linkNotCopied);
+  const encoding = format === "auto" ? undefined : format;
+  const copyLink = async () =>
+    showToast(await copyText(link()) ? text.linkCopied : text.linkNotCopied);
   const link = () => {
     const url = new URL(location.href);
     url.hash = linkTo(["topics", topic, "messages"], {
@@ -233,33 +238,33 @@ export function RecordPane(props: RecordPaneProps) {
         <Button icon="close" kind="quiet" aria-label={text.close} onClick={onClose} />
       </header>
       <div className="pane-body">
-        {error && <Problem error={error} />}
-        {isGone && <Notice>{text.gone}</Notice>}
+        {error && <ErrorNotice error={error} />}
+        {isDeleted && <Notice>{text.deleted}</Notice>}
         {record && (
           <>
             <div className="page-actions">
-              <Select<Form>
-                label={text.as}
-                value={form}
-                choices={FORMS.map((value) => ({ value, label: text[value] }))}
-                onChange={setForm}
+              <Select<Format>
+                label={text.format}
+                value={format}
+                choices={FORMATS.map((value) => ({ value, label: text[value] }))}
+                onChange={setFormat}
               />
-              {onWrite && record.control === null && (
+              {onProduce && record.control === null && (
                 <Button
                   icon="write"
-                  onClick={() => onWrite({ source: { partition: record.partition, offset } })}
+                  onClick={() => onProduce({ source: { partition: record.partition, offset } })}
                 >
-                  {text.again}
+                  {text.produceAgain}
                 </Button>
               )}
               <Button icon="copy" onClick={() => void copyLink()}>
                 {text.copyLink}
               </Button>
             </div>
-            <Facts record={record} />
-            <Part key={`key ${id} ${form}`} record={record} part="key" encoding={encoding} />
+            <Metadata record={record} />
+            <Part key={`key ${id} ${format}`} record={record} part="key" encoding={encoding} />
             {record.headers.length > 0 && <Headers key={id} record={record} />}
-            <Part key={`value ${id} ${form}`} record={record} part="value" encoding={encoding} />
+            <Part key={`value ${id} ${format}`} record={record} part="value" encoding={encoding} />
           </>
         )}
       </div>

@@ -9,8 +9,8 @@ import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { copyText } from "../../ui/copy.ts";
 import { Menu } from "../../ui/menu.tsx";
-import { Notice, Problem } from "../../ui/notice.tsx";
-import { say } from "../../ui/said.tsx";
+import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { ContentText } from "./content.tsx";
 
 const useText = texts({
@@ -61,11 +61,11 @@ interface PartProps {
 /** Loads the full content on demand, for the actions that need more than the truncated start. */
 function usePartActions({ record, part, encoding }: PartProps) {
   const text = useText();
-  const [whole, setWhole] = useState<Content | null>(null);
+  const [full, setFull] = useState<Content | null>(null);
   const [showsAll, setShowsAll] = useState(false);
   const [error, setError] = useState<RequestError | null>(null);
   const recordPath = path("topics", record.topic, "records", record.partition, record.offset);
-  const content = (showsAll ? whole : null) ?? record[part];
+  const content = (showsAll ? full : null) ?? record[part];
   const name = text[part];
   const attempt = (action: () => Promise<void>) => () => {
     setError(null);
@@ -77,15 +77,15 @@ function usePartActions({ record, part, encoding }: PartProps) {
   const load = async (content: Content) => {
     if (!content.truncated) return content;
     const query = { [`${part}As`]: encoding };
-    const loaded = whole ?? (await request<Record>(recordPath, { query }))[part]!;
-    setWhole(loaded);
+    const loaded = full ?? (await request<Record>(recordPath, { query }))[part]!;
+    setFull(loaded);
     return loaded;
   };
   const copy = async (content: Content) => {
     const { data, masked, lossy } = await load(content);
-    if (data.includes("\0")) return say(text.hasNul);
-    if (!await copyText(data)) return say(text.notCopied);
-    say(masked ? text.copiedMasked : lossy ? text.copiedLossy : text.copied(name));
+    if (data.includes("\0")) return showToast(text.hasNul);
+    if (!await copyText(data)) return showToast(text.notCopied);
+    showToast(masked ? text.copiedMasked : lossy ? text.copiedLossy : text.copied(name));
   };
   const showAll = async (content: Content) => {
     await load(content);
@@ -155,7 +155,7 @@ export function Part(props: PartProps) {
           ]}
         />
       </div>
-      {error && <Problem error={error} />}
+      {error && <ErrorNotice error={error} />}
       {content.truncated && (
         <Notice
           action={

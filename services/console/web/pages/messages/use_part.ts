@@ -7,7 +7,7 @@ import type {
   RecordPart,
   SchemaMessages,
 } from "../../../api/records.ts";
-import { useFresh } from "../../data/fresh.ts";
+import { useUncached } from "../../data/fresh.ts";
 import { path, type RequestError, withQuery } from "../../data/request.ts";
 import { type Schema, subjectPath } from "../../data/schemas.ts";
 import {
@@ -25,7 +25,7 @@ export interface PartState {
   /** Undefined for a new record. */
   readonly original: Content | null | undefined;
   /** Whether the original bytes will be written. */
-  readonly isKept: boolean;
+  readonly isUnchanged: boolean;
   /** The topic's subject for this part, if it is registered. */
   readonly topicSubject: string | null;
   readonly isKnownSubject: boolean;
@@ -44,25 +44,25 @@ export interface PartState {
 
 function useSchema({ format, schema }: Edit, isKnown: boolean, original?: Content | null) {
   const { subject, version } = schema;
-  const isWanted = format === "schema";
-  const versions = useFresh<number[]>(
-    isWanted && isKnown ? subjectPath(subject, "versions") : null,
+  const usesSchema = format === "schema";
+  const versions = useUncached<number[]>(
+    usesSchema && isKnown ? subjectPath(subject, "versions") : null,
   );
   const isOriginal = version === "original";
-  const chosen = useFresh<Schema>(
-    isWanted && isKnown && !isOriginal ? subjectPath(subject, "versions", version) : null,
+  const chosen = useUncached<Schema>(
+    usesSchema && isKnown && !isOriginal ? subjectPath(subject, "versions", version) : null,
   );
   const id = isOriginal ? original?.schema?.id : chosen.data?.id;
   const isProtobuf = (isOriginal ? original?.schema?.type : chosen.data?.schemaType) === "PROTOBUF";
-  const messages = useFresh<SchemaMessages>(
-    isWanted && isProtobuf ? withQuery(path("schemas", id!, "messages"), { subject }) : null,
+  const messages = useUncached<SchemaMessages>(
+    usesSchema && isProtobuf ? withQuery(path("schemas", id!, "messages"), { subject }) : null,
   );
   return {
     id,
     isProtobuf,
     versions: versions.data ?? [],
     messages: messages.data?.messages ?? [],
-    error: isWanted ? chosen.error ?? versions.error ?? messages.error : null,
+    error: usesSchema ? chosen.error ?? versions.error ?? messages.error : null,
     reload: () => [versions, chosen, messages].forEach(({ reload }) => reload()),
   };
 }
@@ -83,7 +83,7 @@ export function usePart(
   const { format, text, schema: choice } = edit;
   const isKnownSubject = subjects?.includes(choice.subject) === true;
   const schema = useSchema(edit, isKnownSubject, original);
-  const isKept = useMemo(
+  const isUnchanged = useMemo(
     () => original !== undefined && isUnedited(entered, initial, original),
     [entered],
   );
@@ -105,13 +105,13 @@ export function usePart(
       schemaIdIn: choice.idIn,
     };
   };
-  const content = isKept ? undefined : contentOf();
+  const content = isUnchanged ? undefined : contentOf();
   const change = (change: Partial<Edit>) => setEntered((before) => ({ ...before, ...change }));
   return {
     part,
     edit,
     original,
-    isKept,
+    isUnchanged,
     topicSubject,
     isKnownSubject,
     content,
@@ -119,11 +119,11 @@ export function usePart(
     versions: schema.versions,
     messages: schema.messages,
     schemaError: schema.error,
-    isReady: isKept || content !== undefined,
+    isReady: isUnchanged || content !== undefined,
     setFormat: (format) =>
       change({
         format,
-        text: (isKept && original ? originalText(original, format) : null) ?? text,
+        text: (isUnchanged && original ? originalText(original, format) : null) ?? text,
       }),
     revert: () => setEntered(initial),
     reloadSchema: schema.reload,

@@ -1,4 +1,4 @@
-/** The produce dialog: a new record, or an existing one again with the user's edits. */
+/** The produce dialog, for a new record or an edited copy of an existing one. */
 import { useState } from "react";
 import type {
   ContentPreview,
@@ -8,7 +8,7 @@ import type {
   RecordPreview,
 } from "../../../api/records.ts";
 import { type Change, sendAll, usePlan } from "../../data/change.ts";
-import { useFresh } from "../../data/fresh.ts";
+import { useUncached } from "../../data/fresh.ts";
 import { path, type RequestError } from "../../data/request.ts";
 import { SUBJECTS } from "../../data/schemas.ts";
 import { bytes } from "../../format.ts";
@@ -16,23 +16,25 @@ import { linkTo } from "../../router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
-import { Notice, Problem } from "../../ui/notice.tsx";
-import { say } from "../../ui/said.tsx";
+import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { type HeaderEdit, initialHeaders, isBlank, newHeaders, schemaHeaderOf } from "./edits.ts";
 import { recordKey } from "./filter.ts";
 import { HeadersEditor } from "./headers_editor.tsx";
 import { PartEditor } from "./part_editor.tsx";
 import { usePart } from "./use_part.ts";
-import { useWriteText } from "./write_text.ts";
+import { useProduceText } from "./write_text.ts";
 
 export interface Draft {
-  /** The record to produce again. The dialog reads it in full, whatever the view has shown of it. */
+  /**
+   * The record to produce again. The dialog fetches it in full, even if the list has truncated it.
+   */
   readonly source?: NewRecord["source"];
 }
 
 export const EMPTY_DRAFT: Draft = {};
 
-interface WriteRecordProps {
+interface ProduceDialogProps {
   readonly topic: string;
   readonly partitions?: number;
   readonly draft: Draft;
@@ -43,7 +45,7 @@ interface WriteRecordProps {
 function Preview(
   { preview, source }: { readonly preview: RecordPreview; readonly source: Record | null },
 ) {
-  const text = useWriteText();
+  const text = useProduceText();
   const describe = ({ size, schema, isOriginal }: ContentPreview) =>
     [
       bytes(size),
@@ -54,7 +56,7 @@ function Preview(
   const { partition, key, value, headerNames } = preview;
   const hasMoved = source !== null && partition !== null && partition !== source.partition;
   return (
-    <dl className="facts">
+    <dl className="properties">
       <dt>{text.key}</dt>
       <dd>{key ? describe(key) : text.nullKey}</dd>
       <dt>{text.value}</dt>
@@ -83,7 +85,7 @@ function fieldErrorOf(error: RequestError | null) {
 
 /** The form's fields, and the record that they describe. */
 function useRecordFields(topic: string, draft: Draft, source: Record | null) {
-  const subjects = useFresh<string[]>(SUBJECTS);
+  const subjects = useUncached<string[]>(SUBJECTS);
   const key = usePart(topic, "key", source, subjects.data);
   const value = usePart(topic, "value", source, subjects.data);
   const originals = source?.headers ?? [];
@@ -91,8 +93,8 @@ function useRecordFields(topic: string, draft: Draft, source: Record | null) {
   const [partition, setPartition] = useState("");
   const isReplaced = ({ sourceIndex }: HeaderEdit) =>
     sourceIndex !== undefined &&
-    [key, value].some(({ part, isKept, edit: { format } }) =>
-      !isKept && format !== "hex" && format !== "base64" &&
+    [key, value].some(({ part, isUnchanged, edit: { format } }) =>
+      !isUnchanged && format !== "hex" && format !== "base64" &&
       originals[sourceIndex].name === schemaHeaderOf(part)
     );
   const record: NewRecord = {
@@ -108,7 +110,7 @@ function useRecordFields(topic: string, draft: Draft, source: Record | null) {
 
 /** Validates the record with a dry run once it `isComplete`, and produces it. */
 function useProduce(topic: string, record: NewRecord, isComplete: boolean, onDone: () => void) {
-  const text = useWriteText();
+  const text = useProduceText();
   const [isSending, setSending] = useState(false);
   const [failure, setFailure] = useState<{ body: string; error: RequestError } | null>(null);
   const change: Change | null = isComplete
@@ -116,7 +118,7 @@ function useProduce(topic: string, record: NewRecord, isComplete: boolean, onDon
     : null;
   const plan = usePlan<Produced>(change && [change]);
   const outcome = change && plan.outcomes?.[0];
-  const preview = outcome?.answer?.previews?.[0];
+  const preview = outcome?.response?.previews?.[0];
   const hasFailed = failure !== null && failure.body === JSON.stringify(record);
   const error = (hasFailed ? failure.error : outcome?.error) ?? null;
   const fieldError = fieldErrorOf(error);
@@ -128,11 +130,11 @@ function useProduce(topic: string, record: NewRecord, isComplete: boolean, onDon
   const produce = async () => {
     if (!canSend) return;
     setSending(true);
-    const [{ answer, error }] = await sendAll<Produced>([change], { dryRun: false })
+    const [{ response, error }] = await sendAll<Produced>([change], { dryRun: false })
       .finally(() => setSending(false));
     if (error !== null) return setFailure({ body: JSON.stringify(record), error });
-    const [at] = answer.records;
-    say(text.produced(at.partition, at.offset), {
+    const [at] = response.records;
+    showToast(text.produced(at.partition, at.offset), {
       to: linkTo(["topics", topic, "messages"], { record: recordKey(at) }),
       text: text.show,
     });
@@ -141,9 +143,9 @@ function useProduce(topic: string, record: NewRecord, isComplete: boolean, onDon
   return { isCurrent: plan.isCurrent, preview, error, fieldError, errorIn, canSend, produce };
 }
 
-function ProduceForm(props: WriteRecordProps & { readonly source: Record | null }) {
+function ProduceForm(props: ProduceDialogProps & { readonly source: Record | null }) {
   const { topic, partitions = 1, draft, source, onClose, onDone } = props;
-  const text = useWriteText();
+  const text = useProduceText();
   const fields = useRecordFields(topic, draft, source);
   const { subjects, key, value, headerList, partition, setPartition, record } = fields;
   const isComplete = key.isReady && value.isReady;
@@ -156,7 +158,7 @@ function ProduceForm(props: WriteRecordProps & { readonly source: Record | null 
       isWide
       onClose={onClose}
       onSubmit={() => void produce()}
-      foot={
+      footer={
         <>
           <section
             className="plan produce-preview"
@@ -168,13 +170,13 @@ function ProduceForm(props: WriteRecordProps & { readonly source: Record | null 
             {fieldError
               ? <span className="field-error">{text.invalid}</span>
               : error
-              ? <Problem error={error} />
+              ? <ErrorNotice error={error} />
               : preview
               ? <Preview preview={preview} source={source} />
               : <span className="muted">{isComplete ? text.loading : text.incomplete}</span>}
           </section>
           <Button onClick={onClose}>{text.cancel}</Button>
-          <Button type="submit" kind="main" disabled={!canSend}>
+          <Button type="submit" kind="primary" disabled={!canSend}>
             {value.edit.format === "null" ? text.produceTombstone : text.produce}
           </Button>
         </>
@@ -203,24 +205,24 @@ function ProduceForm(props: WriteRecordProps & { readonly source: Record | null 
           inputMode="numeric"
           placeholder={text.auto}
           value={partition}
-          onChange={(written) => setPartition(written.replace(/\D/g, ""))}
+          onChange={(input) => setPartition(input.replace(/\D/g, ""))}
         />
       )}
     </Dialog>
   );
 }
 
-export function WriteRecord(props: WriteRecordProps) {
+export function ProduceDialog(props: ProduceDialogProps) {
   const { topic, draft: { source }, onClose } = props;
-  const text = useWriteText();
-  const { data, error, reload } = useFresh<Record>(
+  const text = useProduceText();
+  const { data, error, reload } = useUncached<Record>(
     source ? path("topics", topic, "records", source.partition, source.offset) : null,
   );
   if (!source || data) return <ProduceForm {...props} source={data ?? null} />;
   if (error === null) return null;
   return (
     <Dialog title={text.title(topic)} onClose={onClose}>
-      <Problem error={error} onRetry={reload} />
+      <ErrorNotice error={error} onRetry={reload} />
     </Dialog>
   );
 }

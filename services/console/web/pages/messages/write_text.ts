@@ -1,6 +1,6 @@
 import { texts } from "../../text.ts";
 
-export const useWriteText = texts({
+export const useProduceText = texts({
   title: (topic: string) => `Produce to ${topic}`,
   key: "Key",
   value: "Value",
@@ -31,8 +31,8 @@ export const useWriteText = texts({
   notSchemaData: (subject: string) =>
     `This topic has the subject ${subject}, but this data is not encoded with a schema. Consumers that use the schema cannot read it.`,
   tombstone: "A tombstone deletes its key from a compacted topic.",
-  kept: "Not edited: the original bytes will be written.",
-  keptMasked:
+  unedited: "Not edited: the original bytes will be written.",
+  uneditedMasked:
     "Not edited: the original bytes will be written, including masked fields. To edit, replace every ***.",
   large: (size: string) => `Original bytes (${size})`,
   edit: "Edit",
@@ -40,8 +40,7 @@ export const useWriteText = texts({
   hasMask: "Replace every *** with a real value, or revert to keep the original bytes.",
   lineEndings:
     "The original has CR or mixed line endings, which become LF. Edit as hex to keep them.",
-  dropsData:
-    "The original has fields that its schema does not know. The edited data will lack them.",
+  dropsData: "The original has fields that are not in its schema. Editing will drop them.",
   headers: "Headers",
   headerName: "Header name",
   headerValue: "Header value",
@@ -96,8 +95,8 @@ export const useWriteText = texts({
   notSchemaData: (subject: string) =>
     `该主题有 Subject ${subject}，但此数据未按 Schema 编码，使用 Schema 的消费者将无法读取。`,
   tombstone: "在 compact 主题中，墓碑会删除对应的键。",
-  kept: "未修改：将写入原始字节。",
-  keptMasked: "未修改：将写入原始字节（含脱敏字段）。如需修改，请替换所有 ***。",
+  unedited: "未修改：将写入原始字节。",
+  uneditedMasked: "未修改：将写入原始字节（含脱敏字段）。如需修改，请替换所有 ***。",
   large: (size: string) => `原始字节（${size}）`,
   edit: "编辑",
   revert: "还原",

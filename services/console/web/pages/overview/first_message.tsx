@@ -1,32 +1,33 @@
-/** On a new node: the first message, by one button or by any of Kafka's clients. */
+/** Shown on an empty cluster: produce the first record with one click, or with any Kafka client. */
 import { useState } from "react";
 import type { Cluster } from "../../../api/cluster.ts";
 import { path, request, RequestError } from "../../data/request.ts";
 import { useCan } from "../../data/me.ts";
 import { refresh, useResource } from "../../data/resource.ts";
-import { go, linkTo } from "../../router.ts";
+import { linkTo, navigate } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
-import { Problem } from "../../ui/notice.tsx";
+import { ErrorNotice } from "../../ui/notice.tsx";
 
 const TOPIC = "greetings";
 
 const useText = texts({
-  title: "Write the first message",
-  why: "Nothing has been written to this cluster yet. The button makes a topic called greetings, " +
-    "writes a message to it and shows it to you.",
-  write: "Write “hello”",
-  orBy: "Or by any Kafka client, for example kcat:",
+  title: "Produce your first record",
+  description:
+    "This cluster has no topics yet. Create a topic named greetings, produce a record to " +
+    "it and view the result in one click.",
+  produce: "Produce “hello”",
+  useClient: "Or use any Kafka client, such as kcat:",
   hello: "hello",
 }, {
-  title: "写入第一条消息",
-  why: "这个集群还没有任何消息。点击按钮会创建名为 greetings 的主题，写入一条消息并显示出来。",
-  write: "写入“你好”",
-  orBy: "也可以使用任意 Kafka 客户端，例如 kcat：",
+  title: "生产第一条消息",
+  description: "集群中还没有主题。点击按钮即可创建 greetings 主题、生产一条消息并查看。",
+  produce: "生产“你好”",
+  useClient: "也可以使用任意 Kafka 客户端，例如 kcat：",
   hello: "你好",
 });
 
-export function FirstMessage() {
+export function GettingStarted() {
   const text = useText();
   const canCreate = useCan("admin");
   const { data: cluster } = useResource<Cluster>("cluster");
@@ -40,23 +41,23 @@ export function FirstMessage() {
       const body = { records: [{ value: { data: text.hello } }] };
       await request(path("topics", TOPIC, "records"), { method: "POST", body });
       void refresh("cluster");
-      go(linkTo(["topics", TOPIC, "messages"]));
+      navigate(linkTo(["topics", TOPIC, "messages"]));
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       setError(error);
     }
   };
   return (
-    <section className="card first">
+    <section className="card getting-started">
       <h2>{text.title}</h2>
-      <p>{text.why}</p>
+      <p>{text.description}</p>
       {canCreate && (
         <div>
-          <Button kind="main" icon="write" onClick={() => void write()}>{text.write}</Button>
+          <Button kind="primary" icon="write" onClick={() => void write()}>{text.produce}</Button>
         </div>
       )}
-      {error && <Problem error={error} />}
-      <p className="muted">{text.orBy}</p>
+      {error && <ErrorNotice error={error} />}
+      <p className="muted">{text.useClient}</p>
       <pre className="code">
         echo '{text.hello}' | kcat -b {node?.host ?? "127.0.0.1"}:{node?.port ?? 9092} -P -t {TOPIC}
       </pre>

@@ -1,29 +1,34 @@
 import type { Disk, Node } from "../../../api/cluster.ts";
 import { bytes, count } from "../../format.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 
 const useText = texts({
-  nodes: "Nodes and disks",
-  node: (id: number) => `Node ${id}`,
-  serving: "serving",
-  fenced: "does not serve clients",
-  unreachable: "does not answer",
+  brokers: "Brokers",
+  serving: "online",
+  fenced: "fenced",
+  unreachable: "unreachable",
   controller: "active controller",
-  leads: (n: number) => `leads ${counted(n, "partition")}`,
+  leaderCount: (n: number) => `Leader of ${pluralize(n, "partition")}`,
   free: (free: string, total: string) => `${free} free of ${total}`,
+  brokersAndControllers: "Brokers and controllers",
 }, {
-  nodes: "节点与磁盘",
-  node: (id: number) => `节点 ${id}`,
-  serving: "服务中",
-  fenced: "不服务客户端",
-  unreachable: "没有响应",
-  controller: "当前控制器",
-  leads: (n: number) => `领导 ${count(n)} 个分区`,
+  brokers: "Broker",
+  serving: "运行中",
+  fenced: "已隔离",
+  unreachable: "无法连接",
+  controller: "活跃 Controller",
+  leaderCount: (n: number) => `${count(n)} 个 Leader 分区`,
   free: (free: string, total: string) => `剩余 ${free}，共 ${total}`,
+  brokersAndControllers: "Broker 与 Controller",
 });
 
-/** From this share on a disk is shown as nearly full. */
-const FULL = 0.9;
+/** A disk is shown as nearly full above this fraction. */
+const DISK_USAGE_WARNING = 0.9;
+
+/** Both languages use the English names of the roles. */
+export function nodeName({ id, isBroker }: Pick<Node, "id" | "isBroker">): string {
+  return `${isBroker ? "Broker" : "Controller"} ${id}`;
+}
 
 function DiskLine({ disk }: { readonly disk: Disk }) {
   const text = useText();
@@ -39,7 +44,7 @@ function DiskLine({ disk }: { readonly disk: Disk }) {
       </div>
       {error !== null && <span className="bad">{error}</span>}
       {used !== null && (
-        <div className="meter" data-kind={used > FULL ? "warn" : undefined}>
+        <div className="meter" data-kind={used > DISK_USAGE_WARNING ? "warn" : undefined}>
           <div style={{ width: `${Math.round(used * 100)}%` }} />
         </div>
       )}
@@ -51,22 +56,22 @@ export function Nodes({ nodes }: { readonly nodes: readonly Node[] }) {
   const text = useText();
   return (
     <section className="stack-small">
-      <h2>{text.nodes}</h2>
+      <h2>{nodes.every(({ isBroker }) => isBroker) ? text.brokers : text.brokersAndControllers}</h2>
       <div className="cards">
         {nodes.map((node) => (
           <div key={node.id} className="card">
             <div className="card-head">
               <h3>
-                {text.node(node.id)}{" "}
+                {nodeName(node)}{" "}
                 {node.isActiveController && <span className="tag">{text.controller}</span>}
               </h3>
               <span className={`state ${node.state === "serving" ? "good" : "bad"}`}>
                 {text[node.state]}
               </span>
             </div>
-            <div className="page-facts">
+            <div className="page-summary">
               {node.host !== null && <span className="mono">{node.host}:{node.port}</span>}
-              {node.isBroker && <span>{text.leads(node.partitionsLed)}</span>}
+              {node.isBroker && <span>{text.leaderCount(node.partitionsLed)}</span>}
             </div>
             {node.disks.map((disk) => <DiskLine key={disk.path} disk={disk} />)}
           </div>

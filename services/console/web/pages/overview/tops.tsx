@@ -1,4 +1,4 @@
-/** What is busiest, and who is furthest behind: the ways into both lists. */
+/** The busiest topics and the groups with the most lag, with links to the full lists. */
 import { useEffect, useState } from "react";
 import type { Availability } from "../../../api/cluster.ts";
 import type { Groups } from "../../../api/groups.ts";
@@ -6,40 +6,39 @@ import type { Topic, Topics } from "../../../api/topics.ts";
 import { useResource } from "../../data/resource.ts";
 import { duration, rate } from "../../format.ts";
 import { linkTo } from "../../router.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import { useTotal, useUnavailableText } from "../../text/unavailable.ts";
 
 const useText = texts({
-  busy: "Busiest topics",
+  busiest: "Busiest topics",
   perSecond: (n: string) => `${n} records/s`,
-  noTopics: "No topic yet.",
-  slow: "Groups that are furthest behind",
-  behind: (records: string) => counted(records, "record"),
-  none: "No group is behind.",
-  all: "All",
+  noTopics: "No topics yet.",
+  mostLag: "Highest consumer lag",
+  lag: (records: string) => pluralize(records, "record"),
+  noLag: "No consumer group has lag.",
+  viewAll: "View all",
 }, {
-  busy: "最繁忙的主题",
+  busiest: "最繁忙的主题",
   perSecond: (n: string) => `${n} 条/秒`,
-  noTopics: "还没有主题。",
-  slow: "积压最多的消费组",
-  behind: (records: string) => `${records} 条记录`,
-  none: "没有积压的消费组。",
-  all: "全部",
+  noTopics: "暂无主题。",
+  mostLag: "积压最多的消费组",
+  lag: (records: string) => `${records} 条消息`,
+  noLag: "所有消费组均无积压。",
+  viewAll: "查看全部",
 });
 
-/** A rate takes two looks, at least a second apart. In milliseconds. */
-const SECOND_LOOK_MS = 1_200;
+/** A rate needs two samples at least one second apart. */
+const SECOND_SAMPLE_MS = 1_200;
 
 interface TopProps {
-  /** How often it is asked for, in milliseconds. */
-  readonly everyMs: number;
+  readonly pollMs: number;
 }
 
-export function BusyTopics({ everyMs }: TopProps) {
+export function BusyTopics({ pollMs }: TopProps) {
   const text = useText();
   const [lacksRates, setLacksRates] = useState(false);
   const { data } = useResource<Topics>("topics?sort=recordsPerSecond&quick=true&limit=5", {
-    everyMs: lacksRates ? SECOND_LOOK_MS : everyMs,
+    pollMs: lacksRates ? SECOND_SAMPLE_MS : pollMs,
   });
   useEffect(() => {
     const isPending = ({ recordsPerSecond, unavailablePartitions }: Topic) =>
@@ -49,8 +48,8 @@ export function BusyTopics({ everyMs }: TopProps) {
   return (
     <section className="card">
       <div className="card-head">
-        <h2>{text.busy}</h2>
-        <a href={linkTo(["topics"], { sort: "recordsPerSecond" })}>{text.all}</a>
+        <h2>{text.busiest}</h2>
+        <a href={linkTo(["topics"], { sort: "recordsPerSecond" })}>{text.viewAll}</a>
       </div>
       <ul className="rows rows-five">
         {data?.items.map(({ name, recordsPerSecond }) => (
@@ -67,33 +66,33 @@ export function BusyTopics({ everyMs }: TopProps) {
   );
 }
 
-export function SlowGroups({ everyMs }: TopProps) {
+export function LaggingGroups({ pollMs }: TopProps) {
   const text = useText();
-  const { data } = useResource<Groups>("groups?sort=lagSeconds&limit=5", { everyMs });
+  const { data } = useResource<Groups>("groups?sort=lagSeconds&limit=5", { pollMs });
   const outage = useUnavailableText();
   const total = useTotal();
-  // A group whose lag is unknown may be the one that is furthest behind.
-  const behind = data?.items.filter(({ lag }) => lag !== 0);
+  // A group whose lag is unknown may be the one with the most lag.
+  const lagging = data?.items.filter(({ lag }) => lag !== 0);
   const { data: availability } = useResource<Availability>("availability");
   const isComplete = data?.unavailableCoordinators.length === 0 &&
     (data.next === null || !availability?.unavailablePartitionCount);
   return (
     <section className="card">
       <div className="card-head">
-        <h2>{text.slow}</h2>
-        <a href={linkTo(["groups"], { sort: "lagSeconds" })}>{text.all}</a>
+        <h2>{text.mostLag}</h2>
+        <a href={linkTo(["groups"], { sort: "lagSeconds" })}>{text.viewAll}</a>
       </div>
       <ul className="rows rows-five">
-        {behind?.map(({ groupId, lag, lagSeconds, unavailablePartitions }) => (
+        {lagging?.map(({ groupId, lag, lagSeconds, unavailablePartitions }) => (
           <li key={groupId}>
             <a className="clipped" href={linkTo(["groups", groupId])}>{groupId}</a>
             <span className="number muted">
               {lagSeconds !== null && `${total(lagSeconds, unavailablePartitions, duration)}, `}
-              {lag === null ? outage.lagUnknown : text.behind(total(lag, unavailablePartitions))}
+              {lag === null ? outage.lagUnknown : text.lag(total(lag, unavailablePartitions))}
             </span>
           </li>
         ))}
-        {behind?.length === 0 && isComplete && <li className="muted">{text.none}</li>}
+        {lagging?.length === 0 && isComplete && <li className="muted">{text.noLag}</li>}
         {data && !isComplete && <li className="muted">{outage.someLagUnknown}</li>}
       </ul>
     </section>

@@ -2,69 +2,72 @@ import { useState } from "react";
 import { useCan } from "../../data/me.ts";
 import { useResource } from "../../data/resource.ts";
 import { SUBJECTS } from "../../data/schemas.ts";
-import { changeQuery, go, linkTo, useRoute } from "../../router.ts";
-import { counted, texts } from "../../text.ts";
+import { changeQuery, linkTo, navigate, useRoute } from "../../router.ts";
+import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { Filter } from "../../ui/field.tsx";
 import { Grid } from "../../ui/grid.tsx";
-import { Empty, Problem } from "../../ui/notice.tsx";
+import { EmptyState, ErrorNotice } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
 import { RegisterSchema } from "./register.tsx";
 
 const useText = texts({
   schemas: "Schemas",
   filter: "Filter subjects",
-  count: (n: number) => counted(n, "subject"),
+  count: (n: number) => pluralize(n, "subject"),
   subject: "Subject",
-  add: "New schema",
-  none: "No schemas yet",
-  noneWhy: "Schemas say what is in keys and values. Clients with a schema registry serializer " +
-    "register theirs here, at /registry.",
-  noMatch: "No subject has that in its name",
+  add: "Register schema",
+  empty: "No schemas yet",
+  emptyHint: "Schemas define the format of keys and values. Register one here, or point a Schema " +
+    "Registry serializer at /registry.",
+  noMatch: "No matching subjects",
 }, {
-  schemas: "模式",
-  filter: "筛选主体",
-  count: (n: number) => `${n} 个主体`,
-  subject: "主体",
-  add: "新建模式",
-  none: "还没有模式",
-  noneWhy: "模式描述键和值的内容。使用模式注册表序列化器的客户端会在 /registry 注册它们的模式。",
-  noMatch: "没有名称匹配的主体",
+  schemas: "Schema",
+  filter: "筛选 Subject",
+  count: (n: number) => `${n} 个 Subject`,
+  subject: "Subject",
+  add: "注册 Schema",
+  empty: "暂无 Schema",
+  emptyHint:
+    "Schema 定义键和值的格式。可以在这里注册，也可以将客户端序列化器的 Schema Registry 地址指向 /registry。",
+  noMatch: "没有匹配的 Subject",
 });
 
-const EVERY_MS = 10_000;
+const POLL_INTERVAL_MS = 10_000;
 
 export function SubjectList() {
   const text = useText();
   const { query } = useRoute();
   const canWrite = useCan("write");
   const [isAdding, setAdding] = useState(false);
-  const { data, error, reload } = useResource<readonly string[]>(SUBJECTS, { everyMs: EVERY_MS });
+  const { data, error, reload } = useResource<readonly string[]>(SUBJECTS, {
+    pollMs: POLL_INTERVAL_MS,
+  });
   const q = query.get("q") ?? "";
   const shown = data?.filter((name) => name.toLowerCase().includes(q.toLowerCase())) ?? [];
   const add = canWrite && (
-    <Button kind="main" icon="add" onClick={() => setAdding(true)}>{text.add}</Button>
+    <Button kind="primary" icon="add" onClick={() => setAdding(true)}>{text.add}</Button>
   );
   return (
     <Page title={text.schemas} actions={add}>
       <div className="bar">
         <Filter value={q} onChange={(q) => changeQuery({ q })} placeholder={text.filter} />
-        {data && <span className="bar-facts">{text.count(shown.length)}</span>}
+        {data && <span className="bar-count">{text.count(shown.length)}</span>}
       </div>
       {error && (
         <div className="bar">
-          <Problem error={error} onRetry={reload} />
+          <ErrorNotice error={error} onRetry={reload} />
         </div>
       )}
       {data && shown.length === 0
         ? (
-          <Empty
+          <EmptyState
             icon="schemas"
-            title={q === "" ? text.none : text.noMatch}
+            title={q === "" ? text.empty : text.noMatch}
             actions={q === "" && add}
           >
-            {q === "" && text.noneWhy}
-          </Empty>
+            {q === "" && text.emptyHint}
+          </EmptyState>
         )
         : (
           <Grid
@@ -77,7 +80,7 @@ export function SubjectList() {
               width: "minmax(0, 1fr)",
               cell: (name) => <a href={linkTo(["schemas", name])} tabIndex={-1}>{name}</a>,
             }]}
-            onOpen={(name) => go(linkTo(["schemas", name]))}
+            onOpen={(name) => navigate(linkTo(["schemas", name]))}
           />
         )}
       {isAdding && <RegisterSchema onClose={() => setAdding(false)} />}

@@ -1,4 +1,4 @@
-/** Registers a schema, once it is seen that it fits those before it. */
+/** Registers a schema after checking its compatibility with the latest version. */
 import { useEffect, useState } from "react";
 import { path, REGISTRY, request, RequestError } from "../../data/request.ts";
 import { refresh } from "../../data/resource.ts";
@@ -9,52 +9,52 @@ import {
   subjectPath,
   SUBJECTS,
 } from "../../data/schemas.ts";
-import { go, linkTo } from "../../router.ts";
+import { linkTo, navigate } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { Field, SelectField, TextField } from "../../ui/field.tsx";
-import { Problem } from "../../ui/notice.tsx";
-import { say } from "../../ui/said.tsx";
+import { ErrorNotice } from "../../ui/notice.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { plainChoices } from "../../ui/select.tsx";
 
 const useText = texts({
-  title: "New schema",
-  version: (name: string) => `New version of ${name}`,
+  title: "Register schema",
+  version: (name: string) => `Register a new version of ${name}`,
   subject: "Subject",
-  subjectHint: "Usually the topic's name with -value or -key",
+  subjectHint: "Usually the topic name followed by -value or -key",
   type: "Type",
   schema: "Schema",
-  fits: "It fits what is there.",
-  wrong: "It does not fit the version before it:",
+  compatible: "The schema is compatible.",
+  incompatible: "Incompatible with the previous version:",
   register: "Register",
   cancel: "Cancel",
-  done: (name: string) => `${name} has the new version.`,
+  done: (name: string) => `Schema registered under ${name}.`,
 }, {
-  title: "新建模式",
-  version: (name: string) => `${name} 的新版本`,
-  subject: "主体",
+  title: "注册 Schema",
+  version: (name: string) => `注册 ${name} 的新版本`,
+  subject: "Subject",
   subjectHint: "通常是主题名加 -value 或 -key",
   type: "类型",
-  schema: "模式",
-  fits: "与已有版本兼容。",
-  wrong: "与上一个版本不兼容：",
+  schema: "Schema",
+  compatible: "Schema 兼容性检查通过。",
+  incompatible: "与上一个版本不兼容：",
   register: "注册",
   cancel: "取消",
-  done: (name: string) => `${name} 已有新版本。`,
+  done: (name: string) => `Schema 已注册到 ${name}。`,
 });
 
-interface Check {
+interface CompatibilityCheck {
   readonly is_compatible: boolean;
   readonly messages?: readonly string[];
 }
 
-type Checked = Check | RequestError | null;
+type Checked = CompatibilityCheck | RequestError | null;
 
-/** How long somebody may pause while he writes, in milliseconds. */
-const PAUSE_MS = 400;
+/** The compatibility check is sent once the form has been unchanged for this long. */
+const DEBOUNCE_MS = 400;
 
-/** Asks whether a schema fits, whenever it changes. */
+/** Checks the schema's compatibility whenever it changes. */
 function useCheck(subject: string, schema: string, schemaType: SchemaType): Checked {
   const [checked, setChecked] = useState<Checked>(null);
   useEffect(() => {
@@ -69,13 +69,13 @@ function useCheck(subject: string, schema: string, schemaType: SchemaType): Chec
           body: { schema, schemaType },
           signal: abort.signal,
         } as const;
-        setChecked(await request<Check>(url, options));
+        setChecked(await request<CompatibilityCheck>(url, options));
       } catch (error) {
         if (abort.signal.aborted) return;
         if (!(error instanceof RequestError)) throw error;
         setChecked(error);
       }
-    }, PAUSE_MS);
+    }, DEBOUNCE_MS);
     return () => {
       clearTimeout(timer);
       abort.abort();
@@ -85,7 +85,7 @@ function useCheck(subject: string, schema: string, schemaType: SchemaType): Chec
 }
 
 interface RegisterSchemaProps {
-  /** The version that a new one begins with. */
+  /** The version that prefills the form. */
   readonly latest?: Schema;
   readonly onClose: () => void;
 }
@@ -94,11 +94,11 @@ function CheckResult({ checked }: { readonly checked: Checked }) {
   const text = useText();
   return (
     <div className="plan" aria-live="polite">
-      {checked instanceof RequestError && <Problem error={checked} />}
+      {checked instanceof RequestError && <ErrorNotice error={checked} />}
       {checked !== null && "is_compatible" in checked && (
-        checked.is_compatible ? <p className="good">{text.fits}</p> : (
+        checked.is_compatible ? <p className="good">{text.compatible}</p> : (
           <>
-            <p className="bad">{text.wrong}</p>
+            <p className="bad">{text.incompatible}</p>
             <ul>{checked.messages?.map((message, i) => <li key={i}>{message}</li>)}</ul>
           </>
         )
@@ -134,19 +134,19 @@ export function RegisterSchema({ latest, onClose }: RegisterSchemaProps) {
   const [type, setType] = useState<SchemaType>((latest?.schemaType ?? "AVRO") as SchemaType);
   const [error, setError] = useState<RequestError | null>(null);
   const checked = useCheck(subject, schema, type);
-  const isGood = checked !== null && "is_compatible" in checked && checked.is_compatible;
+  const isCompatible = checked !== null && "is_compatible" in checked && checked.is_compatible;
 
   const register = async () => {
-    if (!isGood) return;
+    if (!isCompatible) return;
     try {
       await request(subjectPath(subject, "versions"), {
         method: "POST",
         body: { schema, schemaType: type, references: latest?.references },
       });
-      say(text.done(subject));
+      showToast(text.done(subject));
       void refresh(SUBJECTS);
       onClose();
-      go(linkTo(["schemas", subject]));
+      navigate(linkTo(["schemas", subject]));
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       setError(error);
@@ -158,10 +158,10 @@ export function RegisterSchema({ latest, onClose }: RegisterSchemaProps) {
       isWide
       onClose={onClose}
       onSubmit={() => void register()}
-      foot={
+      footer={
         <>
           <Button onClick={onClose}>{text.cancel}</Button>
-          <Button type="submit" kind="main" disabled={!isGood}>{text.register}</Button>
+          <Button type="submit" kind="primary" disabled={!isCompatible}>{text.register}</Button>
         </>
       }
     >
@@ -184,7 +184,7 @@ export function RegisterSchema({ latest, onClose }: RegisterSchemaProps) {
       )}
       <SchemaField schema={schema} onChange={setSchema} />
       <CheckResult checked={checked} />
-      {error && <Problem error={error} />}
+      {error && <ErrorNotice error={error} />}
     </Dialog>
   );
 }

@@ -1,38 +1,38 @@
-/** One subject with its versions. */
+/** A subject's page, with its versions. */
 import { useState } from "react";
 import { useCan } from "../../data/me.ts";
 import { path, REGISTRY, request, RequestError } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { type Compatibility, type Schema, subjectPath, SUBJECTS } from "../../data/schemas.ts";
-import { go, linkTo } from "../../router.ts";
+import { linkTo, navigate } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { JsonText } from "../../ui/json.tsx";
-import { Problem } from "../../ui/notice.tsx";
+import { ErrorNotice } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
-import { say } from "../../ui/said.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { plainChoices, Select } from "../../ui/select.tsx";
 import { RegisterSchema } from "./register.tsx";
 
 const useText = texts({
   schemas: "Schemas",
   version: "Version",
-  id: (id: number) => `id ${id}`,
-  rule: "New versions must be",
-  add: "New version",
-  references: "Uses",
-  ruleSet: "The rule is changed.",
+  id: (id: number) => `ID ${id}`,
+  compatibility: "Compatibility",
+  add: "Register version",
+  references: "References:",
+  compatibilityUpdated: "Compatibility level updated.",
 }, {
-  schemas: "模式",
+  schemas: "Schema",
   version: "版本",
   id: (id: number) => `ID ${id}`,
-  rule: "新版本要求",
-  add: "新版本",
-  references: "引用",
-  ruleSet: "规则已修改。",
+  compatibility: "兼容性",
+  add: "注册新版本",
+  references: "引用：",
+  compatibilityUpdated: "兼容性级别已更新。",
 });
 
-const RULES = [
+const COMPATIBILITY_LEVELS = [
   "BACKWARD",
   "BACKWARD_TRANSITIVE",
   "FORWARD",
@@ -45,21 +45,21 @@ const RULES = [
 /** The subject's compatibility level, or the global one if it has none. */
 function useCompatibility(name: string) {
   const text = useText();
-  const [failed, setFailed] = useState<RequestError | null>(null);
-  const ruleUrl = `${REGISTRY}config/${path(name)}`;
-  const rule = useResource<Compatibility>(`${ruleUrl}?defaultToGlobal=true`);
-  const setRule = async (compatibility: string) => {
+  const [updateError, setUpdateError] = useState<RequestError | null>(null);
+  const configUrl = `${REGISTRY}config/${path(name)}`;
+  const config = useResource<Compatibility>(`${configUrl}?defaultToGlobal=true`);
+  const setLevel = async (compatibility: string) => {
     try {
-      await request(ruleUrl, { method: "PUT", body: { compatibility } });
-      setFailed(null);
-      say(text.ruleSet);
-      await refresh(ruleUrl);
+      await request(configUrl, { method: "PUT", body: { compatibility } });
+      setUpdateError(null);
+      showToast(text.compatibilityUpdated);
+      await refresh(configUrl);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      setFailed(error);
+      setUpdateError(error);
     }
   };
-  return { level: rule.data?.compatibilityLevel, setLevel: setRule, error: failed };
+  return { level: config.data?.compatibilityLevel, setLevel, error: updateError };
 }
 
 function SchemaView({ schema }: { readonly schema: Schema }) {
@@ -92,7 +92,7 @@ export function SubjectPage(
   const [isAdding, setAdding] = useState(false);
   const versions = useResource<readonly number[]>(subjectPath(name, "versions"));
   const shown = useResource<Schema>(subjectPath(name, "versions", version ?? "latest"), {
-    keepsLast: true,
+    keepPrevious: true,
   });
   const { level, setLevel, error: levelError } = useCompatibility(name);
   const schema = shown.data;
@@ -100,10 +100,18 @@ export function SubjectPage(
   return (
     <Page
       title={name}
-      crumb={<a href="#/schemas">{text.schemas}</a>}
-      facts={<span>{schema ? `${schema.schemaType ?? "AVRO"}, ${text.id(schema.id)}` : " "}</span>}
+      breadcrumb={<a href="#/schemas">{text.schemas}</a>}
+      summary={
+        <span>{schema ? `${schema.schemaType ?? "AVRO"}, ${text.id(schema.id)}` : " "}</span>
+      }
       actions={canWrite && schema && (
-        <Button kind="main" icon="add" onClick={() => setAdding(true)}>{text.add}</Button>
+        <Button
+          kind="primary"
+          icon="add"
+          onClick={() => setAdding(true)}
+        >
+          {text.add}
+        </Button>
       )}
     >
       <div className="bar">
@@ -112,22 +120,22 @@ export function SubjectPage(
             label={text.version}
             value={String(schema.version)}
             choices={plainChoices(versions.data.toReversed().map(String))}
-            onChange={(version) => go(linkTo(["schemas", name, version]))}
+            onChange={(version) => navigate(linkTo(["schemas", name, version]))}
           />
         )}
         {level && (canWrite
           ? (
             <Select
-              label={text.rule}
+              label={text.compatibility}
               value={level}
-              choices={plainChoices(RULES)}
+              choices={plainChoices(COMPATIBILITY_LEVELS)}
               onChange={(level) => void setLevel(level)}
             />
           )
-          : <span className="muted">{text.rule} {level}</span>)}
+          : <span className="muted">{text.compatibility} {level}</span>)}
       </div>
       <div className="page-body stack">
-        {error && <Problem error={error} />}
+        {error && <ErrorNotice error={error} />}
         {schema && <SchemaView schema={schema} />}
       </div>
       {isAdding && (

@@ -5,24 +5,26 @@ import { path } from "../../data/request.ts";
 import { texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
-import { say } from "../../ui/said.tsx";
+import { showToast } from "../../ui/said.tsx";
 
 const useText = texts({
   title: (name: string) => `Add partitions to ${name}`,
-  about:
-    "They cannot be taken away again. Keys may go to other partitions from then on, so messages " +
-    "of one key are in order only from the change on.",
-  partitions: "Partitions then",
+  description:
+    "The partition count cannot be reduced later. Keys may map to different partitions, so " +
+    "per-key ordering is not guaranteed across the change.",
+  partitions: "New partition count",
   add: "Add",
-  plan: (before: number, after: number) => `From ${before} to ${after}.`,
-  done: (name: string, n: number) => `${name} has ${n} partitions.`,
+  preview: (before: number, after: number) =>
+    `Increases the partition count from ${before} to ${after}.`,
+  done: (name: string, n: number) => `Topic ${name} now has ${n} partitions.`,
 }, {
   title: (name: string) => `为 ${name} 增加分区`,
-  about: "分区只能增加，不能减少。之后同一个键可能写入其他分区，因此同键消息仅从此时起保持有序。",
-  partitions: "增加后的分区数",
+  description:
+    "分区只能增加，不能减少。同一个键可能映射到其他分区，因此变更前后的同键消息不保证有序。",
+  partitions: "新的分区数",
   add: "增加",
-  plan: (before: number, after: number) => `从 ${before} 个增加到 ${after} 个。`,
-  done: (name: string, n: number) => `${name} 现有 ${n} 个分区。`,
+  preview: (before: number, after: number) => `分区数将从 ${before} 增加到 ${after}。`,
+  done: (name: string, n: number) => `主题 ${name} 现有 ${n} 个分区。`,
 });
 
 interface AddPartitionsProps {
@@ -34,15 +36,15 @@ interface AddPartitionsProps {
 export function AddPartitions({ topic, onClose, onDone }: AddPartitionsProps) {
   const text = useText();
   const { name, partitions: before } = topic;
-  const [written, setWritten] = useState(String(before + 1));
-  const changes: Change[] | null = /^\d+$/.test(written)
-    ? [{ method: "PATCH", path: path("topics", name), body: { partitions: Number(written) } }]
+  const [input, setInput] = useState(String(before + 1));
+  const changes: Change[] | null = /^\d+$/.test(input)
+    ? [{ method: "PATCH", path: path("topics", name), body: { partitions: Number(input) } }]
     : null;
   const plan = usePlan<TopicChanged>(changes);
   return (
     <ChangeDialog
       title={text.title(name)}
-      about={text.about}
+      description={text.description}
       changes={changes}
       plan={plan}
       action={text.add}
@@ -50,19 +52,19 @@ export function AddPartitions({ topic, onClose, onDone }: AddPartitionsProps) {
       form={
         <TextField
           label={text.partitions}
-          value={written}
-          onChange={setWritten}
+          value={input}
+          onChange={setInput}
           inputMode="numeric"
           autoFocus
         />
       }
       onClose={onClose}
       onDone={([{ partitions }]) => {
-        say(text.done(name, partitions.after));
+        showToast(text.done(name, partitions.after));
         onDone();
       }}
     >
-      {([{ partitions }]) => <p>{text.plan(partitions.before, partitions.after)}</p>}
+      {([{ partitions }]) => <p>{text.preview(partitions.before, partitions.after)}</p>}
     </ChangeDialog>
   );
 }

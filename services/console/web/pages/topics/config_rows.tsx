@@ -1,4 +1,4 @@
-/** Settings by name and value, as many as somebody wants. */
+/** An editable list of config names and values. */
 import { useId } from "react";
 import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
@@ -9,18 +9,18 @@ export interface ConfigRow {
 }
 
 const useText = texts({
-  name: "Setting",
+  name: "Config",
   value: "Value",
-  add: "Add a setting",
-  remove: "Remove this setting",
+  add: "Add config",
+  remove: "Remove config",
 }, {
-  name: "设置项",
+  name: "配置项",
   value: "值",
-  add: "添加设置",
-  remove: "移除此设置",
+  add: "添加配置",
+  remove: "移除配置",
 });
 
-/** What people set most for topics; any other name can be written, too. */
+/** The most common topic configs. Other names are accepted too. */
 const SUGGESTED = [
   "cleanup.policy",
   "compression.type",
@@ -36,7 +36,7 @@ const SUGGESTED = [
   "segment.ms",
 ];
 
-/** As the API takes them; undefined where there are none. */
+/** Converts the rows for the API. Returns undefined if there are none. */
 export function configValues(rows: readonly ConfigRow[]): Record<string, string> | undefined {
   const named = rows.filter(({ name }) => name.trim() !== "");
   if (named.length === 0) return undefined;

@@ -3,45 +3,45 @@ import type { Cluster } from "../../../api/cluster.ts";
 import type { NewTopic, TopicCreated } from "../../../api/topics.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { refresh, useResource } from "../../data/resource.ts";
-import { go, linkTo } from "../../router.ts";
-import { counted, texts } from "../../text.ts";
+import { linkTo, navigate } from "../../router.ts";
+import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
-import { say } from "../../ui/said.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { type ConfigRow, ConfigRows, configValues } from "./config_rows.tsx";
 
 const useText = texts({
-  title: "New topic",
+  title: "Create topic",
   name: "Name",
-  nameHint: "Letters, digits, dots, dashes and underscores",
+  nameHint: "Letters, digits, periods, hyphens and underscores",
   partitions: "Partitions",
-  partitionsHint:
-    "Messages are in order within one. More of them let more consumers share the work.",
-  replicas: "Copies",
-  replicasHint: "Each on another node",
-  byDefault: "default",
+  partitionsHint: "More partitions allow more parallel consumers.",
+  replicas: "Replication factor",
+  replicasHint: "At most the number of brokers",
+  brokerDefault: "Broker default",
   create: "Create",
-  plan: (name: string, partitions: number, copies: number) =>
-    `Creates ${name} with ${counted(partitions, "partition")}, ` +
-    `${counted(copies, "copy", "copies")} of each.`,
-  created: (name: string) => `${name} is there.`,
+  preview: (name: string, partitions: number, replicas: number) =>
+    `Creates ${name} with ${
+      pluralize(partitions, "partition")
+    } and replication factor ${replicas}.`,
+  created: (name: string) => `Topic ${name} created.`,
 }, {
   title: "新建主题",
   name: "名称",
   nameHint: "字母、数字、点、短横线和下划线",
   partitions: "分区数",
-  partitionsHint: "同一分区内消息有序。分区越多，可分担工作的消费者越多。",
+  partitionsHint: "分区越多，可并行消费的消费者越多。",
   replicas: "副本数",
-  replicasHint: "每个副本在不同节点上",
-  byDefault: "默认",
+  replicasHint: "不能超过 Broker 数量",
+  brokerDefault: "Broker 默认值",
   create: "创建",
-  plan: (name: string, partitions: number, copies: number) =>
-    `创建 ${name}：${partitions} 个分区，每个 ${copies} 份副本。`,
-  created: (name: string) => `${name} 已创建。`,
+  preview: (name: string, partitions: number, replicas: number) =>
+    `创建 ${name}：${partitions} 个分区，副本数为 ${replicas}。`,
+  created: (name: string) => `主题 ${name} 已创建。`,
 });
 
-/** A whole number that was written; undefined where nothing was. */
-function wholeNumber(text: string): number | undefined {
+/** Returns undefined if the input is empty or not a non-negative integer. */
+function parseInteger(text: string): number | undefined {
   return /^\d+$/.test(text.trim()) ? Number(text) : undefined;
 }
 
@@ -50,7 +50,7 @@ function Preview({ topic }: { readonly topic: TopicCreated }) {
   const { name, partitions, replicationFactor, configs } = topic;
   return (
     <>
-      <p>{text.plan(name, partitions, replicationFactor)}</p>
+      <p>{text.preview(name, partitions, replicationFactor)}</p>
       {configs.map(({ name, value }) => <div key={name} className="mono">{name} = {value}</div>)}
     </>
   );
@@ -67,8 +67,8 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
 
   const body: NewTopic = {
     name: name.trim(),
-    partitions: wholeNumber(partitions),
-    replicationFactor: wholeNumber(replicas),
+    partitions: parseInteger(partitions),
+    replicationFactor: parseInteger(replicas),
     configs: configValues(configs),
   };
   const changes: Change[] | null = body.name === ""
@@ -84,8 +84,8 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
       onClose={onClose}
       onDone={([{ name }]) => {
         void refresh("cluster");
-        say(text.created(name));
-        go(linkTo(["topics", name]));
+        showToast(text.created(name));
+        navigate(linkTo(["topics", name]));
       }}
       form={
         <>
@@ -104,7 +104,7 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
               value={partitions}
               onChange={setPartitions}
               inputMode="numeric"
-              placeholder={text.byDefault}
+              placeholder={text.brokerDefault}
             />
             {brokerCount > 1 && (
               <TextField
@@ -113,7 +113,7 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
                 value={replicas}
                 onChange={setReplicas}
                 inputMode="numeric"
-                placeholder={text.byDefault}
+                placeholder={text.brokerDefault}
               />
             )}
           </div>

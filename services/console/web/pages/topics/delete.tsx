@@ -2,29 +2,32 @@ import type { TopicDeleted } from "../../../api/topics.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
 import { bytes } from "../../format.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import { useTotal } from "../../text/unavailable.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
-import { say } from "../../ui/said.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { UsedBy } from "./use.tsx";
 
 const useText = texts({
   title: (names: readonly string[]) =>
-    names.length === 1 ? `Delete ${names[0]}?` : `Delete ${counted(names.length, "topic")}?`,
-  about:
-    "There is no way back. Producers that may create topics make it again, without its records.",
+    names.length === 1
+      ? `Delete topic ${names[0]}?`
+      : `Delete ${pluralize(names.length, "topic")}?`,
+  description:
+    "This cannot be undone. If auto-creation is enabled, a producer can recreate an empty " +
+    "topic with the same name.",
   delete: "Delete",
-  records: (records: string, size: string) => `${counted(records, "record")}, ${size}`,
+  records: (records: string, size: string) => `${pluralize(records, "record")}, ${size}`,
   done: (names: readonly string[]) =>
-    names.length === 1 ? `${names[0]} is deleted.` : `${names.length} topics are deleted.`,
+    names.length === 1 ? `Topic ${names[0]} deleted.` : `${names.length} topics deleted.`,
 }, {
   title: (names: readonly string[]) =>
-    names.length === 1 ? `删除 ${names[0]}？` : `删除 ${names.length} 个主题？`,
-  about: "删除后无法恢复。允许自动创建主题的生产者会重新创建它，但其中的记录不会恢复。",
+    names.length === 1 ? `删除主题 ${names[0]}？` : `删除 ${names.length} 个主题？`,
+  description: "此操作无法撤销。如果启用了自动创建主题，生产者可能会重新创建同名的空主题。",
   delete: "删除",
-  records: (records: string, size: string) => `${records} 条记录，${size}`,
+  records: (records: string, size: string) => `${records} 条消息，${size}`,
   done: (names: readonly string[]) =>
-    names.length === 1 ? `${names[0]} 已删除。` : `已删除 ${names.length} 个主题。`,
+    names.length === 1 ? `主题 ${names[0]} 已删除。` : `已删除 ${names.length} 个主题。`,
 });
 
 export interface TopicsDialogProps {
@@ -41,21 +44,21 @@ export function DeleteTopics({ names, onClose, onDone }: TopicsDialogProps) {
   return (
     <ChangeDialog
       title={text.title(names)}
-      about={text.about}
+      description={text.description}
       changes={changes}
       plan={plan}
       action={text.delete}
       isDangerous
       onClose={onClose}
       onDone={() => {
-        say(text.done(names));
+        showToast(text.done(names));
         onDone();
       }}
     >
       {(topics) => (
-        <ul className="rows scrolls">
+        <ul className="rows scrollable">
           {topics.map(({ name, records, unavailablePartitions, bytes: size, usedBy }) => (
-            <li key={name} className="told">
+            <li key={name} className="row-stacked">
               <div>
                 <strong>{name}</strong>{" "}
                 <span className="muted number">

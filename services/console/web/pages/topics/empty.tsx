@@ -2,31 +2,33 @@ import type { TopicEmptied } from "../../../api/topics.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
 import { count } from "../../format.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
-import { say } from "../../ui/said.tsx";
+import { showToast } from "../../ui/said.tsx";
 import type { TopicsDialogProps } from "./delete.tsx";
 import { UsedBy } from "./use.tsx";
 
 const useText = texts({
   title: (names: readonly string[]) =>
-    names.length === 1 ? `Empty ${names[0]}?` : `Empty ${counted(names.length, "topic")}?`,
-  about: "The records go for good. The topic, its settings and its offsets stay.",
-  empty: "Empty",
-  records: (n: string) => counted(n, "record goes", "records go"),
+    names.length === 1 ? `Purge topic ${names[0]}?` : `Purge ${pluralize(names.length, "topic")}?`,
+  description:
+    "This deletes all records and cannot be undone. The topic, its configuration and its " +
+    "offsets are kept.",
+  purge: "Purge",
+  records: (n: string) => `${pluralize(n, "record")} will be deleted`,
   done: (names: readonly string[]) =>
-    names.length === 1 ? `${names[0]} is empty.` : `${names.length} topics are empty.`,
+    names.length === 1 ? `Topic ${names[0]} purged.` : `${names.length} topics purged.`,
 }, {
   title: (names: readonly string[]) =>
-    names.length === 1 ? `清空 ${names[0]}？` : `清空 ${names.length} 个主题？`,
-  about: "记录将被永久删除。主题、设置和位移保留。",
-  empty: "清空",
-  records: (n: string) => `删除 ${n} 条记录`,
+    names.length === 1 ? `清空主题 ${names[0]}？` : `清空 ${names.length} 个主题？`,
+  description: "将删除全部消息，且无法撤销。主题及其配置和位移会保留。",
+  purge: "清空",
+  records: (n: string) => `将删除 ${n} 条消息`,
   done: (names: readonly string[]) =>
-    names.length === 1 ? `${names[0]} 已清空。` : `已清空 ${names.length} 个主题。`,
+    names.length === 1 ? `主题 ${names[0]} 已清空。` : `已清空 ${names.length} 个主题。`,
 });
 
-export function EmptyTopics({ names, onClose, onDone }: TopicsDialogProps) {
+export function PurgeTopics({ names, onClose, onDone }: TopicsDialogProps) {
   const text = useText();
   const changes = names.map((name): Change => ({
     method: "DELETE",
@@ -36,21 +38,21 @@ export function EmptyTopics({ names, onClose, onDone }: TopicsDialogProps) {
   return (
     <ChangeDialog
       title={text.title(names)}
-      about={text.about}
+      description={text.description}
       changes={changes}
       plan={plan}
-      action={text.empty}
+      action={text.purge}
       isDangerous
       onClose={onClose}
       onDone={() => {
-        say(text.done(names));
+        showToast(text.done(names));
         onDone();
       }}
     >
       {(topics) => (
-        <ul className="rows scrolls">
+        <ul className="rows scrollable">
           {topics.map(({ name, records, usedBy }) => (
-            <li key={name} className="told">
+            <li key={name} className="row-stacked">
               <div>
                 <strong>{name}</strong>{" "}
                 <span className="muted number">{text.records(count(records))}</span>

@@ -1,4 +1,4 @@
-/** Imports a record file: first a preview, then the upload, then its outcome unless all went well. */
+/** Imports a record file in three steps: preview, upload, and a report if there were problems. */
 import { useEffect, useRef, useState } from "react";
 import type { ImportReport } from "../../../api/transfers.ts";
 import {
@@ -11,7 +11,7 @@ import { useImportText } from "../../text/import.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { Field } from "../../ui/field.tsx";
-import { say } from "../../ui/said.tsx";
+import { showToast } from "../../ui/said.tsx";
 import { CommonImportOptions, MoreImportOptions } from "./import_options.tsx";
 import { ImportPreview } from "./import_preview.tsx";
 import { ImportOutcome } from "./import_report.tsx";
@@ -66,14 +66,14 @@ function ImportForm({ topic, file, options, onFile, onOptions, onStart, onClose 
   return (
     <Dialog
       title={text.title(topic)}
-      about={text.about}
+      description={text.description}
       isWide
       onClose={onClose}
       onSubmit={() => canStart && onStart(file)}
-      foot={
+      footer={
         <>
           <Button onClick={onClose}>{text.cancel}</Button>
-          <Button type="submit" kind="main" disabled={!canStart}>{text.import}</Button>
+          <Button type="submit" kind="primary" disabled={!canStart}>{text.import}</Button>
         </>
       }
     >
@@ -140,7 +140,7 @@ function ImportUpload({ topic, upload, onClose }: StepProps & { readonly upload:
       title={text.title(topic)}
       isWide
       onClose={onClose}
-      foot={
+      footer={
         <Button onClick={onClose} disabled={isStopping}>
           {isStopping ? text.stopping : text.stop}
         </Button>
@@ -216,7 +216,7 @@ export function ImportRecords({ topic, onClose, onDone }: ImportRecordsProps) {
   const [file, setFile] = useState<File | null>(null);
   const [options, setOptions] = useState<ImportOptions>({});
   const { upload, outcome, start, stop, dismiss } = useImport(topic, (written) => {
-    say(text.written(written));
+    showToast(text.written(written));
     onClose();
   }, onDone);
   if (upload !== null) return <ImportUpload topic={topic} upload={upload} onClose={stop} />;
@@ -247,11 +247,11 @@ export function ImportRecords({ topic, onClose, onDone }: ImportRecordsProps) {
       title={text.title(topic)}
       isWide
       onClose={onClose}
-      foot={
+      footer={
         <>
           <Button onClick={onClose}>{text.close}</Button>
           {!isComplete(outcome.result) && (
-            <Button kind="main" onClick={resume}>{text.resume}</Button>
+            <Button kind="primary" onClick={resume}>{text.resume}</Button>
           )}
         </>
       }

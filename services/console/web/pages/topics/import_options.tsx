@@ -1,9 +1,9 @@
-/** The options of an import. Rarely needed ones are folded away until the preview suggests one. */
+/** The import options. Advanced ones are collapsed until the preview suggests one. */
 import type { ReactNode } from "react";
 import type { ImportReport } from "../../../api/transfers.ts";
 import type { ImportOptions } from "../../data/file_import.ts";
 import { useImportText } from "../../text/import.ts";
-import { Check, SelectField, TextField } from "../../ui/field.tsx";
+import { Checkbox, SelectField, TextField } from "../../ui/field.tsx";
 import { type Choice, Select } from "../../ui/select.tsx";
 
 const ENCODINGS = [
@@ -22,8 +22,11 @@ const ENCODINGS = [
 
 const COLUMN_TYPES = ["string", "number", "boolean", "json"];
 
-/** The folded options that a problem can suggest. The preview has buttons for `encoding` and `table`. */
-const FOLDED = ["separator", "columns", "dialect", "message", "keyMessage"];
+/**
+ * The advanced options that a problem can suggest. The preview has buttons for `encoding` and
+ * `table`.
+ */
+const ADVANCED_OPTIONS = ["separator", "columns", "dialect", "message", "keyMessage"];
 
 const plain = (value: string): Choice<string> => ({ value, label: value });
 
@@ -90,7 +93,7 @@ function TableFields({ options, columns, onChange }: OptionsProps & { columns: s
   );
 }
 
-function FoldedFields({ options, onChange }: OptionsProps) {
+function AdvancedFields({ options, onChange }: OptionsProps) {
   const text = useImportText();
   const textField = (name: "message" | "keyMessage") => (
     <TextField
@@ -162,17 +165,17 @@ export function CommonImportOptions({ options, report, onChange }: FieldsProps) 
   return (
     <>
       <div className="import-choices">
-        <Check
+        <Checkbox
           label={text.keepTimestamps}
           checked={options.keepTimestamps ?? true}
           onChange={(keepTimestamps) => onChange({ keepTimestamps })}
         />
-        <Check
+        <Checkbox
           label={text.keepPartitions}
           checked={options.keepPartitions ?? false}
           onChange={(keepPartitions) => onChange({ keepPartitions })}
         />
-        <Check
+        <Checkbox
           label={text.table}
           checked={options.table ?? false}
           onChange={(table) => onChange({ table, keyColumn: undefined, types: undefined })}
@@ -194,7 +197,7 @@ export function MoreImportOptions({ options, report, onChange }: FieldsProps) {
   const suggested = [report?.fileProblem, ...report?.problems ?? []]
     .flatMap((problem) => problem?.options ?? []);
   const isNeeded = options.resume !== undefined ||
-    (!suggested.includes("table") && suggested.some((name) => FOLDED.includes(name)));
+    (!suggested.includes("table") && suggested.some((name) => ADVANCED_OPTIONS.includes(name)));
   return (
     <details
       className="import-more"
@@ -204,7 +207,7 @@ export function MoreImportOptions({ options, report, onChange }: FieldsProps) {
       }}
     >
       <summary>{text.moreOptions}</summary>
-      <FoldedFields options={options} onChange={onChange} />
+      <AdvancedFields options={options} onChange={onChange} />
     </details>
   );
 }

@@ -31,7 +31,7 @@ function RecordTable({ records }: { readonly records: readonly PreviewRecord[] }
   const text = useImportText();
   const hasHeaders = records.some(({ headers }) => headers.length > 0);
   return (
-    <div className="scrolls" tabIndex={0} role="group" aria-label={text.preview}>
+    <div className="scrollable" tabIndex={0} role="group" aria-label={text.preview}>
       <table className="changes import-records">
         <thead>
           <tr>

@@ -4,7 +4,7 @@ import { FILE_UNREADABLE, type ImportResult } from "../../data/file_import.ts";
 import type { RequestError } from "../../data/request.ts";
 import { useImportText } from "../../text/import.ts";
 import { TextField } from "../../ui/field.tsx";
-import { NodeNotice, Notice, Problem } from "../../ui/notice.tsx";
+import { ErrorNotice, Notice, ServerNotice } from "../../ui/notice.tsx";
 
 /** Messages name the API's query parameters. This replaces them with the labels of the dialog's fields. */
 function useLabels(): (message: string) => string {
@@ -29,7 +29,7 @@ export function ImportError({ error }: { readonly error: RequestError | null }) 
   const withLabels = useLabels();
   if (error === null) return null;
   if (error.code === FILE_UNREADABLE) return <Notice kind="bad">{text.fileUnreadable}</Notice>;
-  if (error.message === "") return <Problem error={error} />;
+  if (error.message === "") return <ErrorNotice error={error} />;
   return <Notice kind="bad">{withLabels(error.message)}</Notice>;
 }
 
@@ -43,14 +43,14 @@ export function ImportNotes({ report }: { readonly report: ImportReport }) {
       {alreadyWritten > 0 && <p>{text.alreadyWritten(alreadyWritten)}</p>}
       {skipped > 0 && <p>{text.skipped(skipped)}</p>}
       {warnings.map((warning, index) => (
-        <NodeNotice key={index} notice={{ ...warning, message: withLabels(warning.message) }} />
+        <ServerNotice key={index} notice={{ ...warning, message: withLabels(warning.message) }} />
       ))}
       {refused > 0 && (
         <>
           <p className="warn">{text.rejected(refused)}</p>
-          <ul className="rows scrolls" tabIndex={0}>
+          <ul className="rows scrollable" tabIndex={0}>
             {problems.map(({ line, message }, index) => (
-              <li key={index} className="told">
+              <li key={index} className="row-stacked">
                 <strong>{text.lineNumber(line)}</strong> {withLabels(message)}
               </li>
             ))}
@@ -81,7 +81,7 @@ export function ImportOutcome({ result, wasStopped }: ImportOutcomeProps) {
       {isFinal && report !== null && report.unconfirmed > 0 && (
         <>
           <p className="warn">{text.unconfirmed(report.unconfirmed)}</p>
-          <ul className="rows scrolls" tabIndex={0}>
+          <ul className="rows scrollable" tabIndex={0}>
             {report.unconfirmedRanges.map(({ partition, records, firstLine, lastLine }, index) => (
               <li key={index}>{text.range(partition, records, firstLine, lastLine)}</li>
             ))}

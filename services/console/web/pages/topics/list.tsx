@@ -5,24 +5,24 @@ import { useList } from "../../data/list.ts";
 import { useCan } from "../../data/me.ts";
 import { refresh } from "../../data/resource.ts";
 import { bytes, count, duration, rate } from "../../format.ts";
-import { changeQuery, go, linkTo, useRoute } from "../../router.ts";
+import { changeQuery, linkTo, navigate, useRoute } from "../../router.ts";
 import { useTopicsText } from "../../text/topics.ts";
 import { type FormatTotal, useTotal, useUnavailableText } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
-import { Check, Filter } from "../../ui/field.tsx";
+import { Checkbox, Filter } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
-import { Empty } from "../../ui/notice.tsx";
+import { EmptyState } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
 import { ListGrid } from "../list_view.tsx";
-import { ChangeTopics } from "./change.tsx";
+import { EditTopicConfigs } from "./change.tsx";
 import { CreateTopic } from "./create.tsx";
 import { DeleteTopics } from "./delete.tsx";
-import { EmptyTopics } from "./empty.tsx";
+import { PurgeTopics } from "./empty.tsx";
 
-/** How often the entries in view are asked for again, in milliseconds. */
-const EVERY_MS = 5_000;
-/** The same while the node finds out who reads them. */
-const UNKNOWN_EVERY_MS = 500;
+/** The polling interval for the visible rows. */
+const POLL_INTERVAL_MS = 5_000;
+/** The polling interval while the server is still looking up the topics' consumer groups. */
+const PENDING_POLL_INTERVAL_MS = 500;
 
 type Text = ReturnType<typeof useTopicsText>;
 
@@ -34,12 +34,12 @@ function NameCell({ topic }: { readonly topic: Topic }) {
     <>
       <a href={linkTo(["topics", name])} tabIndex={-1} title={name}>{name}</a>{" "}
       {isInternal && <span className="tag">{text.internal}</span>}
-      {withoutLeader > 0 && <span className="tag" data-kind="bad">{text.noLeader}</span>}
+      {withoutLeader > 0 && <span className="tag" data-kind="bad">{text.offline}</span>}
       {withoutLeader === 0 && unavailablePartitions.length > 0 && (
         <span className="tag" data-kind="bad">{unavailable}</span>
       )}
       {unavailablePartitions.length === 0 && underReplicated > 0 && (
-        <span className="tag" data-kind="warn">{text.notInSync}</span>
+        <span className="tag" data-kind="warn">{text.underReplicated}</span>
       )}
     </>
   );
@@ -74,7 +74,7 @@ function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
       width: "90px",
       isNumber: true,
       sort: "partitions",
-      from: 640,
+      minGridWidth: 640,
       cell: ({ partitions }) => count(partitions),
     },
     {
@@ -91,7 +91,7 @@ function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
       width: "minmax(76px, 1fr)",
       isNumber: true,
       sort: "bytes",
-      from: 360,
+      minGridWidth: 360,
       cell: (topic) => topic.bytes === null ? "–" : bytes(topic.bytes),
     },
     {
@@ -100,7 +100,7 @@ function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
       width: "minmax(90px, 1fr)",
       isNumber: true,
       sort: "recordsPerSecond",
-      from: 720,
+      minGridWidth: 720,
       cell: ({ recordsPerSecond }) => recordsPerSecond === null ? "–" : rate(recordsPerSecond),
     },
     {
@@ -109,37 +109,37 @@ function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
       width: "90px",
       isNumber: true,
       sort: "groups",
-      from: 820,
+      minGridWidth: 820,
       cell: ({ groups, unavailableCoordinators }) => total(groups, unavailableCoordinators),
     },
     {
       id: "lagSeconds",
-      title: text.slowest,
+      title: text.maxLag,
       width: "minmax(170px, 1.6fr)",
       sort: "lagSeconds",
-      from: 960,
+      minGridWidth: 960,
       cell: (topic) => <MaxLagCell topic={topic} />,
     },
   ];
 }
 
-/** What is sorted by numbers begins with the largest. */
-export function orderOf(by: string, given: string | null): SortOrder {
-  if (given === "asc" || given === "desc") return given;
+/** Numeric columns sort in descending order by default. */
+export function orderOf(by: string, requested: string | null): SortOrder {
+  if (requested === "asc" || requested === "desc") return requested;
   return by === "name" || by === "groupId" ? "asc" : "desc";
 }
 
-function pauseAfter(topics: readonly Topic[]): number {
+function pollIntervalFor(topics: readonly Topic[]): number {
   const isPending = ({ groups, unavailableCoordinators }: Topic) =>
     groups === null && unavailableCoordinators.length === 0;
-  return topics.some(isPending) ? UNKNOWN_EVERY_MS : EVERY_MS;
+  return topics.some(isPending) ? PENDING_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
 }
 
-type Opened = "create" | "change" | "empty" | "delete" | null;
+type DialogName = "create" | "change" | "purge" | "delete" | null;
 
 interface BulkActionsProps {
   readonly selectedCount: number;
-  readonly onOpen: (dialog: Opened) => void;
+  readonly onOpen: (dialog: DialogName) => void;
   readonly onClear: () => void;
 }
 
@@ -148,11 +148,11 @@ function BulkActions({ selectedCount, onOpen, onClear }: BulkActionsProps) {
   if (selectedCount === 0) return null;
   return (
     <>
-      <strong>{text.chosen(selectedCount)}</strong>
-      <Button small onClick={() => onOpen("change")}>{text.change}</Button>
-      <Button small onClick={() => onOpen("empty")}>{text.empty}</Button>
+      <strong>{text.selected(selectedCount)}</strong>
+      <Button small onClick={() => onOpen("change")}>{text.editConfigs}</Button>
+      <Button small onClick={() => onOpen("purge")}>{text.purge}</Button>
       <Button small kind="danger" onClick={() => onOpen("delete")}>{text.delete}</Button>
-      <Button small kind="quiet" onClick={onClear}>{text.none}</Button>
+      <Button small kind="quiet" onClick={onClear}>{text.clearSelection}</Button>
     </>
   );
 }
@@ -167,7 +167,7 @@ function useTopics() {
   const list = useList<Topic>(
     "topics",
     { q, sort: sort.by, order: sort.order, internal: internal || undefined, quick: true },
-    pauseAfter,
+    pollIntervalFor,
   );
   return { list, q, sort, internal };
 }
@@ -176,35 +176,41 @@ export function TopicList() {
   const text = useTopicsText();
   const total = useTotal();
   const canChange = useCan("admin");
-  const [opened, setOpened] = useState<Opened>(null);
-  const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
+  const [openDialog, setOpenDialog] = useState<DialogName>(null);
+  const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
   const { list, q, sort, internal } = useTopics();
-  const close = () => setOpened(null);
+  const close = () => setOpenDialog(null);
   const changed = () => {
     close();
-    setChosen(new Set());
+    setSelected(new Set());
     list.reload();
     void refresh("cluster");
   };
-  const names = [...chosen];
+  const names = [...selected];
   const create = canChange && (
-    <Button kind="main" icon="add" onClick={() => setOpened("create")}>{text.create}</Button>
+    <Button
+      kind="primary"
+      icon="add"
+      onClick={() => setOpenDialog("create")}
+    >
+      {text.create}
+    </Button>
   );
   return (
     <Page title={text.topics} actions={create}>
       <div className="bar">
         <Filter value={q} onChange={(q) => changeQuery({ q })} placeholder={text.filter} />
-        <Check
-          label={text.internal}
+        <Checkbox
+          label={text.showInternal}
           checked={internal}
           onChange={(internal) => changeQuery({ internal })}
         />
         <BulkActions
-          selectedCount={chosen.size}
-          onOpen={setOpened}
-          onClear={() => setChosen(new Set())}
+          selectedCount={selected.size}
+          onOpen={setOpenDialog}
+          onClear={() => setSelected(new Set())}
         />
-        {list.total !== undefined && <span className="bar-facts">{text.count(list.total)}</span>}
+        {list.total !== undefined && <span className="bar-count">{text.count(list.total)}</span>}
       </div>
       <ListGrid
         list={list}
@@ -213,23 +219,25 @@ export function TopicList() {
         keyOf={({ name }) => name}
         sort={sort}
         onSort={({ by, order }) => changeQuery({ sort: by, order })}
-        onOpen={({ name }) => go(linkTo(["topics", name]))}
-        chosen={canChange ? chosen : undefined}
-        onChoose={canChange ? setChosen : undefined}
+        onOpen={({ name }) => navigate(linkTo(["topics", name]))}
+        selected={canChange ? selected : undefined}
+        onSelect={canChange ? setSelected : undefined}
         empty={
-          <Empty
+          <EmptyState
             icon="topics"
-            title={q === "" ? text.noTopics : text.noMatch}
+            title={q === "" ? text.empty : text.noMatch}
             actions={q === "" && create}
           >
-            {q === "" && text.noTopicsWhy}
-          </Empty>
+            {q === "" && text.emptyHint}
+          </EmptyState>
         }
       />
-      {opened === "create" && <CreateTopic onClose={close} />}
-      {opened === "change" && <ChangeTopics names={names} onClose={close} onDone={changed} />}
-      {opened === "empty" && <EmptyTopics names={names} onClose={close} onDone={changed} />}
-      {opened === "delete" && <DeleteTopics names={names} onClose={close} onDone={changed} />}
+      {openDialog === "create" && <CreateTopic onClose={close} />}
+      {openDialog === "change" && (
+        <EditTopicConfigs names={names} onClose={close} onDone={changed} />
+      )}
+      {openDialog === "purge" && <PurgeTopics names={names} onClose={close} onDone={changed} />}
+      {openDialog === "delete" && <DeleteTopics names={names} onClose={close} onDone={changed} />}
     </Page>
   );
 }

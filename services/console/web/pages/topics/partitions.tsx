@@ -1,6 +1,6 @@
 import type { Partition, TopicDetails } from "../../../api/topics.ts";
 import { bytes, count } from "../../format.ts";
-import { go, linkTo } from "../../router.ts";
+import { linkTo, navigate } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { useUnavailableText } from "../../text/unavailable.ts";
 import { type Column, Grid } from "../../ui/grid.tsx";
@@ -8,25 +8,25 @@ import { type Column, Grid } from "../../ui/grid.tsx";
 const useText = texts({
   partition: "Partition",
   leader: "Leader",
-  replicas: "Copies on nodes",
-  beginning: "First offset",
-  end: "Next offset",
+  replicas: "Replicas",
+  startOffset: "Start offset",
+  endOffset: "End offset",
   records: "Records",
   bytes: "Size",
   none: "none",
-  behind: (nodes: string) => `not in sync: ${nodes}`,
-  open: "open transaction",
+  notInIsr: (nodes: string) => `not in ISR: ${nodes}`,
+  openTransaction: "open transaction",
 }, {
   partition: "分区",
-  leader: "领导者",
-  replicas: "副本所在节点",
-  beginning: "起始位移",
-  end: "下一位移",
-  records: "记录数",
+  leader: "Leader",
+  replicas: "副本",
+  startOffset: "起始位移",
+  endOffset: "结束位移",
+  records: "消息数",
   bytes: "大小",
   none: "无",
-  behind: (nodes: string) => `未同步：${nodes}`,
-  open: "有未结束的事务",
+  notInIsr: (nodes: string) => `不在 ISR 中：${nodes}`,
+  openTransaction: "有未结束的事务",
 });
 
 function recordsOf({ beginning, end }: Partition): string {
@@ -55,14 +55,14 @@ function replicaColumns(text: Text, name: string): Column<Partition>[] {
       id: "replicas",
       title: text.replicas,
       width: "minmax(130px, 1.4fr)",
-      from: 640,
+      minGridWidth: 640,
       cell: ({ replicas, inSync }) => {
-        const behind = replicas.filter((id) => !inSync.includes(id));
+        const outOfSync = replicas.filter((id) => !inSync.includes(id));
         return (
           <>
             {replicas.join(", ")}{" "}
-            {behind.length > 0 && (
-              <span className="tag" data-kind="warn">{text.behind(behind.join(", "))}</span>
+            {outOfSync.length > 0 && (
+              <span className="tag" data-kind="warn">{text.notInIsr(outOfSync.join(", "))}</span>
             )}
           </>
         );
@@ -75,22 +75,22 @@ function logColumns(text: Text, unavailable: string): Column<Partition>[] {
   return [
     {
       id: "beginning",
-      title: text.beginning,
+      title: text.startOffset,
       width: "minmax(100px, 1fr)",
       isNumber: true,
-      from: 760,
+      minGridWidth: 760,
       cell: ({ beginning }) => beginning === null ? "–" : count(beginning),
     },
     {
       id: "end",
-      title: text.end,
+      title: text.endOffset,
       width: "minmax(100px, 1fr)",
       isNumber: true,
-      from: 560,
+      minGridWidth: 560,
       cell: ({ end, lastStable }) => (
         <>
           {lastStable !== null && end !== null && BigInt(lastStable) < BigInt(end) && (
-            <span className="tag" data-kind="warn">{text.open}</span>
+            <span className="tag" data-kind="warn">{text.openTransaction}</span>
           )} {end === null ? "–" : count(end)}
         </>
       ),
@@ -127,7 +127,7 @@ export function Partitions(
       columns={columns}
       rows={partitionDetails}
       keyOf={({ partition }) => String(partition)}
-      onOpen={({ partition }) => go(linkTo(["topics", name, "messages"], { partition }))}
+      onOpen={({ partition }) => navigate(linkTo(["topics", name, "messages"], { partition }))}
     />
   );
 }

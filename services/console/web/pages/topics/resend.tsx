@@ -1,68 +1,69 @@
-/** Sends a whole dead-letter topic back to where its records came from, part by part. */
+/** Replays a dead-letter topic to the records' original topics, one batch at a time. */
 import { useEffect, useRef, useState } from "react";
 import type { ResendRequest, Resent } from "../../../api/transfers.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { path, request, RequestError } from "../../data/request.ts";
 import { count } from "../../format.ts";
 import { linkTo } from "../../router.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
-import { Problem } from "../../ui/notice.tsx";
+import { ErrorNotice } from "../../ui/notice.tsx";
 
 const useText = texts({
-  title: (topic: string) => `Send back what is in ${topic}`,
-  about:
-    "Each record goes to the topic that it came from, as a header says that Kafka Connect, Kafka " +
-    "Streams and Spring write.",
-  to: "To the topic",
-  toUsual: "its own",
-  header: "Named by the header",
-  headerUsual: "any known one",
-  plan: "What this does",
-  planned: (n: string) => counted(n, "record"),
-  more: "These are the first ones; those after them follow.",
-  nothing: "There is nothing that can be sent back.",
-  stays: "They stay here, too: empty this topic once you do not need them any more.",
-  refused: (n: number) => `${counted(n, "record")} cannot be sent back:`,
-  place: (partition: number, offset: string) => `Partition ${partition}, offset ${offset}`,
-  send: "Send back",
-  goOn: "Go on",
+  title: (topic: string) => `Replay ${topic}`,
+  description:
+    "Produces each record to its original topic, taken from the dead-letter headers that " +
+    "Kafka Connect, Kafka Streams and Spring Kafka write.",
+  target: "Target topic",
+  targetDefault: "Original topic",
+  header: "Original topic header",
+  headerDefault: "Auto-detect",
+  preview: "Preview",
+  recordCount: (n: string) => pluralize(n, "record"),
+  more: "This preview covers the first batch. The remaining records are replayed too.",
+  noRecords: "No records to replay.",
+  recordsRemain: "Replayed records remain in this topic. Purge it when you no longer need them.",
+  rejected: (n: number) => `${pluralize(n, "record")} cannot be replayed:`,
+  position: (partition: number, offset: string) => `Partition ${partition}, offset ${offset}`,
+  replay: "Replay",
+  continue: "Continue",
   cancel: "Cancel",
   close: "Close",
-  sent: (n: string) => `${n} sent back so far`,
-  done: (n: number) => `${counted(n, "record")} sent back.`,
+  progress: (n: string) => `${n} replayed so far`,
+  done: (n: number) => `${pluralize(n, "record")} replayed.`,
 }, {
-  title: (topic: string) => `将 ${topic} 中的记录送回`,
-  about: "按照 Kafka Connect、Kafka Streams 和 Spring 写入的消息头，每条记录回到原来的主题。",
-  to: "目标主题",
-  toUsual: "原来的主题",
-  header: "来源消息头",
-  headerUsual: "已知的",
-  plan: "将要执行的操作",
-  planned: (n: string) => `${n} 条记录`,
-  more: "这是第一批，其余随后发送。",
-  nothing: "没有可以送回的记录。",
-  stays: "记录仍保留在这里；不再需要时可清空此主题。",
-  refused: (n: number) => `${count(n)} 条记录无法送回：`,
-  place: (partition: number, offset: string) => `分区 ${partition}，位移 ${offset}`,
-  send: "送回",
-  goOn: "继续",
+  title: (topic: string) => `重新投递 ${topic} 中的死信`,
+  description:
+    "根据 Kafka Connect、Kafka Streams 和 Spring Kafka 写入的死信消息头，将每条消息重新投递到原主题。",
+  target: "目标主题",
+  targetDefault: "原主题",
+  header: "原主题消息头",
+  headerDefault: "自动识别",
+  preview: "预览",
+  recordCount: (n: string) => `${n} 条消息`,
+  more: "预览仅包含第一批，其余消息也会重新投递。",
+  noRecords: "没有可重新投递的消息。",
+  recordsRemain: "重新投递后，消息仍保留在此主题中；不再需要时可清空主题。",
+  rejected: (n: number) => `${count(n)} 条消息无法重新投递：`,
+  position: (partition: number, offset: string) => `分区 ${partition}，位移 ${offset}`,
+  replay: "重新投递",
+  continue: "继续",
   cancel: "取消",
   close: "关闭",
-  sent: (n: string) => `已送回 ${n} 条`,
-  done: (n: number) => `已送回 ${count(n)} 条记录。`,
+  progress: (n: string) => `已重新投递 ${n} 条`,
+  done: (n: number) => `已重新投递 ${count(n)} 条消息。`,
 });
 
-type Told = Pick<Resent, "topics" | "refused" | "problems" | "next">;
+type ReplayReport = Pick<Resent, "topics" | "refused" | "problems" | "next">;
 
-/** Named of those that cannot be sent back. */
+/** At most this many rejected records are listed. */
 const PROBLEMS_MAX = 100;
 
-const NOTHING: Told = { topics: [], refused: 0, problems: [], next: null };
+const EMPTY_REPORT: ReplayReport = { topics: [], refused: 0, problems: [], next: null };
 
-function together(before: Told, after: Told): Told {
+function mergeReports(before: ReplayReport, after: ReplayReport): ReplayReport {
   const counts = new Map(before.topics.map(({ topic, records }) => [topic, records]));
   for (const { topic, records } of after.topics) {
     counts.set(topic, (counts.get(topic) ?? 0) + records);
@@ -75,31 +76,31 @@ function together(before: Told, after: Told): Told {
   };
 }
 
-function totalOf({ topics }: Told): number {
+function totalOf({ topics }: ReplayReport): number {
   return topics.reduce((sum, { records }) => sum + records, 0);
 }
 
-function Account({ from, told }: { readonly from: string; readonly told: Told }) {
+function ReportView({ from, report }: { readonly from: string; readonly report: ReplayReport }) {
   const text = useText();
-  const { topics, refused, problems } = told;
+  const { topics, refused, problems } = report;
   return (
     <>
       <ul className="rows">
         {topics.map(({ topic, records }) => (
           <li key={topic}>
             <a className="clipped" href={linkTo(["topics", topic])}>{topic}</a>
-            <span className="number muted">{text.planned(count(records))}</span>
+            <span className="number muted">{text.recordCount(count(records))}</span>
           </li>
         ))}
       </ul>
       {refused > 0 && (
         <>
-          <p className="warn">{text.refused(refused)}</p>
-          <ul className="rows scrolls">
+          <p className="warn">{text.rejected(refused)}</p>
+          <ul className="rows scrollable">
             {problems.map(({ partition, offset, message }) => (
-              <li key={`${partition}-${offset}`} className="told">
+              <li key={`${partition}-${offset}`} className="row-stacked">
                 <a href={linkTo(["topics", from], { record: `${partition}-${offset}` })}>
-                  {text.place(partition, count(offset))}
+                  {text.position(partition, count(offset))}
                 </a>
                 <span>{message}</span>
               </li>
@@ -111,14 +112,14 @@ function Account({ from, told }: { readonly from: string; readonly told: Told })
   );
 }
 
-interface ResendRecordsProps {
+interface ReplayDeadLettersProps {
   readonly topic: string;
   readonly onClose: () => void;
 }
 
 /** Sends one request after another until the replay ends. After an error, `start` continues from there. */
 function useReplay(url: string, body: ResendRequest) {
-  const [sent, setSent] = useState<Told | null>(null);
+  const [sent, setSent] = useState<ReplayReport | null>(null);
   const [isSending, setSending] = useState(false);
   const [error, setError] = useState<RequestError | null>(null);
   const abort = useRef<AbortController | null>(null);
@@ -128,11 +129,14 @@ function useReplay(url: string, body: ResendRequest) {
     const { signal } = abort.current = new AbortController();
     setError(null);
     setSending(true);
-    let all = sent ?? NOTHING;
+    let all = sent ?? EMPTY_REPORT;
     try {
       do {
-        const part = { ...body, ...all.next ?? {} };
-        all = together(all, await request<Resent>(url, { method: "POST", body: part, signal }));
+        const batch = { ...body, ...all.next ?? {} };
+        all = mergeReports(
+          all,
+          await request<Resent>(url, { method: "POST", body: batch, signal }),
+        );
         setSent(all);
       } while (all.next !== null);
     } catch (error) {
@@ -149,37 +153,37 @@ function useReplay(url: string, body: ResendRequest) {
 interface ReplayStatusProps {
   readonly topic: string;
   /** The result of the dry run. */
-  readonly planned: Told | null;
+  readonly planned: ReplayReport | null;
   /** Null until the replay has started. */
-  readonly sent: Told | null;
+  readonly sent: ReplayReport | null;
   readonly isDone: boolean;
 }
 
 function ReplayStatus({ topic, planned, sent, isDone }: ReplayStatusProps) {
   const text = useText();
   return (
-    <section className="plan stack-small" aria-label={text.plan} aria-live="polite">
+    <section className="plan stack-small" aria-label={text.preview} aria-live="polite">
       {sent !== null
         ? (
           <>
-            <h3>{isDone ? text.done(totalOf(sent)) : text.sent(count(totalOf(sent)))}</h3>
-            <Account from={topic} told={sent} />
+            <h3>{isDone ? text.done(totalOf(sent)) : text.progress(count(totalOf(sent)))}</h3>
+            <ReportView from={topic} report={sent} />
           </>
         )
         : (
           <>
-            <h3>{text.plan}</h3>
-            {planned !== null && totalOf(planned) === 0 && <p>{text.nothing}</p>}
-            {planned !== null && <Account from={topic} told={planned} />}
+            <h3>{text.preview}</h3>
+            {planned !== null && totalOf(planned) === 0 && <p>{text.noRecords}</p>}
+            {planned !== null && <ReportView from={topic} report={planned} />}
             {planned !== null && planned.next !== null && <p className="muted">{text.more}</p>}
           </>
         )}
-      {planned !== null && totalOf(planned) > 0 && <p className="muted">{text.stays}</p>}
+      {planned !== null && totalOf(planned) > 0 && <p className="muted">{text.recordsRemain}</p>}
     </section>
   );
 }
 
-export function ResendRecords({ topic, onClose }: ResendRecordsProps) {
+export function ReplayDeadLetters({ topic, onClose }: ReplayDeadLettersProps) {
   const text = useText();
   const [to, setTo] = useState("");
   const [header, setHeader] = useState("");
@@ -189,7 +193,7 @@ export function ResendRecords({ topic, onClose }: ResendRecordsProps) {
   const changes: Change[] = [{ method: "POST", path: url, body }];
   const plan = usePlan<Resent>(changes);
   const [outcome] = plan.outcomes ?? [];
-  const planned = outcome?.answer ?? null;
+  const planned = outcome?.response ?? null;
   const isDone = sent !== null && sent.next === null && !isSending;
   const isReady = sent === null
     ? plan.isCurrent && planned !== null && totalOf(planned) > 0
@@ -201,24 +205,29 @@ export function ResendRecords({ topic, onClose }: ResendRecordsProps) {
   return (
     <Dialog
       title={text.title(topic)}
-      about={text.about}
+      description={text.description}
       onClose={onClose}
       onSubmit={() => void send()}
-      foot={isDone ? <Button onClick={onClose}>{text.close}</Button> : (
+      footer={isDone ? <Button onClick={onClose}>{text.close}</Button> : (
         <>
           <Button onClick={onClose}>{text.cancel}</Button>
-          <Button type="submit" kind="main" disabled={!isReady || isSending}>
-            {sent === null ? text.send : text.goOn}
+          <Button type="submit" kind="primary" disabled={!isReady || isSending}>
+            {sent === null ? text.replay : text.continue}
           </Button>
         </>
       )}
     >
       {sent === null && (
         <div className="columns">
-          <TextField label={text.to} placeholder={text.toUsual} value={to} onChange={setTo} />
+          <TextField
+            label={text.target}
+            placeholder={text.targetDefault}
+            value={to}
+            onChange={setTo}
+          />
           <TextField
             label={text.header}
-            placeholder={text.headerUsual}
+            placeholder={text.headerDefault}
             value={header}
             onChange={setHeader}
           />
@@ -226,7 +235,7 @@ export function ResendRecords({ topic, onClose }: ResendRecordsProps) {
       )}
       <ReplayStatus topic={topic} planned={planned} sent={sent} isDone={isDone} />
       {[plan.error, outcome?.error ?? null, error].map((each, i) =>
-        each !== null && <Problem key={i} error={each} />
+        each !== null && <ErrorNotice key={i} error={each} />
       )}
     </Dialog>
   );

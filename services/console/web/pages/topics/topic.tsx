@@ -1,4 +1,4 @@
-/** One topic: its messages first, since that is what people come for. */
+/** A topic's page. It opens on the records, which is the most common use. */
 import { useState } from "react";
 import type { TopicDetails } from "../../../api/topics.ts";
 import { exportTopic } from "../../data/export.ts";
@@ -6,66 +6,65 @@ import { useCan } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { bytes, rate } from "../../format.ts";
-import { go, linkTo } from "../../router.ts";
-import { counted, texts } from "../../text.ts";
+import { linkTo, navigate } from "../../router.ts";
+import { pluralize, texts } from "../../text.ts";
 import { useTotal } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
 import { Menu, type MenuItem } from "../../ui/menu.tsx";
-import { Empty, PageProblem } from "../../ui/notice.tsx";
+import { EmptyState, PageError } from "../../ui/notice.tsx";
 import { Page, Tabs } from "../../ui/page.tsx";
 import { useExportMenu } from "../messages/export_menu.tsx";
-import { Messages } from "../messages/messages.tsx";
+import { TopicRecords } from "../messages/messages.tsx";
 import { AddPartitions } from "./add_partitions.tsx";
 import { DeleteTopics } from "./delete.tsx";
-import { EmptyTopics } from "./empty.tsx";
+import { PurgeTopics } from "./empty.tsx";
 import { ImportRecords } from "./import.tsx";
 import { Partitions } from "./partitions.tsx";
-import { ResendRecords } from "./resend.tsx";
+import { ReplayDeadLetters } from "./resend.tsx";
 import { TopicGroups } from "./topic_groups.tsx";
-import { TopicSettings } from "./topic_settings.tsx";
+import { TopicConfigs } from "./topic_settings.tsx";
 
 const useText = texts({
   topics: "Topics",
-  messages: "Messages",
+  messages: "Records",
   partitions: "Partitions",
-  settings: "Settings",
-  groups: "Groups",
-  partitionCount: (n: number) => counted(n, "partition"),
-  records: (n: string) => counted(n, "record"),
-  perSecond: (n: string) => `${n}/s`,
+  settings: "Configuration",
+  groups: "Consumer groups",
+  partitionCount: (n: number) => pluralize(n, "partition"),
+  records: (n: string) => pluralize(n, "record"),
+  perSecond: (n: string) => `${n} records/s`,
   more: "More",
   import: "Import records…",
-  resend: "Send back dead letters…",
-  add: "Add partitions",
-  empty: "Empty",
-  delete: "Delete",
-  missing: (name: string) => `There is no topic ${name}`,
-  missingWhy: "It may have been deleted.",
+  replay: "Replay dead letters…",
+  add: "Add partitions…",
+  purge: "Purge…",
+  delete: "Delete…",
+  notFound: (name: string) => `Topic ${name} not found`,
+  notFoundHint: "It may have been deleted.",
 }, {
   topics: "主题",
   messages: "消息",
   partitions: "分区",
-  settings: "设置",
+  settings: "配置",
   groups: "消费组",
   partitionCount: (n: number) => `${n} 个分区`,
-  records: (n: string) => `${n} 条记录`,
+  records: (n: string) => `${n} 条消息`,
   perSecond: (n: string) => `${n} 条/秒`,
   more: "更多",
-  import: "导入记录…",
-  resend: "送回死信…",
-  add: "增加分区",
-  empty: "清空",
-  delete: "删除",
-  missing: (name: string) => `没有主题 ${name}`,
-  missingWhy: "它可能已被删除。",
+  import: "导入消息…",
+  replay: "死信重投…",
+  add: "增加分区…",
+  purge: "清空…",
+  delete: "删除…",
+  notFound: (name: string) => `主题 ${name} 不存在`,
+  notFoundHint: "它可能已被删除。",
 });
 
 const TABS = ["messages", "partitions", "settings", "groups"] as const;
 
-/** How often numbers are asked for, in milliseconds. */
-const EVERY_MS = 3_000;
+const POLL_INTERVAL_MS = 3_000;
 
-type Opened = "import" | "resend" | "add" | "empty" | "delete" | null;
+type DialogName = "import" | "replay" | "add" | "purge" | "delete" | null;
 
 function TopicSummary({ topic }: { readonly topic?: TopicDetails }) {
   const text = useText();
@@ -88,7 +87,7 @@ function TopicSummary({ topic }: { readonly topic?: TopicDetails }) {
 
 interface TopicMenuProps {
   readonly exportItems: readonly MenuItem[];
-  readonly onOpen: (dialog: Opened) => void;
+  readonly onOpen: (dialog: DialogName) => void;
 }
 
 function TopicMenu({ exportItems, onOpen }: TopicMenuProps) {
@@ -97,11 +96,11 @@ function TopicMenu({ exportItems, onOpen }: TopicMenuProps) {
   const canChange = useCan("admin");
   const writerItems: MenuItem[] = [
     { icon: "upload", label: text.import, onClick: () => onOpen("import") },
-    { icon: "back", label: text.resend, onClick: () => onOpen("resend") },
+    { icon: "back", label: text.replay, onClick: () => onOpen("replay") },
   ];
   const adminItems: MenuItem[] = [
     { icon: "add", label: text.add, onClick: () => onOpen("add") },
-    { icon: "inbox", label: text.empty, onClick: () => onOpen("empty") },
+    { icon: "inbox", label: text.purge, onClick: () => onOpen("purge") },
     { icon: "delete", label: text.delete, isDangerous: true, onClick: () => onOpen("delete") },
   ];
   return (
@@ -115,11 +114,11 @@ function TopicMenu({ exportItems, onOpen }: TopicMenuProps) {
 interface TopicDialogsProps {
   readonly name: string;
   readonly topic?: TopicDetails;
-  readonly opened: Opened;
+  readonly openDialog: DialogName;
   readonly onClose: () => void;
 }
 
-function TopicDialogs({ name, topic, opened, onClose: close }: TopicDialogsProps) {
+function TopicDialogs({ name, topic, openDialog, onClose: close }: TopicDialogsProps) {
   const resource = path("topics", name);
   const changed = () => {
     close();
@@ -127,30 +126,30 @@ function TopicDialogs({ name, topic, opened, onClose: close }: TopicDialogsProps
   };
   return (
     <>
-      {opened === "import" && (
+      {openDialog === "import" && (
         <ImportRecords
           topic={name}
           onClose={close}
           onDone={() => void refresh(resource)}
         />
       )}
-      {opened === "resend" && <ResendRecords topic={name} onClose={close} />}
-      {opened === "add" && topic && (
+      {openDialog === "replay" && <ReplayDeadLetters topic={name} onClose={close} />}
+      {openDialog === "add" && topic && (
         <AddPartitions
           topic={topic}
           onClose={close}
           onDone={changed}
         />
       )}
-      {opened === "empty" && <EmptyTopics names={[name]} onClose={close} onDone={changed} />}
-      {opened === "delete" && (
+      {openDialog === "purge" && <PurgeTopics names={[name]} onClose={close} onDone={changed} />}
+      {openDialog === "delete" && (
         <DeleteTopics
           names={[name]}
           onClose={close}
           onDone={() => {
             void refresh("topics");
             void refresh("cluster");
-            go("#/topics");
+            navigate("#/topics");
           }}
         />
       )}
@@ -162,41 +161,46 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab?:
   const text = useText();
   const canRead = useCan("read");
   const exports = useExportMenu((choice) => exportTopic(name, choice));
-  const [opened, setOpened] = useState<Opened>(null);
+  const [openDialog, setOpenDialog] = useState<DialogName>(null);
   const resource = path("topics", name);
   const { data: topic, error, reload } = useResource<TopicDetails>(resource, {
-    everyMs: EVERY_MS,
+    pollMs: POLL_INTERVAL_MS,
     channel: `topic:${name}`,
   });
   const current = TABS.find((each) => each === tab) ?? "messages";
-  const crumb = <a href="#/topics">{text.topics}</a>;
+  const breadcrumb = <a href="#/topics">{text.topics}</a>;
 
   if (error?.status === 404) {
     return (
-      <Page name={name} title="" crumb={crumb}>
-        <Empty icon="topics" title={text.missing(name)}>{text.missingWhy}</Empty>
+      <Page name={name} title="" breadcrumb={breadcrumb}>
+        <EmptyState icon="topics" title={text.notFound(name)}>{text.notFoundHint}</EmptyState>
       </Page>
     );
   }
   return (
     <Page
       title={name}
-      crumb={crumb}
-      facts={<TopicSummary topic={topic} />}
-      actions={canRead && <TopicMenu exportItems={exports.items} onOpen={setOpened} />}
+      breadcrumb={breadcrumb}
+      summary={<TopicSummary topic={topic} />}
+      actions={canRead && <TopicMenu exportItems={exports.items} onOpen={setOpenDialog} />}
     >
       <Tabs
         label={name}
         tabs={TABS.map((id) => ({ id, title: text[id], link: linkTo(["topics", name, id]) }))}
         current={current}
       />
-      {error && <PageProblem error={error} onRetry={reload} />}
+      {error && <PageError error={error} onRetry={reload} />}
       {exports.notice && <div className="bar">{exports.notice}</div>}
-      {current === "messages" && <Messages topic={name} details={topic} />}
+      {current === "messages" && <TopicRecords topic={name} details={topic} />}
       {topic && current === "partitions" && <Partitions topic={topic} />}
-      {topic && current === "settings" && <TopicSettings topic={topic} />}
+      {topic && current === "settings" && <TopicConfigs topic={topic} />}
       {current === "groups" && <TopicGroups topic={name} />}
-      <TopicDialogs name={name} topic={topic} opened={opened} onClose={() => setOpened(null)} />
+      <TopicDialogs
+        name={name}
+        topic={topic}
+        openDialog={openDialog}
+        onClose={() => setOpenDialog(null)}
+      />
     </Page>
   );
 }

@@ -1,15 +1,13 @@
-import { Empty } from "../../ui/notice.tsx";
+import { EmptyState } from "../../ui/notice.tsx";
 import { texts } from "../../text.ts";
 import { GroupGrid } from "../groups/grid.tsx";
 
 const useText = texts({
-  none: "No group reads this topic",
-  why:
-    "A group is seen here once it has committed an offset: when a consumer with a group id has read " +
-    "something.",
+  empty: "No consumer groups",
+  emptyHint: "A group appears here after it commits an offset for this topic.",
 }, {
-  none: "没有消费组读取此主题",
-  why: "带有消费组 ID 的消费者读取消息并提交位移后，就会显示在这里。",
+  empty: "暂无消费组",
+  emptyHint: "消费组提交此主题的位移后，就会显示在这里。",
 });
 
 export function TopicGroups({ topic }: { readonly topic: string }) {
@@ -17,7 +15,7 @@ export function TopicGroups({ topic }: { readonly topic: string }) {
   return (
     <GroupGrid
       query={{ topic }}
-      empty={<Empty icon="groups" title={text.none}>{text.why}</Empty>}
+      empty={<EmptyState icon="groups" title={text.empty}>{text.emptyHint}</EmptyState>}
     />
   );
 }

@@ -1,20 +1,20 @@
 import type { TopicDetails, TopicHistory } from "../../../api/topics.ts";
 import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
 import { ConfigTable } from "../configs/table.tsx";
 
 const useText = texts({
-  history: "What was changed",
-  since: (time: string) => `What was before ${time} is not known any more.`,
-  created: "created",
-  partitions: (n: string) => counted(n, "partition"),
-  unset: "follows the default again",
+  history: "Change history",
+  since: (time: string) => `History before ${time} is no longer available.`,
+  created: "Topic created",
+  partitions: (n: string) => pluralize(n, "partition"),
+  unset: "reset to default",
 }, {
   history: "变更历史",
-  since: (time: string) => `${time} 之前的记录已不可查。`,
-  created: "已创建",
+  since: (time: string) => `${time} 之前的历史已不可查。`,
+  created: "主题已创建",
   partitions: (n: string) => `${n} 个分区`,
   unset: "恢复为默认值",
 });
@@ -26,7 +26,7 @@ function History({ name }: { readonly name: string }) {
   const formatTime = useTime();
   const { data } = useResource<TopicHistory>(path("topics", name, "history"));
   if (data === undefined || data.items.length === 0) return null;
-  const told = ({ what, name, value }: Entry) => {
+  const describe = ({ what, name, value }: Entry) => {
     if (what === "created") return text.created;
     if (what === "partitions") return text.partitions(value ?? "?");
     return value === null ? `${name}: ${text.unset}` : `${name} = ${value}`;
@@ -34,11 +34,11 @@ function History({ name }: { readonly name: string }) {
   return (
     <section className="stack-small history">
       <h2>{text.history}</h2>
-      <dl className="facts">
+      <dl className="properties">
         {data.items.map((entry, i) => (
-          <div key={i} className="pairless">
+          <div key={i} className="property">
             <dt className="number">{formatTime(entry.timestamp, false)}</dt>
-            <dd>{told(entry)}</dd>
+            <dd>{describe(entry)}</dd>
           </div>
         ))}
       </dl>
@@ -47,7 +47,7 @@ function History({ name }: { readonly name: string }) {
   );
 }
 
-export function TopicSettings({ topic: { name, configs } }: { readonly topic: TopicDetails }) {
+export function TopicConfigs({ topic: { name, configs } }: { readonly topic: TopicDetails }) {
   return (
     <div className="page-body stack">
       <ConfigTable

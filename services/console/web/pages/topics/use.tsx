@@ -1,21 +1,21 @@
-/** Who reads and writes topics: shown before they are emptied or deleted. */
+/** A topic's consumers and producers, shown before it is purged or deleted. */
 import type { TopicUse } from "../../../api/topics.ts";
 import { linkTo } from "../../router.ts";
-import { counted, texts } from "../../text.ts";
+import { pluralize, texts } from "../../text.ts";
 import { useUnavailableText } from "../../text/unavailable.ts";
 
 const useText = texts({
-  unused: "Nobody reads it, and no producer was seen lately.",
-  groups: (n: number) => `Read by ${counted(n, "group")}: `,
-  producers: (n: number) => `${counted(n, "producer")} wrote to it lately.`,
+  unused: "No consumer groups or recent producers.",
+  groups: (n: number) => `Consumed by ${pluralize(n, "group")}: `,
+  producers: (n: number) => `${pluralize(n, "producer")} recently active.`,
 }, {
-  unused: "没有消费组读取，近期也没有生产者写入。",
-  groups: (n: number) => `有 ${n} 个消费组读取：`,
+  unused: "没有消费组，近期也没有生产者写入。",
+  groups: (n: number) => `有 ${n} 个消费组在消费：`,
   producers: (n: number) => `近期有 ${n} 个生产者写入。`,
 });
 
-/** Named, before it is said that there are more. */
-const NAMED_MAX = 5;
+/** At most this many groups are listed. */
+const LISTED_MAX = 5;
 
 export function UsedBy({ use }: { readonly use: TopicUse }) {
   const text = useText();
@@ -27,13 +27,13 @@ export function UsedBy({ use }: { readonly use: TopicUse }) {
   return (
     <span>
       {groupCount > 0 && text.groups(groupCount)}
-      {groups.slice(0, NAMED_MAX).map(({ groupId }, i) => (
+      {groups.slice(0, LISTED_MAX).map(({ groupId }, i) => (
         <span key={groupId}>
           {i > 0 && ", "}
           <a href={linkTo(["groups", groupId])}>{groupId}</a>
         </span>
       ))}
-      {groupCount > NAMED_MAX && "…"}
+      {groupCount > LISTED_MAX && "…"}
       {groupCount > 0 && ". "}
       {activeProducers > 0 && text.producers(activeProducers)}
       {!isComplete && ` ${outage.usage}`}
