@@ -1,7 +1,7 @@
 /**
- * What consumers of the classic protocol say to each other inside of JoinGroup and SyncGroup
- * (`ConsumerProtocol`): a version and a message. The broker is none of those it was meant for, so that
- * anything may be in it.
+ * Reads and writes the embedded `ConsumerProtocol` that classic consumers exchange inside JoinGroup
+ * and SyncGroup: a version followed by a message. The payload is opaque in the classic protocol, so
+ * it may contain anything.
  */
 import { decode, encode } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
@@ -9,12 +9,12 @@ import { Writer } from "../../protocol/codec/writer.ts";
 import { ConsumerProtocolAssignment } from "../../protocol/data/consumer_protocol_assignment.ts";
 import { ConsumerProtocolSubscription } from "../../protocol/data/consumer_protocol_subscription.ts";
 
-/** A newer version only adds fields at the end, and is read and written as this one. */
+/** Newer versions only append fields, so they are read and written as this version. */
 const VERSION_MAX = 3;
 
 function readVersion(reader: Reader): number {
   const version = reader.int16();
-  if (version < 0) reader.fail(`there is no version ${version} of the consumer protocol`);
+  if (version < 0) reader.fail(`invalid consumer protocol version ${version}`);
   return Math.min(version, VERSION_MAX);
 }
 
@@ -31,8 +31,8 @@ export function readAssignment(bytes: Uint8Array): ConsumerProtocolAssignment {
 }
 
 /**
- * Partitions by topic name, in the version that the member said its subscription in.
- * Throws `DecodeError` where the subscription has none.
+ * Serializes an assignment in the version of the member's subscription. Throws `DecodeError` if the
+ * subscription has no valid version.
  */
 export function writeAssignment(
   assignedPartitions: { topic: string; partitions: number[] }[],

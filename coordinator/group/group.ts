@@ -1,19 +1,19 @@
-/** What all kinds of groups have in common, as offsets and the admin APIs see them. */
+/** The interface that all group types provide to offset management and the admin APIs. */
 import type { GroupRecord } from "../../protocol/group_records/mod.ts";
 import type { ListGroupsResponse } from "../../protocol/messages/16_list_groups.ts";
 import type { CoordinatorTimers } from "../runtime/timers.ts";
 
-/** The kinds of groups, as ListGroups names them (`Group.GroupType`). */
+/** The group types, as named in ListGroups (`Group.GroupType`). */
 export type GroupKind = "classic" | "consumer";
 
 export type ListedGroup = NonNullable<ListGroupsResponse["groups"]>[number];
 
-/** Who asks. */
+/** The client that sent a request. */
 export interface RequestOrigin {
   readonly clientId: string;
-  /** As Java writes an address: `/127.0.0.1`. */
+  /** The address in Java's format, such as `/127.0.0.1`. */
   readonly clientHost: string;
-  /** The version of the request's API. */
+  /** The API version of the request. */
   readonly version: number;
   /** Absent if the client may describe all topics. */
   readonly topicAccess?: TopicAccess;
@@ -24,50 +24,53 @@ export interface TopicAccess {
   mayDescribe(topic: string): boolean;
 }
 
-/** Checks one partition of an offset commit that the group as a whole admits. Throws `KafkaError`. */
+/**
+ * Validates one partition of an offset commit that passed group-level validation. Throws
+ * `KafkaError`.
+ */
 export type CommitPartitionCheck = (topic: string, topicId: string, partition: number) => void;
 
-/** A commit as the group sees it. */
+/** The fields of an offset commit that the group validates. */
 export interface CommitOrigin {
   readonly memberId: string;
   readonly instanceId: string | null;
-  /** A generation of the classic protocol, or a member epoch; negative for commits from outside. */
+  /** The classic generation or the member epoch. Negative for commits by non-members. */
   readonly generationOrEpoch: number;
   readonly isTransactional: boolean;
   readonly version: number;
 }
 
-/** When the offsets of a group expire; null where they do not. */
+/** A group's offset expiration policy. A group whose offsets cannot expire has null instead. */
 export interface OffsetExpiry {
   /**
-   * The time from which an offset that was committed at `commitTimeMs` is kept for the retention, in
-   * milliseconds since 1970.
+   * Returns when retention starts for an offset committed at `commitTimeMs` (Unix time in
+   * milliseconds).
    */
   readonly baseMs: (commitTimeMs: number) => number;
-  /** Whether offsets of this topic are kept whatever their age. */
+  /** Whether offsets of this topic are retained regardless of age. */
   readonly keeps: (topic: string) => boolean;
 }
 
 export interface Group {
   readonly kind: GroupKind;
   readonly groupId: string;
-  /** Kafka's name of the state the group is in: `Stable`, `PreparingRebalance`. */
+  /** Kafka's name for the group's state, such as `Stable` or `PreparingRebalance`. */
   readonly stateName: string;
   readonly isEmpty: boolean;
   readonly memberCount: number;
   hasMember(memberId: string): boolean;
   asListed(): ListedGroup;
-  /** Throws `KafkaError` where whoever commits is not who he says, or too late. */
+  /** Throws `KafkaError` if the committer is unknown, fenced or stale. */
   checkOffsetCommit(origin: CommitOrigin): CommitPartitionCheck;
-  /** The same for OffsetFetch (KIP-848); no member is null and -1. */
+  /** Validates the member of an OffsetFetch (KIP-848). Non-members pass null and -1. */
   checkOffsetFetch(memberId: string | null, memberEpoch: number): void;
-  /** Throws NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND: whether single offsets may be deleted now. */
+  /** Throws NON_EMPTY_GROUP or GROUP_ID_NOT_FOUND if individual offsets cannot be deleted now. */
   checkOffsetDelete(): void;
-  /** Throws NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND. */
+  /** Throws NON_EMPTY_GROUP or GROUP_ID_NOT_FOUND if the group cannot be deleted now. */
   checkDelete(): void;
   isSubscribedTo(topic: string): boolean;
   offsetExpiry(): OffsetExpiry | null;
-  /** The records that take back everything known of the group but its offsets. */
+  /** Returns the tombstones that delete all of the group's state except its offsets. */
   tombstones(): GroupRecord[];
   cancelTimers(timers: CoordinatorTimers<GroupRecord>): void;
 }

@@ -1,6 +1,6 @@
 /**
- * The group coordinator: groups and their committed offsets, on the partitions of
- * `__consumer_offsets` that this node leads.
+ * The group coordinator manages groups and their committed offsets for the `__consumer_offsets`
+ * partitions that this broker leads.
  */
 import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
 import type { ImageChanges } from "../../cluster/image/apply.ts";
@@ -25,10 +25,10 @@ import { toldAs } from "../runtime/told_error.ts";
 
 export { GROUP_METADATA_TOPIC };
 
-/** The version of the feature `group.version` from which on the new protocol is spoken (KIP-848). */
+/** The `group.version` feature level that enables the consumer protocol (KIP-848). */
 const CONSUMER_PROTOCOL_LEVEL = 1;
 
-function asTold(error: unknown): unknown {
+function translateError(error: unknown): unknown {
   return error instanceof KafkaError ? toldAs(error) : error;
 }
 
@@ -40,7 +40,7 @@ export interface GroupCoordinatorOptions {
   readonly random: Random;
   readonly logger: LogOutput;
   readonly pacer: Pacer;
-  /** Runs something in a later turn of the event loop. */
+  /** Runs a callback in a later event loop iteration. */
   readonly defer: (run: () => void) => void;
 }
 
@@ -64,14 +64,17 @@ export class GroupCoordinator {
     });
   }
 
-  /** Whether groups of the new protocol are served. */
+  /** Whether the consumer protocol (KIP-848) is enabled. */
   get speaksConsumerProtocol(): boolean {
     const { config, image } = this.options;
     return config.list("group.coordinator.rebalance.protocols").includes("consumer") &&
       (image().features.get("group.version") ?? 0) >= CONSUMER_PROTOCOL_LEVEL;
   }
 
-  /** The partition of `__consumer_offsets` that a group lives in; undefined while there is none. */
+  /**
+   * Returns the group's `__consumer_offsets` partition, or undefined if the topic does not exist
+   * yet.
+   */
   partitionOf(groupId: string): number | undefined {
     return this.runtime.partitionOf(groupId);
   }
@@ -85,8 +88,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Runs a command on the shard of a group. Throws `KafkaError`: what the command refuses, or
-   * COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+   * Runs a command on the group's shard. Throws the command's `KafkaError`, or
+   * COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE or NOT_COORDINATOR.
    */
   async write<R>(
     groupId: string,
@@ -95,11 +98,11 @@ export class GroupCoordinator {
     try {
       return await this.runtime.write(groupId, command);
     } catch (error) {
-      throw asTold(error);
+      throw translateError(error);
     }
   }
 
-  /** Begins to ask about a producer's transaction (`PartitionLog.beginVerification`). */
+  /** Starts verifying a producer's transaction. See `PartitionLog.beginVerification`. */
   beginVerification(
     groupId: string,
     producer: ProducedBy,
@@ -108,13 +111,13 @@ export class GroupCoordinator {
     try {
       return this.runtime.beginVerification(groupId, producer, bumpsEpoch);
     } catch (error) {
-      throw asTold(error);
+      throw translateError(error);
     }
   }
 
   /**
-   * Runs a command on the shard of a group, what it records belongs to a producer's transaction.
-   * Throws as `write` does, and what the log says of the producer.
+   * Like `write`, but appends the records in the producer's transaction. Also throws the log's
+   * producer validation errors.
    */
   async writeTransactional<R>(
     groupId: string,
@@ -125,48 +128,51 @@ export class GroupCoordinator {
     try {
       return await this.runtime.writeTransactional(groupId, producer, guard, command);
     } catch (error) {
-      throw asTold(error);
+      throw translateError(error);
     }
   }
 
-  /** Ends a transaction in a partition of `__consumer_offsets`. Throws what the log says. */
+  /** Writes a transaction marker to a `__consumer_offsets` partition. Throws the log's errors. */
   completeTransaction(partition: number, marker: TransactionMarker): Promise<void> {
     return this.runtime.completeTransaction(partition, marker);
   }
 
-  /** Asks the shard of a group. Throws as `write` does. */
-  async read<R>(groupId: string, question: (shard: GroupShard) => R): Promise<R> {
+  /** Runs a query on the group's shard. Throws the same errors as `write`. */
+  async read<R>(groupId: string, query: (shard: GroupShard) => R): Promise<R> {
     try {
-      return await this.runtime.read(groupId, question);
+      return await this.runtime.read(groupId, query);
     } catch (error) {
-      throw asTold(error);
+      throw translateError(error);
     }
   }
 
-  /** Asks the shard of a group what takes long: in steps, between which its state may change. */
-  async readInSteps<R>(groupId: string, question: (shard: GroupShard) => Steps<R>): Promise<R> {
+  /** Runs a long query incrementally. The shard's state may change between steps. */
+  async readInSteps<R>(groupId: string, query: (shard: GroupShard) => Steps<R>): Promise<R> {
     try {
-      return await this.runtime.readInSteps(groupId, question);
+      return await this.runtime.readInSteps(groupId, query);
     } catch (error) {
-      throw asTold(error);
+      throw translateError(error);
     }
   }
 
-  /** The same of every shard of this node. */
-  async readAll<R>(question: (shard: GroupShard) => Steps<R>): Promise<R[]> {
+  /** Like `readInSteps`, but queries every shard on this broker. */
+  async readAll<R>(query: (shard: GroupShard) => Steps<R>): Promise<R[]> {
     try {
-      return await this.runtime.readAll(question);
+      return await this.runtime.readAll(query);
     } catch (error) {
-      throw asTold(error);
+      throw translateError(error);
     }
   }
 
-  /** Stops in order: what was recorded is appended, whoever waits is answered NOT_COORDINATOR. */
+  /**
+   * Shuts down gracefully: appends buffered records and fails pending requests with
+   * NOT_COORDINATOR.
+   */
   close(): Promise<void> {
     return this.runtime.close();
   }
 
-  /** Lets go of everything at once, as a crash would. */
+  /** Drops all state immediately, as in a crash. */
   abandon(): void {
     this.runtime.abandon();
   }

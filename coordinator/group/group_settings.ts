@@ -1,4 +1,4 @@
-/** The configs that groups go by: the broker's, and a group's own over them. */
+/** Group coordinator settings: broker configs, with per-group overrides. */
 import {
   ConfigResourceType,
   configsOf,
@@ -11,13 +11,13 @@ import { numberOf } from "../../config/parse.ts";
 
 const MINUTE_MS = 60_000;
 
-/** Which protocol a group with members may turn to (`group.consumer.migration.policy`). */
+/** The protocol migrations allowed for non-empty groups (`group.consumer.migration.policy`). */
 export interface MigrationPolicy {
   readonly upgrade: boolean;
   readonly downgrade: boolean;
 }
 
-/** Values are read when they are asked for, since many may be altered at run time. */
+/** Reads each value on access, because many can change at runtime. */
 export class GroupSettings {
   constructor(
     private readonly config: BrokerConfig,
@@ -36,17 +36,17 @@ export class GroupSettings {
     return this.config.number("group.max.session.timeout.ms");
   }
 
-  /** Members that a classic group may have. */
+  /** The maximum number of members in a classic group. */
   get classicSizeMax(): number {
     return this.config.number("group.max.size");
   }
 
-  /** Members that a consumer group may have. */
+  /** The maximum number of members in a consumer group. */
   get consumerSizeMax(): number {
     return this.config.number("group.consumer.max.size");
   }
 
-  /** Assignors on offer; the first one is the default. */
+  /** The enabled assignors. The first is the default. */
   get consumerAssignors(): readonly string[] {
     return this.config.list("group.consumer.assignors");
   }
@@ -59,7 +59,7 @@ export class GroupSettings {
     };
   }
 
-  /** Time between two matchings of patterns against the topics there are, in milliseconds. */
+  /** The interval at which subscription patterns are resolved again. */
   get regexRefreshIntervalMs(): number {
     return this.config.number("group.consumer.regex.refresh.interval.ms");
   }
@@ -77,8 +77,8 @@ export class GroupSettings {
   }
 
   private ofGroup(groupId: string, name: GroupConfigName): number {
-    const own = configsOf(this.image(), ConfigResourceType.GROUP, groupId);
-    return numberOf(groupConfigText(name, own, this.config)!);
+    const overrides = configsOf(this.image(), ConfigResourceType.GROUP, groupId);
+    return numberOf(groupConfigText(name, overrides, this.config)!);
   }
 
   get offsetMetadataBytesMax(): number {

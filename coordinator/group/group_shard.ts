@@ -1,5 +1,5 @@
 /**
- * The state machine of one partition of `__consumer_offsets`: its groups, classic and new, and their
+ * The state machine of one `__consumer_offsets` partition: its classic groups, consumer groups and
  * committed offsets.
  */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
@@ -22,7 +22,7 @@ import { OffsetManager } from "./offsets/offset_manager.ts";
 const EXPIRATION_TIMER = "expiration of offsets";
 const DELETED_TOPICS_TIMER = "offsets of deleted topics";
 
-const NOTHING: CoordinatorResult<GroupRecord> = { records: [], response: undefined };
+const EMPTY_RESULT: CoordinatorResult<GroupRecord> = { records: [], response: undefined };
 
 type DeletedGroup = NonNullable<DeleteGroupsResponse["results"]>[number];
 
@@ -31,7 +31,10 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
   readonly classic: ClassicGroups;
   readonly consumer: ConsumerGroups;
   readonly offsets: OffsetManager;
-  /** Topics that are gone, whose offsets are to be deleted: those that stand before a place in the log. */
+  /**
+   * Deleted topics whose offsets still need tombstones. Only commits before `endOffset` in the log
+   * are deleted.
+   */
   private removals: {
     readonly topics: ImageChanges["removedTopics"];
     readonly endOffset: number;
@@ -67,7 +70,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
       case "ConsumerGroupRegularExpression":
         return this.consumer.replay(record);
       default:
-        // Share and streams groups are not built; what Kafka wrote of them stays in the log.
+        // Share and streams groups are not supported. Their records from Kafka stay in the log.
         return;
     }
   }
@@ -97,11 +100,14 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
     this.removals.push({ topics: changes.removedTopics, endOffset: this.offsets.endOffset });
     this.context.timers.scheduleIfAbsent(DELETED_TOPICS_TIMER, 0, () => {
       this.context.workOff(this.offsets.deleteOfTopics(this.takeRemoved()));
-      return NOTHING;
+      return EMPTY_RESULT;
     });
   }
 
-  /** Listed as they are asked for: there may be thousands, and each shard hears of them in the same turn. */
+  /**
+   * Iterates lazily, because there may be thousands of topics and all shards are notified in the
+   * same event loop iteration.
+   */
   private *takeRemoved(): Generator<DeletedTopic, void> {
     for (const { topics, endOffset } of this.removals.splice(0)) {
       for (const [id, { name }] of topics) yield { id, name, endOffset };
@@ -113,11 +119,11 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
     timers.schedule(EXPIRATION_TIMER, this.settings.offsetsRetentionCheckIntervalMs, () => {
       this.scheduleExpiration();
       this.context.workOff(this.expire());
-      return NOTHING;
+      return EMPTY_RESULT;
     });
   }
 
-  /** Takes back offsets that are kept long enough, and empty groups that have none left. */
+  /** Deletes expired offsets, and empty groups that have no offsets left. */
   private *expire(): Generator<GroupRecord[], void> {
     for (const { group, records, isEmptied } of this.offsets.expire()) {
       if (isEmptied) records.push(...this.takeBack(group));
@@ -130,7 +136,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
     return group.tombstones();
   }
 
-  /** ListGroups (16): the groups in these states and of these kinds; none named means all. */
+  /** Handles ListGroups (16). An empty state or type filter matches all groups. */
   *list({ states, kinds }: GroupFilter): Steps<ListedGroup[]> {
     const found: ListedGroup[] = [];
     for (const group of this.groups.all) {
@@ -143,8 +149,8 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
   }
 
   /**
-   * DeleteGroups (42): groups without members, with their offsets. After a crash in the middle some
-   * offsets are left, and the group with them: it can be deleted again.
+   * Handles DeleteGroups (42): deletes empty groups and their offsets. A crash partway through
+   * leaves the group with some of its offsets, and the deletion can be retried.
    */
   delete(groupIds: readonly string[]): CoordinatorResult<GroupRecord, DeletedGroup[]> {
     const records: GroupRecord[] = [];
@@ -152,7 +158,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
       try {
         const group = this.groups.require(groupId);
         group.checkDelete();
-        // One by one: of a large group they are more than a call takes arguments.
+        // Do not spread: a large group has more records than a call can take arguments.
         for (const record of this.offsets.deleteAll(groupId)) records.push(record);
         records.push(...this.takeBack(group));
         return { groupId, errorCode: ErrorCode.NONE };

@@ -50,7 +50,7 @@ function setUp() {
   return { runtime, shard, commit, groupIds };
 }
 
-Deno.test("group shard: offsets of groups without members expire, and the groups with them", () => {
+Deno.test("group shard: expires the offsets of empty groups and then deletes the groups", () => {
   const { runtime, shard, commit, groupIds } = setUp();
   commit("a");
   runtime.clock.advance(CHECK_MS - RETENTION_MS / 2);
@@ -61,7 +61,7 @@ Deno.test("group shard: offsets of groups without members expire, and the groups
   assertEquals([groupIds(), shard.offsets.size], [[], 0]);
 });
 
-Deno.test("group shard: offsets of deleted topics go", () => {
+Deno.test("group shard: deletes the offsets of deleted topics", () => {
   const { runtime, shard, commit } = setUp();
   commit("a");
   const removal = metadataRecord("RemoveTopicRecord", 0, { topicId: TOPIC_ID });
@@ -72,7 +72,7 @@ Deno.test("group shard: offsets of deleted topics go", () => {
   assertEquals(shard.offsets.size, 0);
 });
 
-Deno.test("group shard: groups are listed by state and kind, in any case", () => {
+Deno.test("group shard: filters groups by state and type, ignoring case", () => {
   const { shard, commit } = setUp();
   commit("a");
   const found = (states: string[], kinds: string[]) =>
@@ -86,7 +86,7 @@ Deno.test("group shard: groups are listed by state and kind, in any case", () =>
   ]);
 });
 
-Deno.test("group shard: a deleted group leaves nothing, also for whoever replays the log", () => {
+Deno.test("group shard: a deleted group stays deleted after replay", () => {
   const { runtime, shard, commit, groupIds } = setUp();
   commit("a");
   commit("b");
@@ -96,12 +96,14 @@ Deno.test("group shard: a deleted group leaves nothing, also for whoever replays
     ErrorCode.GROUP_ID_NOT_FOUND,
   ]);
   assertEquals([groupIds(), shard.offsets.size], [["b"], 1]);
-  const again = setUp();
-  for (const [offset, record] of runtime.records.entries()) again.shard.replay(record, offset, -1);
-  assertEquals([again.groupIds(), again.shard.offsets.size], [["b"], 1]);
+  const reloaded = setUp();
+  for (const [offset, record] of runtime.records.entries()) {
+    reloaded.shard.replay(record, offset, -1);
+  }
+  assertEquals([reloaded.groupIds(), reloaded.shard.offsets.size], [["b"], 1]);
 });
 
-Deno.test("group shard: a group with very many offsets can be deleted", () => {
+Deno.test("group shard: can delete a group with 200,000 offsets", () => {
   const { runtime, shard, groupIds } = setUp();
   const count = 200_000;
   for (let partition = 0; partition < count; partition++) {
@@ -117,7 +119,7 @@ Deno.test("group shard: a group with very many offsets can be deleted", () => {
   assertEquals([groupIds(), shard.offsets.size], [[], 0]);
 });
 
-Deno.test("group shard: records of groups that are not built are passed over", () => {
+Deno.test("group shard: skips records of unsupported group types", () => {
   const { runtime, shard, groupIds } = setUp();
   runtime.replay(
     groupRecords.record("ShareGroupMetadata", { groupId: "s" }, { epoch: 3 }),

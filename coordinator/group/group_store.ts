@@ -1,4 +1,4 @@
-/** The groups of one shard, by id. */
+/** The groups of one shard, keyed by group ID. */
 import { KafkaError } from "../../protocol/errors.ts";
 import type { ShardContext } from "../runtime/shard.ts";
 import type { GroupRecord } from "../../protocol/group_records/mod.ts";
@@ -20,7 +20,7 @@ export class GroupStore {
     return this.groups.get(groupId);
   }
 
-  /** The group. Throws GROUP_ID_NOT_FOUND. */
+  /** Returns the group, or throws GROUP_ID_NOT_FOUND. */
   require(groupId: string): Group {
     const group = this.groups.get(groupId);
     if (group === undefined) {
@@ -38,7 +38,7 @@ export class GroupStore {
   }
 }
 
-/** What the parts of a shard share. */
+/** The dependencies shared by the components of a shard. */
 export interface GroupEnvironment {
   readonly context: ShardContext<GroupRecord>;
   readonly settings: GroupSettings;

@@ -1,6 +1,6 @@
 /**
- * A group of the consumer protocol (KIP-848): its members, epochs and assignments. All of it but the
- * time of the next look at the metadata comes from records.
+ * A group that uses the consumer protocol (KIP-848): its members, epochs and assignments. All state
+ * except the metadata refresh deadline is rebuilt from records.
  */
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -20,37 +20,45 @@ import { patternTimerKey } from "./pattern_resolution.ts";
 import { groupTombstones } from "./records.ts";
 import { type ResolvedPattern, Subscriptions } from "./subscriptions.ts";
 
-/** The states of a group, as Kafka names them. */
+/** The states of Kafka's `ConsumerGroupState`. */
 export type ConsumerGroupState = "Empty" | "Assigning" | "Reconciling" | "Stable";
 
-/** The epoch of a new group, and that of the assignment it has not got. */
+/** The initial group epoch and assignment epoch. */
 const FIRST_EPOCH = 1;
 
-/** How long a group goes by the metadata it has seen while nobody tells of changes, in ms. */
+/** How long a group's view of its topics stays valid unless a refresh is requested. */
 const METADATA_REFRESH_INTERVAL_MS = 0x7fffffff;
 
 export class ConsumerGroup implements Group {
   readonly kind = "consumer";
-  /** Goes up with every change of members, subscriptions or the topics they come to. */
+  /** Incremented on every change to the membership, subscriptions or subscribed topics. */
   groupEpoch = FIRST_EPOCH;
-  /** The hash over the topics that the group epoch was reached with. */
+  /** The hash of the subscribed topics' metadata as of the group epoch. */
   metadataHash = 0n;
-  /** The group epoch that the target assignment is for; -1 while the group is being removed. */
+  /**
+   * The group epoch that the target assignment was computed for, or -1 while the group is being
+   * deleted.
+   */
   assignmentEpoch = FIRST_EPOCH;
-  /** When the target assignment was computed, in milliseconds since 1970; 0 is not known. */
+  /** When the target assignment was computed (Unix time in milliseconds), or 0 if unknown. */
   assignmentTimestamp = 0;
-  /** Whether the log has a record of Kafka 4.0 and before, which is to be removed. */
+  /**
+   * Whether the log has a legacy partition metadata record (Kafka 4.0 and earlier) that needs a
+   * tombstone.
+   */
   hasPartitionMetadataRecord = false;
   readonly subscriptions = new Subscriptions();
   private readonly membersById = new Map<string, ConsumerMember>();
   private readonly memberIdsByInstance = new Map<string, string>();
   private readonly targets = new Map<string, Target>();
-  /** The members that have partitions or have yet to give them up, by topic id and partition. */
+  /**
+   * The owner of each assigned or pending-revocation partition, keyed by topic ID and partition.
+   */
   private readonly owners = new Map<string, Map<number, string>>();
   private readonly assignorVotes = new Map<string, number>();
   private readonly classicProtocols = new Map<string, number>();
   private classicMembers = 0;
-  /** Soft state; the epoch tells a refresh whose records were refused afterwards. */
+  /** Not persisted. The epoch detects a refresh whose records were later rejected. */
   private metadataRefresh = { at: 0, epoch: 0 };
 
   constructor(readonly groupId: string) {}
@@ -71,17 +79,17 @@ export class ConsumerGroup implements Group {
     return this.membersById.has(memberId);
   }
 
-  /** The member. Throws UNKNOWN_MEMBER_ID. */
+  /** Returns the member, or throws UNKNOWN_MEMBER_ID. */
   requireMember(memberId: string): ConsumerMember {
     const member = this.membersById.get(memberId);
     if (member !== undefined) return member;
     throw new KafkaError(
       "UNKNOWN_MEMBER_ID",
-      `Group ${this.groupId} has no member ${memberId}.`,
+      `Member ${memberId} is not a member of group ${this.groupId}.`,
     );
   }
 
-  /** The member that uses an instance id (KIP-345). */
+  /** Returns the static member with this instance ID (KIP-345). */
   staticMember(instanceId: string): ConsumerMember | undefined {
     const memberId = this.memberIdsByInstance.get(instanceId);
     return memberId === undefined ? undefined : this.membersById.get(memberId);
@@ -100,26 +108,28 @@ export class ConsumerGroup implements Group {
     return this.state;
   }
 
-  /** What a member is to have; undefined where nothing was ever computed for it. */
+  /** Returns a member's target assignment, or undefined if none has been computed. */
   targetOf(memberId: string): Target | undefined {
     return this.targets.get(memberId);
   }
 
-  /** The same for a member that may stand in for another one with its instance id. */
+  /**
+   * Like `targetOf`, but a static member gets the target of the member that has its instance ID.
+   */
   targetFor(member: ConsumerMember): Target {
     const { memberId, instanceId } = member;
-    const holder = instanceId === null ? memberId : this.memberIdsByInstance.get(instanceId);
-    return holder === undefined ? NO_TARGET : this.targets.get(holder) ?? NO_TARGET;
+    const ownerId = instanceId === null ? memberId : this.memberIdsByInstance.get(instanceId);
+    return ownerId === undefined ? NO_TARGET : this.targets.get(ownerId) ?? NO_TARGET;
   }
 
-  /** Whether some member has the partition, or has yet to say that it gave it up. */
+  /** Whether the partition is assigned to a member or pending revocation. */
   isOwned(topicId: string, partition: number): boolean {
     return this.owners.get(topicId)?.has(partition) === true;
   }
 
   /**
-   * The assignor that most members ask for once `before` is `after`, or null where none asks for any.
-   * `uniform` wins over `range` where both have as many votes.
+   * Returns the assignor that most members request after `before` is replaced by `after`, or null
+   * if no member requests one. `uniform` wins a tie with `range`.
    */
   preferredAssignor(
     before: ConsumerMember | null = null,
@@ -132,12 +142,12 @@ export class ConsumerGroup implements Group {
     return first === undefined ? null : first[0];
   }
 
-  /** Members that use the classic protocol. */
+  /** The number of members that use the classic protocol. */
   get classicMemberCount(): number {
     return this.classicMembers;
   }
 
-  /** Whether all members of the classic protocol support one of these protocols. */
+  /** Whether at least one of these protocols is supported by all classic members. */
   supportsClassicProtocol(names: Iterable<string>): boolean {
     for (const name of names) {
       if (this.isEmpty) return true;
@@ -146,7 +156,7 @@ export class ConsumerGroup implements Group {
     return false;
   }
 
-  // What records change.
+  // State changes applied by replay.
 
   setMember(member: ConsumerMember): void {
     const before = this.membersById.get(member.memberId) ?? null;
@@ -188,11 +198,11 @@ export class ConsumerGroup implements Group {
     }
   }
 
-  private countClassic(member: ConsumerMember | null, by: number): void {
+  private countClassic(member: ConsumerMember | null, delta: number): void {
     if (member === null || member.classic === null) return;
-    this.classicMembers += by;
+    this.classicMembers += delta;
     for (const { name } of member.classic.supportedProtocols) {
-      count(this.classicProtocols, name, by);
+      count(this.classicProtocols, name, delta);
     }
   }
 
@@ -224,24 +234,24 @@ export class ConsumerGroup implements Group {
     this.subscriptions.setResolved(pattern, resolved);
   }
 
-  // When to look at the metadata again.
+  // Metadata refresh.
 
   needsMetadataRefresh(nowMs: number): boolean {
     const { at, epoch } = this.metadataRefresh;
     return nowMs >= at || this.groupEpoch < epoch;
   }
 
-  /** The metadata as of now has led to `epoch`. */
+  /** Notes that the metadata was refreshed, resulting in group epoch `epoch`. */
   metadataSeen(nowMs: number, epoch: number): void {
     this.metadataRefresh = { at: nowMs + METADATA_REFRESH_INTERVAL_MS, epoch };
   }
 
-  /** Topics that the group is subscribed to have changed. */
+  /** Forces a refresh on the next heartbeat, after a subscribed topic has changed. */
   requestMetadataRefresh(): void {
     this.metadataRefresh = { at: 0, epoch: 0 };
   }
 
-  // What offsets and the admin APIs ask.
+  // Offset management and admin APIs.
 
   asListed(): ListedGroup {
     return {
@@ -261,7 +271,7 @@ export class ConsumerGroup implements Group {
   }
 
   checkOffsetDelete(): void {
-    // Offsets of topics that no member is subscribed to may go while there are members.
+    // Offsets of unsubscribed topics can be deleted even if the group has members.
   }
 
   checkDelete(): void {
@@ -284,16 +294,16 @@ export class ConsumerGroup implements Group {
   }
 
   cancelTimers(timers: CoordinatorTimers<GroupRecord>): void {
-    const ofMembers = new MemberTimers(timers, this.groupId);
-    for (const memberId of this.membersById.keys()) ofMembers.cancelAll(memberId);
+    const memberTimers = new MemberTimers(timers, this.groupId);
+    for (const memberId of this.membersById.keys()) memberTimers.cancelAll(memberId);
     timers.cancel(patternTimerKey(this.groupId));
   }
 }
 
-/** Adds to a count that is left out where it is zero. */
-function count(counts: Map<string, number>, key: string | null | undefined, by: number): void {
+/** Adjusts a count, and deletes the entry when it reaches zero. */
+function count(counts: Map<string, number>, key: string | null | undefined, delta: number): void {
   if (key === null || key === undefined) return;
-  const next = (counts.get(key) ?? 0) + by;
+  const next = (counts.get(key) ?? 0) + delta;
   if (next > 0) counts.set(key, next);
   else counts.delete(key);
 }

@@ -4,7 +4,7 @@ import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { GROUP_ID, TestConsumerGroups } from "../../testing/test_consumer_groups.ts";
 import type { CommitOrigin } from "../group.ts";
 
-/** A group in which `a` has given two of four partitions to `b`, and both are in epoch 3. */
+/** Creates a group in which `a` has handed two of four partitions to `b`. Both are at epoch 3. */
 function withMembers(): TestConsumerGroups {
   const test = new TestConsumerGroups({ "group.consumer.assignment.interval.ms": "0" });
   test.setTopic("topic", 4);
@@ -12,8 +12,8 @@ function withMembers(): TestConsumerGroups {
   test.join("b", { instanceId: "i" });
   test.heartbeat({ memberId: "a", memberEpoch: 2 });
   const topicId = test.topicId("topic");
-  const kept = [...test.group().requireMember("a").assigned.get(topicId)!.keys()];
-  const topicPartitions = [{ topicId, partitions: kept }];
+  const retained = [...test.group().requireMember("a").assigned.get(topicId)!.keys()];
+  const topicPartitions = [{ topicId, partitions: retained }];
   test.heartbeat({ memberId: "a", memberEpoch: 2, topicPartitions });
   test.heartbeat({ memberId: "b", memberEpoch: 3, instanceId: "i" });
   return test;
@@ -43,12 +43,12 @@ function commit(test: TestConsumerGroups, fields: Partial<CommitOrigin>) {
   });
 }
 
-Deno.test("a member commits in its epoch, whatever the partition", () => {
+Deno.test("consumer group: a member can commit any partition with its current epoch", () => {
   const test = withMembers();
   commit(test, {})("any", ZERO_UUID, 99);
 });
 
-Deno.test("a commit in an epoch ahead of the member's is stale, and one of a stranger unknown", () => {
+Deno.test("consumer group: rejects commits with a newer epoch or from an unknown member", () => {
   const test = withMembers();
   assertEquals(outcome(() => commit(test, { generationOrEpoch: 4 })), "STALE_MEMBER_EPOCH");
   assertEquals(outcome(() => commit(test, { memberId: "x" })), "UNKNOWN_MEMBER_ID");
@@ -58,22 +58,22 @@ Deno.test("a commit in an epoch ahead of the member's is stale, and one of a str
   );
 });
 
-Deno.test("an older epoch commits what the member has had since then (KIP-1251)", () => {
+Deno.test("consumer group: an older epoch can commit partitions that the member has owned since then (KIP-1251)", () => {
   const test = withMembers();
   const topicId = test.topicId("topic");
-  const [kept] = partitionsOf(test, "a");
-  const [given] = partitionsOf(test, "b");
+  const [retained] = partitionsOf(test, "a");
+  const [moved] = partitionsOf(test, "b");
   const check = commit(test, { generationOrEpoch: 2 });
-  check("topic", topicId, kept);
-  assertEquals(outcome(() => check("topic", topicId, given)), "STALE_MEMBER_EPOCH");
-  assertEquals(outcome(() => check("topic", ZERO_UUID, kept)), "STALE_MEMBER_EPOCH");
+  check("topic", topicId, retained);
+  assertEquals(outcome(() => check("topic", topicId, moved)), "STALE_MEMBER_EPOCH");
+  assertEquals(outcome(() => check("topic", ZERO_UUID, retained)), "STALE_MEMBER_EPOCH");
   const late = commit(test, { memberId: "b", generationOrEpoch: 2 });
-  assertEquals(outcome(() => late("topic", topicId, given)), "STALE_MEMBER_EPOCH");
+  assertEquals(outcome(() => late("topic", topicId, moved)), "STALE_MEMBER_EPOCH");
   const tooOld = commit(test, { generationOrEpoch: 1 });
-  assertEquals(outcome(() => tooOld("topic", topicId, kept)), "STALE_MEMBER_EPOCH");
+  assertEquals(outcome(() => tooOld("topic", topicId, retained)), "STALE_MEMBER_EPOCH");
 });
 
-Deno.test("what a member has yet to give up may be committed", () => {
+Deno.test("consumer group: partitions pending revocation can be committed", () => {
   const test = new TestConsumerGroups({ "group.consumer.assignment.interval.ms": "0" });
   test.setTopic("topic", 2);
   test.join("a");
@@ -86,27 +86,27 @@ Deno.test("what a member has yet to give up may be committed", () => {
   commit(test, { generationOrEpoch: 2 })("topic", topicId, 1);
 });
 
-Deno.test("members of the consumer protocol commit with version 9 or later, but in transactions", () => {
+Deno.test("consumer group: non-transactional commits require version 9 or later", () => {
   const test = withMembers();
   assertEquals(outcome(() => commit(test, { version: 8 })), "UNSUPPORTED_VERSION");
   assertEquals(outcome(() => commit(test, { version: 8, isTransactional: true })), "ok");
 });
 
-Deno.test("commits from outside are for empty groups, and for producers that name no member", () => {
+Deno.test("consumer group: non-member commits require an empty group or a transaction without member information", () => {
   const test = withMembers();
-  const outside = { memberId: "", generationOrEpoch: -1 };
-  assertEquals(outcome(() => commit(test, { ...outside, isTransactional: true })), "ok");
+  const nonMember = { memberId: "", generationOrEpoch: -1 };
+  assertEquals(outcome(() => commit(test, { ...nonMember, isTransactional: true })), "ok");
   assertEquals(
-    outcome(() => commit(test, { ...outside, isTransactional: true, instanceId: "i" })),
+    outcome(() => commit(test, { ...nonMember, isTransactional: true, instanceId: "i" })),
     "UNKNOWN_MEMBER_ID",
   );
   test.heartbeat({ memberId: "a", memberEpoch: -1 });
   test.heartbeat({ memberId: "b", memberEpoch: -1, instanceId: "i" });
-  assertEquals(outcome(() => commit(test, outside)), "ok");
+  assertEquals(outcome(() => commit(test, nonMember)), "ok");
   assertEquals(outcome(() => commit(test, { memberId: "a" })), "UNKNOWN_MEMBER_ID");
 });
 
-Deno.test("offsets are fetched by members in their epoch, or by nobody in particular", () => {
+Deno.test("consumer group: an offset fetch requires the current member epoch or no member ID", () => {
   const test = withMembers();
   const fetch = (memberId: string | null, memberEpoch: number) =>
     outcome(() => test.group().checkOffsetFetch(memberId, memberEpoch));
@@ -118,14 +118,14 @@ Deno.test("offsets are fetched by members in their epoch, or by nobody in partic
   assertEquals(fetch(null, 3), "UNKNOWN_MEMBER_ID");
 });
 
-Deno.test("offsets of topics that somebody is subscribed to are kept, others by their age", () => {
+Deno.test("consumer group: only offsets of unsubscribed topics expire", () => {
   const test = withMembers();
   const expiry = test.group().offsetExpiry();
   assertEquals(expiry.baseMs(17), 17);
   assertEquals(["topic", "missing", "other"].map(expiry.keeps), [true, true, false]);
 });
 
-Deno.test("only an empty group may be deleted, and its tombstones leave nothing of it", () => {
+Deno.test("consumer group: can be deleted only if empty, and its tombstones remove all its state", () => {
   const test = withMembers();
   assertEquals(outcome(() => test.group().checkDelete()), "NON_EMPTY_GROUP");
   test.group().checkOffsetDelete();
@@ -135,7 +135,7 @@ Deno.test("only an empty group may be deleted, and its tombstones leave nothing 
   assertEquals(test.store.size, 0);
 });
 
-Deno.test("a group is listed with its type and state", () => {
+Deno.test("consumer group: is listed with its type and state", () => {
   const test = withMembers();
   const listed = { groupId: GROUP_ID, protocolType: "consumer", groupType: "consumer" };
   assertEquals(test.group().asListed(), { ...listed, groupState: "Stable" });
@@ -145,7 +145,7 @@ Deno.test("a group is listed with its type and state", () => {
   assertEquals(test.group().asListed(), { ...listed, groupState: "Empty" });
 });
 
-Deno.test("a group is described with what its members have and are to have", () => {
+Deno.test("ConsumerGroupDescribe: returns current and target assignments", () => {
   const test = withMembers();
   test.join("c");
   const described = test.groups.describe(GROUP_ID);
@@ -173,7 +173,7 @@ Deno.test("a group is described with what its members have and are to have", () 
   assertEquals(topic.partitions!.length, 2);
 });
 
-Deno.test("topics that were deleted are left out of a description", () => {
+Deno.test("ConsumerGroupDescribe: omits deleted topics", () => {
   const test = withMembers();
   test.deleteTopic("topic");
   const [a] = test.groups.describe(GROUP_ID).members!;
@@ -182,12 +182,12 @@ Deno.test("topics that were deleted are left out of a description", () => {
   }]);
 });
 
-Deno.test("a group that does not exist is described by its error", () => {
+Deno.test("ConsumerGroupDescribe: returns GROUP_ID_NOT_FOUND for an unknown group", () => {
   const { groupId, errorCode } = new TestConsumerGroups().groups.describe("none");
   assertEquals([groupId, errorCode], ["none", 69]);
 });
 
-Deno.test("a member is required by its id", () => {
+Deno.test("consumer group: requireMember() throws UNKNOWN_MEMBER_ID for an unknown member", () => {
   const test = withMembers();
   assertEquals(test.group().requireMember("a").memberId, "a");
   const error = assertThrows(() => test.group().requireMember("x"), KafkaError);

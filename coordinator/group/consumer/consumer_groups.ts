@@ -1,6 +1,6 @@
 /**
- * The consumer groups of one shard (KIP-848): decides ConsumerGroupHeartbeat and ConsumerGroupDescribe,
- * and replays what was decided.
+ * Manages the consumer groups of one shard (KIP-848): handles ConsumerGroupHeartbeat and
+ * ConsumerGroupDescribe, and replays their records.
  */
 import type { ImageChanges } from "../../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
@@ -22,7 +22,7 @@ import { Rebalancing } from "./rebalancing.ts";
 import { type ConsumerGroupRecord, ConsumerReplay } from "./replay.ts";
 
 export class ConsumerGroups {
-  /** Unset: groups with members keep to their protocol. */
+  /** If null, non-empty groups cannot change protocol. */
   migration: ProtocolMigration | null = null;
   readonly hasher: MetadataHasher;
   readonly patterns: Patterns;
@@ -30,7 +30,7 @@ export class ConsumerGroups {
   readonly rebalancing: Rebalancing;
   private readonly heartbeats: Heartbeats;
   private readonly replayed: ConsumerReplay;
-  /** The image that changes are seen against. */
+  /** The previous metadata image, used to detect new topics. */
   private image: MetadataImage | null = null;
 
   constructor(private readonly env: GroupEnvironment) {
@@ -51,7 +51,7 @@ export class ConsumerGroups {
     return this.heartbeats.handle(origin, request);
   }
 
-  /** The group, or GROUP_ID_NOT_FOUND in its place. */
+  /** Describes a group. The result has GROUP_ID_NOT_FOUND if there is no such consumer group. */
   describe(groupId: string): DescribedGroup {
     const { groups, settings, context } = this.env;
     try {
@@ -70,7 +70,7 @@ export class ConsumerGroups {
     this.replayed.apply(record);
   }
 
-  /** Everything is replayed: members have their whole session and rebalance timeouts from now. */
+  /** Starts every member's session and rebalance timeouts from zero once replay is complete. */
   onLoaded(): void {
     const { groups, settings, context } = this.env;
     this.image = context.image();
@@ -89,10 +89,10 @@ export class ConsumerGroups {
   }
 
   onUnloaded(_error: KafkaError): void {
-    // Nobody waits: every request was answered, or waits for its records to be committed.
+    // Nothing to fail: consumer groups hold no requests, other than writes waiting to be committed.
   }
 
-  /** Groups look at their topics anew with the next heartbeat after one of them has changed. */
+  /** Marks groups whose topics changed, so that their next heartbeat refreshes the metadata. */
   onImage(image: MetadataImage, { topics, removedTopics, acls }: ImageChanges): void {
     const before = this.image?.topicsById;
     this.image = image;
@@ -100,7 +100,7 @@ export class ConsumerGroups {
       this.patterns.newTopicsAt = image.offset;
     }
     if (topics.size + removedTopics.size === 0) return;
-    let names: ReadonlySet<string> | null = null; // Most shards have no such group to ask for them.
+    let names: ReadonlySet<string> | null = null; // Lazy: most shards have no consumer group.
     for (const group of this.env.groups.all) {
       if (!(group instanceof ConsumerGroup)) continue;
       names ??= topicNames(image, topics, removedTopics);
@@ -109,7 +109,7 @@ export class ConsumerGroups {
   }
 }
 
-/** What topics that are new, different or gone are called. */
+/** Returns the names of the created, changed and deleted topics. */
 function topicNames(
   image: MetadataImage,
   ids: ImageChanges["topics"],

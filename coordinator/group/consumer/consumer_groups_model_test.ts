@@ -9,8 +9,8 @@ const CONSUMERS = 5;
 const TOPICS = ["t0", "t1", "t2", "u0"];
 const PATTERNS = ["", "", "t.*", "t[01]|u0", "u.*"];
 
-/** What a run has to have seen to be worth something. */
-const HAPPENS = [
+/** Events that the test must exercise to be meaningful. */
+const REQUIRED_COVERAGE = [
   ...["heartbeat", "subscribe", "leave", "crash", "start", "set topic", "delete topic"],
   ...["pass time", "restart coordinator"],
 ].map((kind) => `event: ${kind}`).concat(
@@ -25,11 +25,11 @@ const HAPPENS = [
   ].map((outcome) => `heartbeat: ${outcome}`),
 );
 
-/** The time in which the dead are noticed and patterns matched again, and a few heartbeats more. */
+/** Enough rounds for dead members to expire and patterns to refresh, plus a few heartbeats. */
 const SETTLING_ROUNDS_MAX = 62;
 const ROUND_MS = 1000;
 
-/** Something that happens. `who` is one of the consumers. */
+/** One model event. `who` is the index of a consumer. */
 type Event =
   | { kind: "heartbeat"; who: number; delivery: Delivery }
   | { kind: "subscribe"; who: number; wants: Wants }
@@ -101,7 +101,7 @@ class Model {
     this.consumers = Array.from({ length: CONSUMERS }, (_, i) => {
       const instanceId = i % 2 === 0 ? null : `instance-${i}`;
       const wants = { names: ["t0"], pattern: "" };
-      return new ModelConsumer(this.test, instanceId, wants, (what) => this.count(what));
+      return new ModelConsumer(this.test, instanceId, wants, (key) => this.count(key));
     });
     this.test.setTopic("t0", 4);
   }
@@ -115,8 +115,8 @@ class Model {
     this.settle();
   }
 
-  private count(what: string): void {
-    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+  private count(key: string): void {
+    this.counts.set(key, (this.counts.get(key) ?? 0) + 1);
   }
 
   private apply(event: Event): void {
@@ -157,7 +157,10 @@ class Model {
     assertEquals(stateOf(this.test), before);
   }
 
-  /** With all that are alive heartbeating, the group comes to rest with everything assigned. */
+  /**
+   * Checks that the group converges to a complete assignment if all live consumers keep sending
+   * heartbeats.
+   */
   private settle(): void {
     const { test, consumers } = this;
     for (let round = 0; round < SETTLING_ROUNDS_MAX; round++) {
@@ -175,22 +178,24 @@ class Model {
   }
 }
 
-Deno.test("whatever happens to a group, no partition has two owners, and all are assigned in the end", () => {
+Deno.test("consumer group model: no partition ever has two owners, and all are eventually assigned", () => {
   const counts = new Map<string, number>();
   fc.assert(
     fc.property(history, (events) => new Model(null, counts).run(events)),
     { numRuns: 600, seed: 848 },
   );
   console.log(Object.fromEntries([...counts].sort(([a], [b]) => a < b ? -1 : 1)));
-  for (const what of HAPPENS) assert(counts.get(what)! > 20, `${what} was hardly seen`);
+  for (const key of REQUIRED_COVERAGE) {
+    assert(counts.get(key)! > 20, `too few occurrences of ${key}`);
+  }
 });
 
 for (const fault of CONSUMER_FAULTS) {
-  Deno.test(`the model notices when ${fault.name}`, () => {
+  Deno.test(`consumer group model: detects an injected bug: ${fault.name}`, () => {
     const { failed } = fc.check(
       fc.property(history, (events) => new Model(fault, new Map()).run(events)),
       { numRuns: 300, seed: 848, endOnFailure: true },
     );
-    assert(failed, "nothing was noticed");
+    assert(failed, "the injected bug was not detected");
   });
 }

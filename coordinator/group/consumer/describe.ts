@@ -1,4 +1,4 @@
-/** A consumer group as ConsumerGroupDescribe (69) shows it. */
+/** Builds ConsumerGroupDescribe (69) responses. */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import type { ConsumerGroupDescribeResponse } from "../../../protocol/messages/69_consumer_group_describe.ts";
 import { type Assignment, listPartitions, NO_TARGET, type Target } from "./assignment.ts";
@@ -42,14 +42,14 @@ function describeMember(
     clientHost: member.clientHost,
     subscribedTopicNames: [...member.subscribedTopicNames].sort(),
     subscribedTopicRegex: member.subscribedTopicRegex,
-    // What it has yet to give up is still its own.
-    assignment: describeAssignment(held(member), image),
+    // Partitions pending revocation still belong to the member.
+    assignment: describeAssignment(ownedPartitions(member), image),
     targetAssignment: describeAssignment(target, image),
     memberType: member.classic === null ? MemberType.CONSUMER : MemberType.CLASSIC,
   };
 }
 
-function held({ assigned, pendingRevocation }: ConsumerMember): Target {
+function ownedPartitions({ assigned, pendingRevocation }: ConsumerMember): Target {
   const partitions = new Map<string, Set<number>>();
   for (const assignment of [assigned, pendingRevocation]) {
     for (const [topicId, epochs] of assignment) {
@@ -60,7 +60,7 @@ function held({ assigned, pendingRevocation }: ConsumerMember): Target {
   return partitions;
 }
 
-/** Topics that do not exist any more are left out: they have no name. */
+/** Omits deleted topics, because their names are unknown. */
 function describeAssignment(
   assignment: Assignment | Target,
   { topicsById }: MetadataImage,

@@ -1,4 +1,4 @@
-/** Removing members: those that leave, and those that were silent or slow for too long. */
+/** Removes members that leave or time out. */
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/68_consumer_group_heartbeat.ts";
@@ -24,7 +24,7 @@ export class Fencing {
     return new MemberTimers(this.env.context.timers, groupId);
   }
 
-  /** Removes a member that is not heard of for `timeoutMs`. */
+  /** Fences the member unless it sends a heartbeat within `timeoutMs`. */
   awaitHeartbeat(groupId: string, memberId: string, timeoutMs: number): void {
     this.timersOf(groupId).schedule(
       "session",
@@ -34,7 +34,7 @@ export class Fencing {
     );
   }
 
-  /** Removes a member that does not get beyond its epoch within its rebalance timeout. */
+  /** Fences the member unless it advances past its current epoch within its rebalance timeout. */
   awaitRevocation(groupId: string, member: ConsumerMember): void {
     const { memberId, memberEpoch, rebalanceTimeoutMs } = member;
     this.timersOf(groupId).schedule(
@@ -45,45 +45,48 @@ export class Fencing {
     );
   }
 
-  /** Removes a classic member that does not join again within `timeoutMs` of first being asked to. */
+  /**
+   * Fences a classic member unless it rejoins within `timeoutMs` of the first
+   * REBALANCE_IN_PROGRESS.
+   */
   awaitJoin(groupId: string, memberId: string, timeoutMs: number): void {
     this.timersOf(groupId).scheduleIfAbsent(
       "join",
       memberId,
       timeoutMs,
-      () => this.fenceLate(groupId, memberId, "did not join again in time"),
+      () => this.fenceLate(groupId, memberId, "join timeout"),
     );
   }
 
-  /** Removes a classic member that does not ask for its assignment within `timeoutMs`. */
+  /** Fences a classic member unless it sends SyncGroup within `timeoutMs`. */
   awaitSync(groupId: string, memberId: string, timeoutMs: number): void {
     this.timersOf(groupId).schedule(
       "sync",
       memberId,
       timeoutMs,
-      () => this.fenceLate(groupId, memberId, "did not ask for its assignment in time"),
+      () => this.fenceLate(groupId, memberId, "sync timeout"),
     );
   }
 
-  /** Does nothing where the member has gone meanwhile, or is in another epoch than `inEpoch`. */
+  /** Does nothing if the member has already left or is no longer at `expectedEpoch`. */
   private fenceLate(
     groupId: string,
     memberId: string,
     reason: string,
-    inEpoch?: number,
+    expectedEpoch?: number,
   ): CoordinatorResult<GroupRecord> {
     const group = this.env.groups.find(groupId);
     const member = group instanceof ConsumerGroup ? group.members.get(memberId) : undefined;
-    if (member === undefined || member.memberEpoch !== (inEpoch ?? member.memberEpoch)) {
+    if (member === undefined || member.memberEpoch !== (expectedEpoch ?? member.memberEpoch)) {
       return { records: [], response: undefined };
     }
-    this.env.context.logger.info("member of a group is removed", { groupId, memberId, reason });
+    this.env.context.logger.info("fencing consumer group member", { groupId, memberId, reason });
     return this.fence(group as ConsumerGroup, [member], undefined);
   }
 
   /**
-   * Removes members; the group epoch goes up, so that others get their partitions. Where only members
-   * of the classic protocol are left, the group may become a classic one instead.
+   * Removes members and bumps the group epoch, so that their partitions are reassigned. If only
+   * classic members remain, the group may be downgraded instead.
    */
   fence<R>(
     group: ConsumerGroup,
@@ -110,7 +113,7 @@ export class Fencing {
   }
 
   /**
-   * A heartbeat that says goodbye. Throws GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
+   * Handles a leave heartbeat. Throws GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID.
    */
   leave(
     group: ConsumerGroup,
@@ -120,18 +123,22 @@ export class Fencing {
     if (instanceId === null) return this.fence(group, [group.requireMember(memberId)], response);
     const member = requireStaticMember(group, instanceId, memberId);
     if (memberEpoch !== MemberEpoch.LEAVE_STATIC) return this.fence(group, [member], response);
-    // Whoever comes back with the instance id has the partitions from the beginning.
-    const away = {
+    // Reset the assignment epochs to 0, so that they are valid for the member that rejoins with
+    // this instance ID.
+    const departed = {
       ...member,
       memberEpoch: MemberEpoch.LEAVE_STATIC,
       assigned: atEpoch(member.assigned, 0),
       pendingRevocation: NO_ASSIGNMENT,
     };
-    return { records: [assignmentRecord(group.groupId, away)], response };
+    return { records: [assignmentRecord(group.groupId, departed)], response };
   }
 }
 
-/** The member with an instance id. Throws UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID for another member. */
+/**
+ * Returns the static member. Throws UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if its member ID
+ * differs.
+ */
 export function requireStaticMember(
   group: ConsumerGroup,
   instanceId: string,
@@ -139,12 +146,13 @@ export function requireStaticMember(
 ): ConsumerMember {
   const member = group.staticMember(instanceId);
   if (member === undefined) {
-    throw new KafkaError("UNKNOWN_MEMBER_ID", `No member has the instance id ${instanceId}.`);
+    throw new KafkaError("UNKNOWN_MEMBER_ID", `Instance id ${instanceId} is unknown.`);
   }
   if (member.memberId !== memberId) {
     throw new KafkaError(
       "FENCED_INSTANCE_ID",
-      `Member ${member.memberId} took the instance id ${instanceId} over from ${memberId}.`,
+      `Static member ${memberId} with instance id ${instanceId} was fenced by member ` +
+        `${member.memberId}.`,
     );
   }
   return member;

@@ -1,4 +1,7 @@
-/** ConsumerGroupHeartbeat (68, KIP-848): joining, staying, acknowledging assignments and leaving. */
+/**
+ * Handles ConsumerGroupHeartbeat (68, KIP-848), with which members join, stay alive, acknowledge
+ * assignments and leave.
+ */
 import { KafkaError } from "../../../protocol/errors.ts";
 import { randomUuid } from "../../../protocol/codec/uuid.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -21,8 +24,7 @@ import { memberRecord } from "./records.ts";
 
 export type HeartbeatResponse = ConsumerGroupHeartbeatResponse;
 
-/** What heartbeats are decided with. */
-interface Parts {
+interface HeartbeatDependencies {
   readonly patterns: Patterns;
   readonly rebalancing: Rebalancing;
   readonly fencing: Fencing;
@@ -35,7 +37,7 @@ export class Heartbeats {
 
   constructor(
     private readonly env: GroupEnvironment,
-    { patterns, rebalancing, fencing }: Parts,
+    { patterns, rebalancing, fencing }: HeartbeatDependencies,
     private readonly migration: () => ProtocolMigration | null,
   ) {
     this.patterns = patterns;
@@ -44,9 +46,9 @@ export class Heartbeats {
   }
 
   /**
-   * Answers a request that `checkConsumerGroupHeartbeat` has let through. Throws GROUP_ID_NOT_FOUND,
+   * Handles a request that has passed `checkConsumerGroupHeartbeat`. Throws GROUP_ID_NOT_FOUND,
    * GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, FENCED_INSTANCE_ID,
-   * UNRELEASED_INSTANCE_ID, INVALID_REGULAR_EXPRESSION.
+   * UNRELEASED_INSTANCE_ID or INVALID_REGULAR_EXPRESSION.
    */
   handle(
     origin: RequestOrigin,
@@ -57,13 +59,13 @@ export class Heartbeats {
       return this.fencing.leave(this.requireGroup(groupId), request);
     }
     const records: GroupRecord[] = [];
-    const joins = memberEpoch === MemberEpoch.JOIN;
-    const group = joins ? this.groupToJoin(groupId, records) : this.requireGroup(groupId);
+    const isJoining = memberEpoch === MemberEpoch.JOIN;
+    const group = isJoining ? this.groupToJoin(groupId, records) : this.requireGroup(groupId);
     requireRoom(group, request.memberId, this.env.settings.consumerSizeMax);
     const memberId = request.memberId === ""
       ? randomUuid(this.env.context.random)
       : request.memberId;
-    const before = joins
+    const before = isJoining
       ? joiningMember(group, memberId, request, records)
       : knownMember(group, memberId, request);
     const after = this.advance(group, before, origin, request, records);
@@ -82,12 +84,12 @@ export class Heartbeats {
     request: ConsumerGroupHeartbeatRequest,
     records: GroupRecord[],
   ): ConsumerMember {
-    const after = updated(before, origin, request);
+    const after = applyRequest(before, origin, request);
     if (!sameMetadata(before, after)) records.push(memberRecord(group.groupId, after));
     const namesChanged = !sameNames(before.subscribedTopicNames, after.subscribedTopicNames);
     const pattern = this.patterns.update(group, before, after, records, origin.topicAccess);
     const change = { group, before, after };
-    // A pattern that is not matched yet changes the assignment only once it is.
+    // An unresolved pattern bumps the epoch later, when it is resolved.
     const bump = namesChanged || pattern === "resolved";
     const groupEpoch = this.rebalancing.updateSubscription(change, bump, records);
     const target = this.rebalancing.updateTarget(change, groupEpoch, records);
@@ -107,16 +109,17 @@ export class Heartbeats {
     before: ConsumerMember,
     after: ConsumerMember,
   ): HeartbeatResponse {
-    // Whoever says everything does not know, or does not trust, what it was told before.
-    const saysAll = request.rebalanceTimeoutMs !== -1 && request.topicPartitions !== null &&
+    // A client sends a full request when it has lost or distrusts its state, so resend the
+    // assignment.
+    const isFullRequest = request.rebalanceTimeoutMs !== -1 && request.topicPartitions !== null &&
       (request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null);
-    const isTold = request.memberEpoch === MemberEpoch.JOIN || saysAll ||
+    const sendsAssignment = request.memberEpoch === MemberEpoch.JOIN || isFullRequest ||
       !sameAssignment(before.assigned, after.assigned);
     return {
       memberId: after.memberId,
       memberEpoch: after.memberEpoch,
       heartbeatIntervalMs: this.env.settings.consumerHeartbeatIntervalMs(request.groupId),
-      assignment: isTold ? { topicPartitions: listPartitions(after.assigned) } : null,
+      assignment: sendsAssignment ? { topicPartitions: listPartitions(after.assigned) } : null,
     };
   }
 
@@ -127,8 +130,8 @@ export class Heartbeats {
   }
 
   /**
-   * A group is made by the records of its first member; one of the other protocol goes where it is
-   * empty, and is upgraded where that may be.
+   * Returns the group to join. A new group is stored when its first member's records are replayed.
+   * A classic group is replaced if it is empty, and otherwise upgraded if allowed.
    */
   private groupToJoin(groupId: string, records: GroupRecord[]): ConsumerGroup {
     const { groups, context } = this.env;
@@ -144,8 +147,8 @@ export class Heartbeats {
   }
 }
 
-/** The member with what a request says of it; what is left out stays as it was. */
-function updated(
+/** Applies a request to a member. Omitted fields keep their values. */
+function applyRequest(
   member: ConsumerMember,
   origin: RequestOrigin,
   request: ConsumerGroupHeartbeatRequest,

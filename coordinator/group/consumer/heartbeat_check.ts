@@ -1,14 +1,14 @@
-/** What is wrong with a ConsumerGroupHeartbeat in itself, whatever the group's state. */
+/** Stateless validation of ConsumerGroupHeartbeat requests. */
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { MemberEpoch } from "./member.ts";
 
-/** From this version on, members choose their ids themselves (KIP-1082). */
-const OWN_MEMBER_ID_VERSION = 1;
+/** From this version on, clients generate their own member IDs (KIP-1082). */
+const CLIENT_MEMBER_ID_VERSION = 1;
 
 /**
- * Throws INVALID_REQUEST, or UNSUPPORTED_ASSIGNOR for one that is not among `assignors`, those on
- * offer (`group.consumer.assignors`).
+ * Throws INVALID_REQUEST, or UNSUPPORTED_ASSIGNOR if the requested assignor is not in `assignors`
+ * (`group.consumer.assignors`).
  */
 export function checkConsumerGroupHeartbeat(
   request: ConsumerGroupHeartbeatRequest,
@@ -16,43 +16,50 @@ export function checkConsumerGroupHeartbeat(
   assignors: readonly string[],
 ): void {
   const { memberEpoch, serverAssignor } = request;
-  const needsMemberId = version >= OWN_MEMBER_ID_VERSION || memberEpoch > 0 ||
+  const needsMemberId = version >= CLIENT_MEMBER_ID_VERSION || memberEpoch > 0 ||
     memberEpoch === MemberEpoch.LEAVE;
-  if (needsMemberId) requireText("MemberId", request.memberId);
-  requireText("GroupId", request.groupId);
-  requireText("InstanceId", request.instanceId);
-  requireText("RackId", request.rackId);
+  if (needsMemberId) requireNonBlank("MemberId", request.memberId);
+  requireNonBlank("GroupId", request.groupId);
+  requireNonBlank("InstanceId", request.instanceId);
+  requireNonBlank("RackId", request.rackId);
   if (memberEpoch === MemberEpoch.JOIN) checkJoin(request);
   else if (memberEpoch === MemberEpoch.LEAVE_STATIC) {
-    if (request.instanceId === null) throw invalid("Only static members leave with epoch -2.");
+    if (request.instanceId === null) {
+      throw invalid("InstanceId can't be null when leaving with MemberEpoch -2.");
+    }
   } else if (memberEpoch < MemberEpoch.LEAVE_STATIC) {
-    throw invalid(`There is no member epoch ${memberEpoch}.`);
+    throw invalid(`MemberEpoch is ${memberEpoch}, but must be greater than or equal to -2.`);
   }
   if (serverAssignor !== null && !assignors.includes(serverAssignor)) {
     throw new KafkaError(
       "UNSUPPORTED_ASSIGNOR",
-      `There is no assignor ${serverAssignor}; there are ${assignors.join(", ")}.`,
+      `ServerAssignor ${serverAssignor} is not supported. Supported assignors: ` +
+        `${assignors.join(", ")}.`,
     );
   }
 }
 
-/** Whoever joins says all of itself, and has nothing. */
+/** A joining member must send a full request and own no partitions. */
 function checkJoin(request: ConsumerGroupHeartbeatRequest): void {
   const { rebalanceTimeoutMs, topicPartitions } = request;
-  if (rebalanceTimeoutMs === -1) throw invalid("A member that joins says its rebalance timeout.");
+  if (rebalanceTimeoutMs === -1) {
+    throw invalid("RebalanceTimeoutMs must be provided in first request.");
+  }
   if (topicPartitions === null || topicPartitions.length > 0) {
-    throw invalid("A member that joins owns no partitions, and says so.");
+    throw invalid("TopicPartitions must be empty when (re-)joining.");
   }
   if (request.subscribedTopicNames === null && request.subscribedTopicRegex === null) {
-    throw invalid("A member that joins names topics or a regular expression, if only none.");
+    throw invalid(
+      "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.",
+    );
   }
 }
 
-/** Null is fine; a text of nothing but control characters and spaces is not. */
-function requireText(name: string, value: string | null): void {
-  if (value !== null && /^[\0-\x20]*$/.test(value)) throw invalid(`${name} is empty.`);
+/** Accepts null, but rejects a string of only spaces and control characters. */
+function requireNonBlank(name: string, value: string | null): void {
+  if (value !== null && /^[\0-\x20]*$/.test(value)) throw invalid(`${name} can't be empty.`);
 }
 
-function invalid(why: string): KafkaError {
-  return new KafkaError("INVALID_REQUEST", why);
+function invalid(message: string): KafkaError {
+  return new KafkaError("INVALID_REQUEST", message);
 }

@@ -27,7 +27,7 @@ function outcome(fields: Partial<ConsumerGroupHeartbeatRequest>, version = 1): s
   }
 }
 
-Deno.test("from version 1 on, and to stay or leave, a member has an id", () => {
+Deno.test("heartbeat validation: requires a member ID from version 1, and always to stay or leave", () => {
   assertEquals(outcome({ memberId: "" }, 0), "ok");
   assertEquals(outcome({ memberId: "" }, 1), "INVALID_REQUEST");
   assertEquals(outcome({ memberId: "", memberEpoch: 1 }, 0), "INVALID_REQUEST");
@@ -35,7 +35,7 @@ Deno.test("from version 1 on, and to stay or leave, a member has an id", () => {
   assertEquals(outcome({ memberId: "", memberEpoch: -2, instanceId: "i" }, 0), "ok");
 });
 
-Deno.test("ids and racks are not blank", () => {
+Deno.test("heartbeat validation: rejects blank IDs and racks", () => {
   for (const name of ["groupId", "memberId", "instanceId", "rackId"]) {
     for (const value of ["", "  ", "\t\n"]) {
       assertEquals(outcome({ [name]: value }), "INVALID_REQUEST", name);
@@ -44,7 +44,7 @@ Deno.test("ids and racks are not blank", () => {
   }
 });
 
-Deno.test("a member that joins says everything of itself, and owns nothing", () => {
+Deno.test("heartbeat validation: a join must be a full request without owned partitions", () => {
   assertEquals(outcome({}), "ok");
   assertEquals(outcome({ rebalanceTimeoutMs: -1 }), "INVALID_REQUEST");
   assertEquals(outcome({ topicPartitions: null }), "INVALID_REQUEST");
@@ -56,13 +56,13 @@ Deno.test("a member that joins says everything of itself, and owns nothing", () 
   assertEquals(outcome({ memberEpoch: 1, rebalanceTimeoutMs: -1, topicPartitions: null }), "ok");
 });
 
-Deno.test("only static members leave for a while, and no epoch is below that", () => {
+Deno.test("heartbeat validation: epoch -2 requires an instance ID, and lower epochs are invalid", () => {
   assertEquals(outcome({ memberEpoch: -2 }), "INVALID_REQUEST");
   assertEquals(outcome({ memberEpoch: -2, instanceId: "i" }), "ok");
   assertEquals(outcome({ memberEpoch: -3, instanceId: "i" }), "INVALID_REQUEST");
 });
 
-Deno.test("an assignor has to be on offer", () => {
+Deno.test("heartbeat validation: rejects an unsupported assignor", () => {
   assertEquals(outcome({ serverAssignor: "range" }), "ok");
   assertEquals(outcome({ serverAssignor: "sticky" }), "UNSUPPORTED_ASSIGNOR");
   assertEquals(outcome({ serverAssignor: "sticky", memberEpoch: -3 }), "INVALID_REQUEST");

@@ -5,7 +5,7 @@ import { assignedIn, GROUP_ID, TestConsumerGroups } from "../../testing/test_con
 
 const errorOf = (run: () => unknown): ErrorName => assertThrows(run, KafkaError).errorName;
 
-/** Groups with one topic. */
+/** Creates a coordinator with one topic. */
 function withTopic(partitions = 3, config: Record<string, string> = {}): TestConsumerGroups {
   const test = new TestConsumerGroups({ "group.consumer.assignment.interval.ms": "0", ...config });
   test.setTopic("topic", partitions);
@@ -15,13 +15,13 @@ function withTopic(partitions = 3, config: Record<string, string> = {}): TestCon
 const typesSince = (test: TestConsumerGroups, from: number) =>
   test.runtime.records.slice(from).map(({ type }) => type.replace("ConsumerGroup", ""));
 
-Deno.test("the first member makes the group and gets everything in epoch 2", () => {
+Deno.test("heartbeat: the first member creates the group and gets all partitions at epoch 2", () => {
   const test = withTopic();
-  const answer = test.join("a");
-  assertEquals(answer.memberId, "a");
-  assertEquals(answer.memberEpoch, 2);
-  assertEquals(answer.heartbeatIntervalMs, 5000);
-  assertEquals(assignedIn(answer), { [test.topicId("topic")]: [0, 1, 2] });
+  const response = test.join("a");
+  assertEquals(response.memberId, "a");
+  assertEquals(response.memberEpoch, 2);
+  assertEquals(response.heartbeatIntervalMs, 5000);
+  assertEquals(assignedIn(response), { [test.topicId("topic")]: [0, 1, 2] });
   assertEquals(typesSince(test, 0), [
     "MemberMetadata",
     "Metadata",
@@ -32,41 +32,41 @@ Deno.test("the first member makes the group and gets everything in epoch 2", () 
   assertEquals(test.group().state, "Stable");
 });
 
-Deno.test("a member without an id is given one", () => {
+Deno.test("heartbeat: generates an ID for a member without one", () => {
   const test = withTopic();
   const { memberId } = test.join("");
   assertEquals(isUuid(memberId!), true);
   assertEquals([...test.group().members.keys()], [memberId]);
 });
 
-Deno.test("a heartbeat that says nothing new is answered without records and without assignment", () => {
+Deno.test("heartbeat: an unchanged member writes no records and gets no assignment", () => {
   const test = withTopic();
   test.join("a");
   const records = test.runtime.records.length;
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: 2 });
-  assertEquals(answer.assignment, null);
-  assertEquals(answer.memberEpoch, 2);
+  const response = test.heartbeat({ memberId: "a", memberEpoch: 2 });
+  assertEquals(response.assignment, null);
+  assertEquals(response.memberEpoch, 2);
   assertEquals(test.runtime.records.length, records);
 });
 
-Deno.test("a heartbeat that says everything is told the whole assignment", () => {
+Deno.test("heartbeat: a full request returns the full assignment", () => {
   const test = withTopic();
   test.join("a");
   const all = { memberId: "a", memberEpoch: 2, rebalanceTimeoutMs: 60_000, topicPartitions: [] };
-  const answer = test.heartbeat({ ...all, subscribedTopicNames: ["topic"] });
-  assertEquals(assignedIn(answer), { [test.topicId("topic")]: [0, 1, 2] });
+  const response = test.heartbeat({ ...all, subscribedTopicNames: ["topic"] });
+  assertEquals(assignedIn(response), { [test.topicId("topic")]: [0, 1, 2] });
   assertEquals(test.heartbeat(all).assignment, null);
 });
 
-Deno.test("a member that joins again in its group keeps its assignment and is told it", () => {
+Deno.test("heartbeat: a rejoining member keeps and receives its assignment", () => {
   const test = withTopic();
   test.join("a");
-  const answer = test.join("a");
-  assertEquals(answer.memberEpoch, 2);
-  assertEquals(assignedIn(answer), { [test.topicId("topic")]: [0, 1, 2] });
+  const response = test.join("a");
+  assertEquals(response.memberEpoch, 2);
+  assertEquals(assignedIn(response), { [test.topicId("topic")]: [0, 1, 2] });
 });
 
-Deno.test("a heartbeat in an epoch to a group that does not exist is refused", () => {
+Deno.test("heartbeat: a nonzero epoch for an unknown group fails with GROUP_ID_NOT_FOUND", () => {
   const test = withTopic();
   for (const memberEpoch of [1, -1, -2]) {
     assertEquals(
@@ -76,7 +76,7 @@ Deno.test("a heartbeat in an epoch to a group that does not exist is refused", (
   }
 });
 
-Deno.test("a member that the group does not have is unknown, whether it stays or leaves", () => {
+Deno.test("heartbeat: an unknown member fails with UNKNOWN_MEMBER_ID, even when leaving", () => {
   const test = withTopic();
   test.join("a");
   for (const memberEpoch of [2, -1]) {
@@ -87,7 +87,7 @@ Deno.test("a member that the group does not have is unknown, whether it stays or
   }
 });
 
-Deno.test("an epoch ahead of the member's is fenced, and one behind its last one", () => {
+Deno.test("heartbeat: fences an epoch that is newer than the current one or older than the previous one", () => {
   const test = withTopic();
   const heartbeat = (memberEpoch: number, names: string[] | null = null) =>
     test.heartbeat({
@@ -99,30 +99,30 @@ Deno.test("an epoch ahead of the member's is fenced, and one behind its last one
   test.join("a");
   assertEquals(heartbeat(2, ["other"]), 3);
   assertEquals(heartbeat(3, ["topic"]), 4);
-  for (const said of [5, 2, 1]) {
-    assertEquals(errorOf(() => heartbeat(said)), "FENCED_MEMBER_EPOCH", `${said}`);
+  for (const epoch of [5, 2, 1]) {
+    assertEquals(errorOf(() => heartbeat(epoch)), "FENCED_MEMBER_EPOCH", `${epoch}`);
   }
   assertEquals(heartbeat(3), 4);
 });
 
-Deno.test("the epoch before is heard from a member that owns nothing beyond its assignment", () => {
+Deno.test("heartbeat: accepts the previous epoch if the member owns a subset of its assignment", () => {
   const test = withTopic();
   const topicId = test.topicId("topic");
   test.join("a");
   test.setTopic("topic", 4);
   assertEquals(test.heartbeat({ memberId: "a", memberEpoch: 2 }).memberEpoch, 3);
-  const lost = (partitions: number[] | null) =>
+  const withPreviousEpoch = (partitions: number[] | null) =>
     test.heartbeat({
       memberId: "a",
       memberEpoch: 2,
       topicPartitions: partitions === null ? null : [{ topicId, partitions }],
     });
-  assertEquals(lost([0, 1, 2]).memberEpoch, 3);
-  assertEquals(errorOf(() => lost([0, 9])), "FENCED_MEMBER_EPOCH");
-  assertEquals(errorOf(() => lost(null)), "FENCED_MEMBER_EPOCH");
+  assertEquals(withPreviousEpoch([0, 1, 2]).memberEpoch, 3);
+  assertEquals(errorOf(() => withPreviousEpoch([0, 9])), "FENCED_MEMBER_EPOCH");
+  assertEquals(errorOf(() => withPreviousEpoch(null)), "FENCED_MEMBER_EPOCH");
 });
 
-Deno.test("a full group takes no new members, but goes on with those it has", () => {
+Deno.test("heartbeat: a full group rejects new members but serves existing ones", () => {
   const test = withTopic(3, { "group.consumer.max.size": "2" });
   test.join("a");
   test.join("b");
@@ -132,12 +132,12 @@ Deno.test("a full group takes no new members, but goes on with those it has", ()
   assertEquals(test.group().memberCount, 2);
 });
 
-Deno.test("a member that leaves is gone, and the group is empty in the next epoch", () => {
+Deno.test("heartbeat: the last member leaving bumps the epoch and empties the group", () => {
   const test = withTopic();
   test.join("a");
   const before = test.runtime.records.length;
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: -1 });
-  assertEquals(answer, { memberId: "a", memberEpoch: -1 });
+  const response = test.heartbeat({ memberId: "a", memberEpoch: -1 });
+  assertEquals(response, { memberId: "a", memberEpoch: -1 });
   assertEquals(typesSince(test, before), [
     "CurrentMemberAssignment",
     "TargetAssignmentMember",
@@ -149,7 +149,7 @@ Deno.test("a member that leaves is gone, and the group is empty in the next epoc
   assertEquals(test.group().metadataHash, 0n);
 });
 
-Deno.test("a member whose client says something new is written down without a rebalance", () => {
+Deno.test("heartbeat: a changed client ID is persisted without a rebalance", () => {
   const test = withTopic();
   test.join("a");
   const before = test.runtime.records.length;
@@ -159,7 +159,7 @@ Deno.test("a member whose client says something new is written down without a re
   assertEquals(test.group().groupEpoch, 2);
 });
 
-Deno.test("what a heartbeat leaves out stays as it was", () => {
+Deno.test("heartbeat: omitted fields keep their values", () => {
   const test = withTopic();
   test.join("a", { rackId: "r", serverAssignor: "range", rebalanceTimeoutMs: 7 });
   test.heartbeat({ memberId: "a", memberEpoch: 2 });
@@ -171,13 +171,13 @@ Deno.test("what a heartbeat leaves out stays as it was", () => {
   assertEquals([...member.subscribedTopicNames], ["topic"]);
 });
 
-Deno.test("the interval that members are told follows the group's own config", () => {
+Deno.test("heartbeat: the returned interval follows the group config", () => {
   const test = withTopic();
   test.setGroupConfigs(GROUP_ID, { "consumer.heartbeat.interval.ms": "7000" });
   assertEquals(test.join("a").heartbeatIntervalMs, 7000);
 });
 
-Deno.test("records that are refused leave the group as it was", () => {
+Deno.test("heartbeat: rejected records leave the group unchanged", () => {
   const test = withTopic();
   test.join("a");
   test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
@@ -187,12 +187,12 @@ Deno.test("records that are refused leave the group as it was", () => {
   assertEquals(test.heartbeat({ memberId: "a", memberEpoch: 2 }).memberEpoch, 2);
 });
 
-Deno.test("a refresh of the metadata whose records were refused is made up for", () => {
+Deno.test("heartbeat: repeats a metadata refresh whose records were rejected", () => {
   const test = withTopic();
   test.join("a");
   test.setTopic("topic", 5);
   test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
   assertThrows(() => test.heartbeat({ memberId: "a", memberEpoch: 2 }), KafkaError);
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: 2 });
-  assertEquals(assignedIn(answer), { [test.topicId("topic")]: [0, 1, 2, 3, 4] });
+  const response = test.heartbeat({ memberId: "a", memberEpoch: 2 });
+  assertEquals(assignedIn(response), { [test.topicId("topic")]: [0, 1, 2, 3, 4] });
 });

@@ -1,4 +1,7 @@
-/** Which member of a group a heartbeat is from: a new one, a known one, or one in another's place. */
+/**
+ * Resolves the sender of a heartbeat: a new member, an existing one, or a static member's
+ * replacement.
+ */
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/68_consumer_group_heartbeat.ts";
@@ -8,51 +11,55 @@ import { requireStaticMember } from "./fencing.ts";
 import { type ConsumerMember, MemberEpoch, newMember } from "./member.ts";
 import { assignmentRecord, memberRecord, memberTombstones, targetRecord } from "./records.ts";
 
-/** Throws GROUP_MAX_SIZE_REACHED for one member more than `sizeMax`. */
+/** Throws GROUP_MAX_SIZE_REACHED if adding the member would exceed `sizeMax`. */
 export function requireRoom(group: ConsumerGroup, memberId: string, sizeMax: number): void {
   if (group.memberCount < sizeMax || group.hasMember(memberId)) return;
-  throw new KafkaError("GROUP_MAX_SIZE_REACHED", `The group may have ${sizeMax} members.`);
+  throw new KafkaError(
+    "GROUP_MAX_SIZE_REACHED",
+    `The consumer group has reached its maximum capacity of ${sizeMax} members.`,
+  );
 }
 
-/** The member that a heartbeat in epoch 0 is from. Throws UNRELEASED_INSTANCE_ID. */
+/** Resolves the sender of a heartbeat with epoch 0. Throws UNRELEASED_INSTANCE_ID. */
 export function joiningMember(
   group: ConsumerGroup,
   memberId: string,
   { instanceId }: ConsumerGroupHeartbeatRequest,
   records: GroupRecord[],
 ): ConsumerMember {
-  const holder = instanceId === null ? undefined : group.staticMember(instanceId);
-  if (holder === undefined) return group.members.get(memberId) ?? newMember(memberId);
-  if (holder.classic === null && holder.memberEpoch !== MemberEpoch.LEAVE_STATIC) {
+  const existing = instanceId === null ? undefined : group.staticMember(instanceId);
+  if (existing === undefined) return group.members.get(memberId) ?? newMember(memberId);
+  if (existing.classic === null && existing.memberEpoch !== MemberEpoch.LEAVE_STATIC) {
     throw new KafkaError(
       "UNRELEASED_INSTANCE_ID",
-      `Member ${holder.memberId} has not left, and has the instance id ${instanceId}.`,
+      `Static member ${memberId} with instance id ${instanceId} cannot join the group ` +
+        `because the instance id is owned by member ${existing.memberId}.`,
     );
   }
-  return takeOver(group, holder, memberId, records);
+  return takeOver(group, existing, memberId, records);
 }
 
-/** A member takes the place of the one whose instance id it has, with all that this one had. */
+/** Replaces a static member with a new one that inherits its metadata and assignments. */
 export function takeOver(
   group: ConsumerGroup,
-  holder: ConsumerMember,
+  existing: ConsumerMember,
   memberId: string,
   records: GroupRecord[],
 ): ConsumerMember {
   const { groupId } = group;
-  const member = { ...holder, memberId, memberEpoch: MemberEpoch.JOIN, previousMemberEpoch: 0 };
+  const member = { ...existing, memberId, memberEpoch: MemberEpoch.JOIN, previousMemberEpoch: 0 };
   records.push(
-    ...memberTombstones(groupId, holder.memberId),
+    ...memberTombstones(groupId, existing.memberId),
     memberRecord(groupId, member),
-    targetRecord(groupId, memberId, group.targetOf(holder.memberId) ?? NO_TARGET),
+    targetRecord(groupId, memberId, group.targetOf(existing.memberId) ?? NO_TARGET),
     assignmentRecord(groupId, member),
   );
   return member;
 }
 
 /**
- * The member that any other heartbeat is from. Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID,
- * FENCED_MEMBER_EPOCH.
+ * Resolves the sender of a heartbeat with a positive epoch. Throws UNKNOWN_MEMBER_ID,
+ * FENCED_INSTANCE_ID or FENCED_MEMBER_EPOCH.
  */
 export function knownMember(
   group: ConsumerGroup,
@@ -68,20 +75,20 @@ export function knownMember(
 }
 
 /**
- * A member that says its epoch before the last one has perhaps not got the answer; it is heard while
- * it owns nothing beyond its assignment.
+ * A member that sends its previous epoch may have missed a response. That is accepted if it owns a
+ * subset of its assignment.
  */
 function requireEpoch(
   { memberEpoch, previousMemberEpoch, assigned }: ConsumerMember,
-  { memberEpoch: said, topicPartitions }: ConsumerGroupHeartbeatRequest,
+  { memberEpoch: receivedEpoch, topicPartitions }: ConsumerGroupHeartbeatRequest,
 ): void {
-  if (said === memberEpoch) return;
-  const answerLost = said < memberEpoch && said === previousMemberEpoch &&
+  if (receivedEpoch === memberEpoch) return;
+  const responseLost = receivedEpoch < memberEpoch && receivedEpoch === previousMemberEpoch &&
     ownsOnly(topicPartitions, assigned);
-  if (answerLost) return;
+  if (responseLost) return;
   throw new KafkaError(
     "FENCED_MEMBER_EPOCH",
-    `The member says epoch ${said} and is in ${memberEpoch}; it has to give up its partitions and ` +
-      "join again.",
+    `The received member epoch ${receivedEpoch} does not match the one known by the group coordinator ` +
+      `(${memberEpoch}). The member must abandon all its partitions and rejoin.`,
   );
 }

@@ -1,4 +1,4 @@
-/** A member of a consumer group (KIP-848): what it said of itself, and where its assignment stands. */
+/** A member of a consumer group (KIP-848): its metadata and its reconciliation state. */
 import { sameBytes } from "../../../lib/bytes.ts";
 import type { GroupRecordOf } from "../../../protocol/group_records/mod.ts";
 import {
@@ -8,20 +8,20 @@ import {
   sameAssignment,
 } from "./assignment.ts";
 
-/** How far a member is on its way to its target assignment. */
+/** A member's progress toward its target assignment. */
 export const MemberState = {
-  /** It has what it is to have. */
+  /** The member has its full target assignment. */
   STABLE: 0,
-  /** It has to give up partitions before it goes on to the next epoch. */
+  /** The member must revoke partitions before it advances to the next epoch. */
   UNREVOKED_PARTITIONS: 1,
-  /** It waits for partitions that others have not given up yet. */
+  /** The member is waiting for other members to revoke partitions. */
   UNRELEASED_PARTITIONS: 2,
-  /** A state of a later Kafka. */
+  /** A state written by a newer Kafka version. */
   UNKNOWN: 127,
 } as const;
 export type MemberState = typeof MemberState[keyof typeof MemberState];
 
-/** The epochs that stand for more than an epoch. */
+/** Member epochs with a special meaning. */
 export const MemberEpoch = { JOIN: 0, LEAVE: -1, LEAVE_STATIC: -2 } as const;
 
 type MetadataValue = NonNullable<GroupRecordOf<"ConsumerGroupMemberMetadata">["value"]>;
@@ -29,30 +29,30 @@ type AssignmentValue = NonNullable<
   GroupRecordOf<"ConsumerGroupCurrentMemberAssignment">["value"]
 >;
 
-/** What is known of a member that uses the classic protocol in a consumer group. */
+/** The metadata of a consumer group member that uses the classic protocol. */
 export type ClassicMemberMetadata = NonNullable<MetadataValue["classicMemberMetadata"]>;
 
-/** Never changed: a change makes another one. */
+/** Immutable: every update creates a new object. */
 export interface ConsumerMember {
   readonly memberId: string;
   readonly instanceId: string | null;
   readonly rackId: string | null;
   readonly clientId: string;
   readonly clientHost: string;
-  /** -1 until it is said. */
+  /** -1 until the member provides it. */
   readonly rebalanceTimeoutMs: number;
   readonly subscribedTopicNames: ReadonlySet<string>;
-  /** Empty where there is none. */
+  /** Empty if the member has no pattern subscription. */
   readonly subscribedTopicRegex: string;
-  /** The assignor that it asks for, or null for whichever the group uses. */
+  /** The requested assignor, or null for no preference. */
   readonly serverAssignor: string | null;
-  /** Null for members of the consumer protocol. */
+  /** Null if the member uses the consumer protocol. */
   readonly classic: ClassicMemberMetadata | null;
   readonly memberEpoch: number;
   readonly previousMemberEpoch: number;
   readonly state: MemberState;
   readonly assigned: Assignment;
-  /** What it has been told to give up, and has not yet said it did. */
+  /** Partitions that the member must revoke and has not yet acknowledged. */
   readonly pendingRevocation: Assignment;
 }
 
@@ -76,7 +76,7 @@ export function newMember(memberId: string): ConsumerMember {
   };
 }
 
-/** The member as a record ConsumerGroupMemberMetadata describes it. */
+/** Applies a ConsumerGroupMemberMetadata record to a member. */
 export function withMetadata(member: ConsumerMember, value: MetadataValue): ConsumerMember {
   return {
     ...member,
@@ -94,7 +94,7 @@ export function withMetadata(member: ConsumerMember, value: MetadataValue): Cons
 
 const KNOWN_STATES: ReadonlySet<number> = new Set(Object.values(MemberState));
 
-/** The member with the assignment of a record ConsumerGroupCurrentMemberAssignment. */
+/** Applies a ConsumerGroupCurrentMemberAssignment record to a member. */
 export function withAssignment(member: ConsumerMember, value: AssignmentValue): ConsumerMember {
   const { memberEpoch } = value;
   return {
@@ -107,7 +107,7 @@ export function withAssignment(member: ConsumerMember, value: AssignmentValue): 
   };
 }
 
-/** The member after its assignment is taken back: it owns nothing and may be removed. */
+/** Applies an assignment tombstone. The member then owns nothing and can be removed. */
 export function withoutAssignment(member: ConsumerMember): ConsumerMember {
   return {
     ...member,
@@ -140,7 +140,7 @@ function sameClassic(a: ClassicMemberMetadata | null, b: ClassicMemberMetadata |
     );
 }
 
-/** Whether both say the same of themselves. */
+/** Whether both would produce the same ConsumerGroupMemberMetadata record. */
 export function sameMetadata(a: ConsumerMember, b: ConsumerMember): boolean {
   return a.memberId === b.memberId && a.instanceId === b.instanceId && a.rackId === b.rackId &&
     a.clientId === b.clientId && a.clientHost === b.clientHost &&
@@ -150,7 +150,7 @@ export function sameMetadata(a: ConsumerMember, b: ConsumerMember): boolean {
     sameNames(a.subscribedTopicNames, b.subscribedTopicNames) && sameClassic(a.classic, b.classic);
 }
 
-/** Whether both stand at the same point on the way to the same assignment. */
+/** Whether both have the same epochs, state and current assignment. */
 export function sameProgress(a: ConsumerMember, b: ConsumerMember): boolean {
   return a.memberEpoch === b.memberEpoch && a.previousMemberEpoch === b.previousMemberEpoch &&
     a.state === b.state && sameAssignment(a.assigned, b.assigned) &&

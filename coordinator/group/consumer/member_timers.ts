@@ -1,14 +1,14 @@
-/** The timers of a group's members. What comes due is a command of the shard. */
+/** Per-member timers of a consumer group. An expired timer runs as a shard command. */
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { CoordinatorTimers, TimedCommand } from "../../runtime/timers.ts";
 
 /**
- * `session`: no heartbeat came. `rebalance`: partitions were not given up. `join`, `sync`: a member of
- * the classic protocol did not do its part of a rebalance.
+ * `session` waits for a heartbeat and `rebalance` for a revocation. `join` and `sync` wait for a
+ * classic member's JoinGroup and SyncGroup.
  */
 export type MemberTimer = "session" | "rebalance" | "join" | "sync";
 
-const ALL: readonly MemberTimer[] = ["session", "rebalance", "join", "sync"];
+const ALL_TIMERS: readonly MemberTimer[] = ["session", "rebalance", "join", "sync"];
 
 export class MemberTimers {
   constructor(
@@ -16,7 +16,7 @@ export class MemberTimers {
     private readonly groupId: string,
   ) {}
 
-  /** Whatever the ids are made of, two members never share a key. */
+  /** The length prefix keeps keys unique, whichever characters the IDs contain. */
   private key(timer: MemberTimer, memberId: string): string {
     return `consumer-${timer} ${this.groupId.length} ${this.groupId} ${memberId}`;
   }
@@ -44,6 +44,6 @@ export class MemberTimers {
   }
 
   cancelAll(memberId: string): void {
-    for (const timer of ALL) this.cancel(timer, memberId);
+    for (const timer of ALL_TIMERS) this.cancel(timer, memberId);
   }
 }

@@ -10,45 +10,45 @@ function withMember(): TestConsumerGroups {
   return test;
 }
 
-Deno.test("partitions that a topic gets are assigned with the next heartbeat", () => {
+Deno.test("metadata change: new partitions are assigned on the next heartbeat", () => {
   const test = withMember();
   test.setTopic("topic", 4);
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: 2 });
-  assertEquals(answer.memberEpoch, 3);
-  assertEquals(assignedIn(answer), { [test.topicId("topic")]: [0, 1, 2, 3] });
+  const response = test.heartbeat({ memberId: "a", memberEpoch: 2 });
+  assertEquals(response.memberEpoch, 3);
+  assertEquals(assignedIn(response), { [test.topicId("topic")]: [0, 1, 2, 3] });
 });
 
-Deno.test("a topic that is made after members subscribed to it is assigned", () => {
+Deno.test("metadata change: a topic created after the subscription is assigned", () => {
   const test = withMember();
   test.heartbeat({ memberId: "a", memberEpoch: 2, subscribedTopicNames: ["topic", "later"] });
   test.setTopic("later", 1);
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: 3 });
-  assertEquals(Object.keys(assignedIn(answer)!).length, 2);
+  const response = test.heartbeat({ memberId: "a", memberEpoch: 3 });
+  assertEquals(Object.keys(assignedIn(response)!).length, 2);
 });
 
-Deno.test("partitions of a topic that is deleted are to be given up", () => {
+Deno.test("metadata change: partitions of a deleted topic are revoked", () => {
   const test = withMember();
   const topicId = test.topicId("topic");
   test.deleteTopic("topic");
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: 2 });
-  assertEquals(assignedIn(answer), {});
-  assertEquals(answer.memberEpoch, 2);
+  const response = test.heartbeat({ memberId: "a", memberEpoch: 2 });
+  assertEquals(assignedIn(response), {});
+  assertEquals(response.memberEpoch, 2);
   assertEquals(test.group().requireMember("a").pendingRevocation.has(topicId), true);
   const next = test.heartbeat({ memberId: "a", memberEpoch: 2, topicPartitions: [] });
   assertEquals(next.memberEpoch, 3);
   assertEquals(test.group().state, "Stable");
 });
 
-Deno.test("a topic that is deleted and made again is another one", () => {
+Deno.test("metadata change: a re-created topic is assigned under its new ID", () => {
   const test = withMember();
   test.deleteTopic("topic");
   test.setTopic("topic", 1);
   test.heartbeat({ memberId: "a", memberEpoch: 2 });
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: 2, topicPartitions: [] });
-  assertEquals(assignedIn(answer), { [test.topicId("topic")]: [0] });
+  const response = test.heartbeat({ memberId: "a", memberEpoch: 2, topicPartitions: [] });
+  assertEquals(assignedIn(response), { [test.topicId("topic")]: [0] });
 });
 
-Deno.test("changes of topics that the group does not want do not concern it", () => {
+Deno.test("metadata change: unsubscribed topics do not affect the group", () => {
   const test = withMember();
   test.setTopic("other", 5);
   test.deleteTopic("other");
@@ -57,14 +57,14 @@ Deno.test("changes of topics that the group does not want do not concern it", ()
   assertEquals(test.runtime.records.length, records);
 });
 
-Deno.test("a change of a topic that leaves partitions and racks alone makes no new epoch", () => {
+Deno.test("metadata change: the epoch is not bumped if partitions and racks are unchanged", () => {
   const test = withMember();
   test.setTopic("topic", 2);
   assertEquals(test.heartbeat({ memberId: "a", memberEpoch: 2 }).memberEpoch, 2);
   assertEquals(test.group().groupEpoch, 2);
 });
 
-Deno.test("other racks of a topic's replicas make a new epoch", () => {
+Deno.test("metadata change: different replica racks bump the epoch", () => {
   const test = withMember();
   const before = test.group().metadataHash;
   test.inRacks("r0", "r1");
@@ -73,7 +73,7 @@ Deno.test("other racks of a topic's replicas make a new epoch", () => {
   assertNotEquals(test.group().metadataHash, before);
 });
 
-Deno.test("the metadata that Kafka 4.0 kept in the log is removed with the next look at it", () => {
+Deno.test("metadata change: the next refresh deletes a legacy Kafka 4.0 partition metadata record", () => {
   const test = withMember();
   test.heartbeat({ memberId: "a", memberEpoch: 2 });
   const key = { groupId: GROUP_ID };

@@ -1,11 +1,11 @@
 /**
- * The hash by which a group notices that its topics have changed: the same number as Kafka's, so that
- * a group that moves between the two does not rebalance.
+ * Computes the hash that a group uses to detect changes to its topics. It matches Kafka's, so a
+ * group that migrates between Kafka and Takhin does not rebalance.
  *
- * A topic's hash is XXH3 over: a zero byte, the id, the name, the number of partitions, and for each
- * partition its number and the sorted racks of its replicas. Numbers are little-endian; a text is its
- * UTF-16 units and their number, and a rack has its length before it as well. A group's hash is XXH3
- * over the hashes of its topics in the order of their names; without topics it is 0.
+ * A topic's hash is XXH3 over a zero byte, the ID, the name, the partition count, and each
+ * partition's index and sorted replica racks. Numbers are little-endian. A string is its UTF-16
+ * code units followed by their count; a rack is also prefixed with its length. A group's hash is
+ * XXH3 over its topic hashes in name order, or 0 if it has no topics.
  */
 import type {
   BrokerImage,
@@ -17,7 +17,7 @@ import { uuidToBytes } from "../../../protocol/codec/uuid.ts";
 
 const HASH_VERSION = 0;
 
-/** Bytes in the form that is hashed, in a buffer that grows. */
+/** A growable buffer of bytes to hash. */
 class HashInput {
   private bytes = new Uint8Array(1024);
   private view = new DataView(this.bytes.buffer);
@@ -71,7 +71,7 @@ class HashInput {
   }
 }
 
-/** The racks of a partition's replicas, one for each replica whose broker says it. */
+/** Returns one rack per replica, skipping brokers without a rack. */
 function racksOf(
   replicas: readonly number[],
   brokers: ReadonlyMap<number, BrokerImage>,
@@ -95,13 +95,15 @@ export function topicHash(topic: TopicImage, brokers: ReadonlyMap<number, Broker
   return input.hash();
 }
 
-/** Hashes groups' topics; those of topics that stay the same are kept. */
+/** Computes group hashes, caching the hashes of unchanged topics. */
 export class MetadataHasher {
   private readonly topicHashes = new WeakMap<TopicImage, bigint>();
 
   constructor(private readonly image: () => MetadataImage) {}
 
-  /** The hash for a group that is subscribed to these topics; those that do not exist count for nothing. */
+  /**
+   * Returns the hash of a group that subscribes to these topics. Nonexistent topics are ignored.
+   */
   hash(topicNames: Iterable<string>): bigint {
     const { topicsByName, brokers } = this.image();
     const input = new HashInput();

@@ -3,7 +3,7 @@ import { assertEquals, assertNotEquals } from "../../../lib/testing/assert.ts";
 import { imageOf, topicImage } from "../../testing/images.ts";
 import { MetadataHasher, topicHash } from "./metadata_hash.ts";
 
-/** Ids of brokers in racks of these names. */
+/** Returns the IDs of the brokers in these racks. */
 function inRacks(...racks: string[]): number[] {
   return racks.map((rack) => RACKS.indexOf(rack));
 }
@@ -25,7 +25,7 @@ const MANY = topicImage(
 
 const IMAGE: MetadataImage = imageOf([ORDERS, PAYMENTS, X, MANY], RACKS);
 
-Deno.test("hashes of topics are the numbers that Kafka 4.3.1 computes", () => {
+Deno.test("metadata hash: topic hashes match Kafka 4.3.1", () => {
   const hashOf = (topic: typeof ORDERS) => topicHash(topic, IMAGE.brokers);
   assertEquals(hashOf(ORDERS), -8417686987191712683n);
   assertEquals(hashOf(PAYMENTS), 7559601024309156303n);
@@ -33,20 +33,20 @@ Deno.test("hashes of topics are the numbers that Kafka 4.3.1 computes", () => {
   assertEquals(hashOf(MANY), 5569414607664926447n);
 });
 
-Deno.test("hashes of groups are the numbers that Kafka 4.3.1 computes", () => {
+Deno.test("metadata hash: group hashes match Kafka 4.3.1", () => {
   const hasher = new MetadataHasher(() => IMAGE);
   assertEquals(hasher.hash(["x", LONG, "payments", "orders"]), -9195554224534134732n);
   assertEquals(hasher.hash(["orders"]), -740916269747739322n);
   assertEquals(hasher.hash([]), 0n);
 });
 
-Deno.test("topics that do not exist count for nothing in a group's hash", () => {
+Deno.test("metadata hash: ignores nonexistent topics", () => {
   const hasher = new MetadataHasher(() => IMAGE);
   assertEquals(hasher.hash(["orders", "nothing"]), hasher.hash(["orders"]));
   assertEquals(hasher.hash(["nothing"]), 0n);
 });
 
-Deno.test("a group's hash changes with the partitions of a topic", () => {
+Deno.test("metadata hash: changes with a topic's partition count", () => {
   let image = imageOf([ORDERS]);
   const hasher = new MetadataHasher(() => image);
   const before = hasher.hash(["orders"]);

@@ -1,47 +1,51 @@
-/** Who may commit and fetch the offsets of a consumer group (KIP-848, KIP-1251). */
+/** Validates offset commits and fetches for consumer groups (KIP-848, KIP-1251). */
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { CommitOrigin, CommitPartitionCheck } from "../group.ts";
 import { epochsOf } from "./assignment.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
 import type { ConsumerMember } from "./member.ts";
 
-/** The first version of OffsetCommit whose generation may be a member epoch. */
+/** The first OffsetCommit version that supports member epochs. */
 const MEMBER_EPOCH_VERSION = 9;
 
-const ANY_PARTITION: CommitPartitionCheck = () => {};
+const ALLOW_ALL_PARTITIONS: CommitPartitionCheck = () => {};
 
-/** The error for another epoch than the member has: a classic member knows it as its generation. */
+/** Builds the error for an epoch mismatch. Classic members see the epoch as their generation. */
 function epochError(member: ConsumerMember, detail: string): KafkaError {
   const name: ErrorName = member.classic === null ? "STALE_MEMBER_EPOCH" : "ILLEGAL_GENERATION";
   return new KafkaError(name, detail);
 }
 
 /**
- * Throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH, ILLEGAL_GENERATION, or UNSUPPORTED_VERSION where a
- * member of the consumer protocol commits with a version that knows no member epochs.
+ * Throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH or ILLEGAL_GENERATION. Throws UNSUPPORTED_VERSION if
+ * a consumer protocol member commits with a version that predates member epochs.
  */
 export function checkCommit(group: ConsumerGroup, origin: CommitOrigin): CommitPartitionCheck {
   const { memberId, instanceId, generationOrEpoch: epoch, isTransactional, version } = origin;
-  if (epoch < 0 && group.isEmpty) return ANY_PARTITION;
-  // Producers of before KIP-447 do not say which member they commit for.
+  if (epoch < 0 && group.isEmpty) return ALLOW_ALL_PARTITIONS;
+  // Producers that predate KIP-447 send no member information.
   if (isTransactional && epoch === -1 && memberId === "" && instanceId === null) {
-    return ANY_PARTITION;
+    return ALLOW_ALL_PARTITIONS;
   }
   const member = group.requireMember(memberId);
   if (!isTransactional && member.classic === null && version < MEMBER_EPOCH_VERSION) {
     throw new KafkaError(
       "UNSUPPORTED_VERSION",
-      `Members of the consumer protocol commit with version ${MEMBER_EPOCH_VERSION} or later.`,
+      `OffsetCommit version ${MEMBER_EPOCH_VERSION} or above must be used by members using ` +
+        "the consumer group protocol.",
     );
   }
-  if (epoch === member.memberEpoch) return ANY_PARTITION;
+  if (epoch === member.memberEpoch) return ALLOW_ALL_PARTITIONS;
   if (epoch > member.memberEpoch) {
-    throw epochError(member, `Epoch ${epoch} is ahead of the member's, ${member.memberEpoch}.`);
+    throw epochError(
+      member,
+      `Received member epoch ${epoch} is newer than current member epoch ${member.memberEpoch}.`,
+    );
   }
   return (topic, topicId, partition) => checkPartition(member, epoch, topic, topicId, partition);
 }
 
-/** An older epoch will do for partitions that the member has had since then. */
+/** An older epoch is valid for a partition that the member has owned since that epoch. */
 function checkPartition(
   member: ConsumerMember,
   epoch: number,
@@ -49,15 +53,19 @@ function checkPartition(
   topicId: string,
   partition: number,
 ): void {
-  const since = epochsOf(member.assigned, topicId).get(partition) ??
+  const assignmentEpoch = epochsOf(member.assigned, topicId).get(partition) ??
     epochsOf(member.pendingRevocation, topicId).get(partition);
-  if (since === undefined) {
-    throw epochError(member, `The member does not have ${topic}-${partition}.`);
-  }
-  if (epoch < since) {
+  if (assignmentEpoch === undefined) {
     throw epochError(
       member,
-      `Epoch ${epoch} is older than the assignment of ${topic}-${partition} in epoch ${since}.`,
+      `Partition ${topic}-${partition} is not assigned or pending revocation for member.`,
+    );
+  }
+  if (epoch < assignmentEpoch) {
+    throw epochError(
+      member,
+      `Received member epoch ${epoch} is older than assignment epoch ${assignmentEpoch} for partition ` +
+        `${topic}-${partition}.`,
     );
   }
 }
@@ -71,6 +79,10 @@ export function checkFetch(
   if (memberId === null && memberEpoch < 0) return;
   const member = group.requireMember(memberId ?? "");
   if (memberEpoch !== member.memberEpoch) {
-    throw epochError(member, `Epoch ${memberEpoch} is not the member's, ${member.memberEpoch}.`);
+    throw epochError(
+      member,
+      `The received member epoch ${memberEpoch} does not match the expected member epoch ` +
+        `${member.memberEpoch}.`,
+    );
   }
 }

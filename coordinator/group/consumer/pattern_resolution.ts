@@ -1,24 +1,23 @@
 /**
- * Matching the patterns that groups are subscribed to against the topics there are: not in the
- * heartbeat that asks for it, but afterwards and a piece at a time, so that neither many topics nor
- * slow patterns hold up others.
+ * Resolves subscription patterns against the cluster's topics. This runs after the heartbeat that
+ * triggers it, in chunks, so that many topics or slow patterns do not block other requests.
  */
 import { compilePattern, type Pattern, PatternError } from "../../../lib/text/re2.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { CoordinatorResult, ShardContext } from "../../runtime/shard.ts";
 import type { ResolvedPattern } from "./subscriptions.ts";
 
-/** Bounds of one piece of work: tests of a topic's name, and time in milliseconds. */
-const PIECE_TESTS_MAX = 5000;
-const PIECE_MS_MAX = 5;
+/** Limits of one chunk of work: topic names tested and elapsed time. */
+const CHUNK_TESTS_MAX = 5000;
+const CHUNK_MS_MAX = 5;
 
-/** What patterns came to. */
+/** The results of a resolution, keyed by pattern. */
 export type ResolvedPatterns = ReadonlyMap<string, ResolvedPattern>;
 
-/** Whether a topic that matches a pattern may be included. */
+/** Whether a topic may be included in a pattern's result. */
 export type TopicFilter = (pattern: string, topic: string) => boolean;
 
-/** The key of a group's matching among the shard's timers. */
+/** The timer key of a group's pattern resolution. */
 export function patternTimerKey(groupId: string): string {
   return `consumer-patterns ${groupId}`;
 }
@@ -26,7 +25,7 @@ export function patternTimerKey(groupId: string): string {
 export class PatternResolution {
   constructor(
     private readonly context: ShardContext<GroupRecord>,
-    /** Takes over what a group's patterns came to. */
+    /** Applies the results to the group. */
     private readonly onResolved: (
       groupId: string,
       resolved: ResolvedPatterns,
@@ -37,7 +36,7 @@ export class PatternResolution {
     return this.context.timers.has(patternTimerKey(groupId));
   }
 
-  /** Begins to match patterns; what a group's patterns come to is one command at the end. */
+  /** Starts resolving patterns. All results are applied at the end, in a single command. */
   start(groupId: string, patterns: readonly string[], isAllowed: TopicFilter): void {
     this.continueLater(groupId, this.match(groupId, patterns, isAllowed));
   }
@@ -51,17 +50,17 @@ export class PatternResolution {
     groupId: string,
     work: Iterator<void, ResolvedPatterns>,
   ): CoordinatorResult<GroupRecord> {
-    const endMs = this.context.now() + PIECE_MS_MAX;
+    const endMs = this.context.now() + CHUNK_MS_MAX;
     let tests = 0;
     do {
       const step = work.next();
       if (step.done) return this.onResolved(groupId, step.value);
-    } while (++tests < PIECE_TESTS_MAX && this.context.now() < endMs);
+    } while (++tests < CHUNK_TESTS_MAX && this.context.now() < endMs);
     this.continueLater(groupId, work);
     return { records: [], response: undefined };
   }
 
-  /** Pauses after every test of a name and every pattern that it compiles. */
+  /** Yields after compiling each pattern and after testing each topic name. */
   private *match(
     groupId: string,
     patterns: readonly string[],
@@ -83,14 +82,21 @@ export class PatternResolution {
     return resolved;
   }
 
-  /** A pattern was checked when it came, so that only one of another program's log fails here. */
+  /**
+   * Heartbeats validate patterns, so this can fail only for a pattern in a log written by another
+   * broker implementation.
+   */
   private compile(groupId: string, source: string): Pattern | null {
     try {
       return compilePattern(source);
     } catch (error) {
       if (!(error instanceof PatternError)) throw error;
       const { message } = error;
-      this.context.logger.error("pattern of a group matches nothing", { groupId, source, message });
+      this.context.logger.error("failed to compile subscription pattern; it will match no topics", {
+        groupId,
+        source,
+        message,
+      });
       return null;
     }
   }

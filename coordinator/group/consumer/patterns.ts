@@ -1,4 +1,4 @@
-/** Subscriptions to regular expressions (KIP-848): when they are matched, and what follows from it. */
+/** Regex subscriptions (KIP-848): decides when to resolve patterns and applies the results. */
 import { compilePattern, PatternError } from "../../../lib/text/re2.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -14,17 +14,20 @@ import { epochRecord, patternRecord, patternTombstone } from "./records.ts";
 import { SubscriberAccess } from "./subscriber_access.ts";
 import type { ResolvedPattern } from "./subscriptions.ts";
 
-/** Least time between two matchings of a group's patterns, in milliseconds. */
+/** The minimum time between two resolutions of a group's patterns. */
 const REFRESH_INTERVAL_MIN_MS = 10_000;
 
 /**
- * What became of a member's pattern: `resolved` where it is known already which topics it stands for,
- * so that the assignment can follow at once.
+ * How a member's pattern changed. `resolved` means that the new pattern's topics are already known,
+ * so the assignment can be updated immediately.
  */
 export type PatternChange = "none" | "changed" | "resolved";
 
 export class Patterns {
-  /** The offset of the first image seen, or of the last one that brought new topics or changed ACLs. */
+  /**
+   * The offset of the last metadata image that added topics or changed ACLs, or else of the first
+   * image.
+   */
   newTopicsAt = -1;
   private readonly resolution: PatternResolution;
   private readonly subscribers = new SubscriberAccess();
@@ -41,7 +44,7 @@ export class Patterns {
   }
 
   /**
-   * Looks at a member's pattern and begins to match the group's patterns where that is due.
+   * Handles a change to a member's pattern, and starts resolving the group's patterns if needed.
    * Throws INVALID_REGULAR_EXPRESSION.
    */
   update(
@@ -75,7 +78,7 @@ export class Patterns {
     if (resolved === undefined || this.verified.get(resolved)?.has(access)) return unchanged;
     const topics = new Set(resolved.topics.values().filter((topic) => access.mayDescribe(topic)));
     if (topics.size < resolved.topics.size) {
-      // The heartbeat may still be rejected, and its sender must then not restrict the members for long.
+      // The heartbeat may still be rejected, so schedule a refresh that lifts the restriction.
       this.incomplete.add(group);
       return this.takeOver(groupId, new Map([[pattern, { ...resolved, topics }]]));
     }
@@ -134,7 +137,9 @@ export class Patterns {
     });
   }
 
-  /** The group epoch goes up where the patterns stand for other topics than before. */
+  /**
+   * Builds the records for resolved patterns, and bumps the group epoch if their topics changed.
+   */
   private takeOver(groupId: string, resolved: ResolvedPatterns): CoordinatorResult<GroupRecord> {
     const group = this.env.groups.find(groupId);
     if (!(group instanceof ConsumerGroup)) return { records: [], response: undefined };
@@ -158,7 +163,7 @@ export class Patterns {
   }
 }
 
-/** The patterns of a group once `before` is `after`. */
+/** Returns the group's patterns after `before` is replaced by `after`. */
 function patternsAfter(
   { subscriptions }: ConsumerGroup,
   { subscribedTopicRegex: before }: ConsumerMember,
@@ -177,7 +182,8 @@ function requireValid(pattern: string): void {
     if (!(error instanceof PatternError)) throw error;
     throw new KafkaError(
       "INVALID_REGULAR_EXPRESSION",
-      `${JSON.stringify(pattern)} is not a regular expression of RE2: ${error.message}.`,
+      `SubscribedTopicRegex ${JSON.stringify(pattern)} is not a valid regular expression ` +
+        `(RE2 syntax): ${error.message}.`,
     );
   }
 }

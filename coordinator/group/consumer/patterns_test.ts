@@ -2,16 +2,16 @@ import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { assignedIn, TestConsumerGroups } from "../../testing/test_consumer_groups.ts";
 
-/** Groups with the topics `orders-eu`, `orders-us` and `payments`. */
+/** Creates a coordinator with the topics `orders-eu`, `orders-us` and `payments`. */
 function withTopics(config: Record<string, string> = {}): TestConsumerGroups {
   const test = new TestConsumerGroups({ "group.consumer.assignment.interval.ms": "0", ...config });
   for (const name of ["orders-eu", "orders-us", "payments"]) test.setTopic(name, 2);
   return test;
 }
 
-/** Names of the topics that an answer assigns partitions of. */
-const topicsIn = (test: TestConsumerGroups, answer: ReturnType<TestConsumerGroups["join"]>) => {
-  const assigned = assignedIn(answer);
+/** Returns the names of the topics in a response's assignment. */
+const topicsIn = (test: TestConsumerGroups, response: ReturnType<TestConsumerGroups["join"]>) => {
+  const assigned = assignedIn(response);
   const ids = Object.keys(assigned ?? {});
   return assigned === null
     ? null
@@ -28,7 +28,7 @@ const resolvedIn = (test: TestConsumerGroups) =>
     ) => [pattern, [...topics].sort()]),
   );
 
-Deno.test("a pattern is matched after the heartbeat, and what it matches assigned with the next", () => {
+Deno.test("patterns: are resolved after the heartbeat and assigned on the next one", () => {
   const test = withTopics();
   const joined = joinWith(test, "a", "orders-.*");
   assertEquals(joined.memberEpoch, 1);
@@ -36,12 +36,12 @@ Deno.test("a pattern is matched after the heartbeat, and what it matches assigne
   assertEquals(resolvedIn(test), {});
   test.advance(0);
   assertEquals(resolvedIn(test), { "orders-.*": ["orders-eu", "orders-us"] });
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: 1 });
-  assertEquals(answer.memberEpoch, 2);
-  assertEquals(topicsIn(test, answer), ["orders-eu", "orders-us"]);
+  const response = test.heartbeat({ memberId: "a", memberEpoch: 1 });
+  assertEquals(response.memberEpoch, 2);
+  assertEquals(topicsIn(test, response), ["orders-eu", "orders-us"]);
 });
 
-Deno.test("a malformed pattern is refused, and the member with it", () => {
+Deno.test("patterns: a heartbeat with an invalid pattern is rejected and changes nothing", () => {
   const test = withTopics();
   const error = assertThrows(() => joinWith(test, "a", "orders-(.*"), KafkaError);
   assertEquals(error.errorName, "INVALID_REGULAR_EXPRESSION");
@@ -54,16 +54,16 @@ Deno.test("a malformed pattern is refused, and the member with it", () => {
   assertEquals(test.group().requireMember("a").subscribedTopicRegex, "orders-.*");
 });
 
-Deno.test("a member may join with an empty pattern, which stands for no topics", () => {
+Deno.test("patterns: an empty pattern is accepted and matches no topics", () => {
   const test = withTopics();
-  const answer = joinWith(test, "a", "");
-  assertEquals(topicsIn(test, answer), []);
+  const response = joinWith(test, "a", "");
+  assertEquals(topicsIn(test, response), []);
   test.advance(0);
   assertEquals(resolvedIn(test), {});
   assertEquals(test.group().requireMember("a").subscribedTopicRegex, "");
 });
 
-Deno.test("a pattern that another member has brought already is assigned at once", () => {
+Deno.test("patterns: an already resolved pattern is assigned immediately", () => {
   const test = withTopics();
   joinWith(test, "a", "orders-.*");
   test.advance(0);
@@ -71,15 +71,15 @@ Deno.test("a pattern that another member has brought already is assigned at once
   assertEquals(joinWith(test, "b", "orders-.*").memberEpoch, 3);
 });
 
-Deno.test("names and a pattern of one member are taken together", () => {
+Deno.test("patterns: a member's topic names and pattern are combined", () => {
   const test = withTopics();
   test.join("a", { subscribedTopicNames: ["payments"], subscribedTopicRegex: "orders-e.*" });
   test.advance(0);
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: 2 });
-  assertEquals(topicsIn(test, answer), ["orders-eu", "payments"]);
+  const response = test.heartbeat({ memberId: "a", memberEpoch: 2 });
+  assertEquals(topicsIn(test, response), ["orders-eu", "payments"]);
 });
 
-Deno.test("new topics are matched with a heartbeat, ten seconds after the last time at the earliest", () => {
+Deno.test("patterns: new topics trigger a refresh on a heartbeat, at most every ten seconds", () => {
   const test = withTopics();
   joinWith(test, "a", "orders-.*");
   test.advance(0);
@@ -93,11 +93,11 @@ Deno.test("new topics are matched with a heartbeat, ten seconds after the last t
   test.heartbeat({ memberId: "a", memberEpoch: 2 });
   test.advance(0);
   assertEquals(resolvedIn(test)["orders-.*"], ["orders-asia", "orders-eu", "orders-us"]);
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: 2 });
-  assertEquals(topicsIn(test, answer), ["orders-eu", "orders-us", "orders-asia"]);
+  const response = test.heartbeat({ memberId: "a", memberEpoch: 2 });
+  assertEquals(topicsIn(test, response), ["orders-eu", "orders-us", "orders-asia"]);
 });
 
-Deno.test("without new topics patterns are matched again when the interval is over", () => {
+Deno.test("patterns: are refreshed after the refresh interval even without new topics", () => {
   const test = withTopics({ "group.consumer.regex.refresh.interval.ms": "30000" });
   joinWith(test, "a", "orders-.*");
   test.advance(0);
@@ -114,7 +114,7 @@ Deno.test("without new topics patterns are matched again when the interval is ov
   assertEquals(test.group().groupEpoch, 2);
 });
 
-Deno.test("a second pattern within ten seconds is matched when they are over", () => {
+Deno.test("patterns: a second pattern waits for the ten-second minimum interval", () => {
   const test = withTopics();
   joinWith(test, "a", "orders-.*");
   test.advance(0);
@@ -132,7 +132,7 @@ Deno.test("a second pattern within ten seconds is matched when they are over", (
   });
 });
 
-Deno.test("what a pattern came to is forgotten when its last member changes or leaves", () => {
+Deno.test("patterns: a resolution is deleted when its last subscriber unsubscribes or leaves", () => {
   const test = withTopics();
   joinWith(test, "a", "orders-.*");
   joinWith(test, "b", "orders-.*");
@@ -144,56 +144,56 @@ Deno.test("what a pattern came to is forgotten when its last member changes or l
   assertEquals(test.group().isSubscribedTo("orders-eu"), false);
 });
 
-Deno.test("a member that turns from its pattern to names gives up what the pattern gave it", () => {
+Deno.test("patterns: switching to topic names revokes the pattern's partitions", () => {
   const test = withTopics();
   joinWith(test, "a", "orders-.*");
   test.advance(0);
   test.heartbeat({ memberId: "a", memberEpoch: 1 });
-  const answer = test.heartbeat({
+  const response = test.heartbeat({
     memberId: "a",
     memberEpoch: 2,
     subscribedTopicRegex: "",
     subscribedTopicNames: ["payments"],
     topicPartitions: [],
   });
-  assertEquals(topicsIn(test, answer), ["payments"]);
-  assertEquals(answer.memberEpoch, 3);
+  assertEquals(topicsIn(test, response), ["payments"]);
+  assertEquals(response.memberEpoch, 3);
   assertEquals(resolvedIn(test), {});
 });
 
-Deno.test("a new pattern in place of one that was matched takes its topics away at once", () => {
+Deno.test("patterns: switching to an unresolved pattern revokes the old partitions immediately", () => {
   const test = withTopics();
   joinWith(test, "a", "orders-.*");
   test.advance(0);
   test.heartbeat({ memberId: "a", memberEpoch: 1 });
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: 2, subscribedTopicRegex: "pay.*" });
-  assertEquals(topicsIn(test, answer), []);
-  assertEquals(answer.memberEpoch, 2);
+  const response = test.heartbeat({ memberId: "a", memberEpoch: 2, subscribedTopicRegex: "pay.*" });
+  assertEquals(topicsIn(test, response), []);
+  assertEquals(response.memberEpoch, 2);
 });
 
-Deno.test("patterns are matched in pieces, between which other commands run", () => {
+Deno.test("patterns: are resolved in chunks so that other commands can run", () => {
   const test = new TestConsumerGroups({ "group.consumer.assignment.interval.ms": "0" });
   for (let i = 0; i < 300; i++) test.setTopic(`topic-${i}`, 1);
   for (let m = 0; m < 40; m++) {
     test.join(`m${m}`, { subscribedTopicRegex: `topic-.*${m}`, serverAssignor: "range" });
   }
-  // The first member's pattern is matched alone; ten seconds later come those of all.
+  // The first member's pattern is resolved alone, and all patterns ten seconds later.
   test.advance(10_001);
   test.heartbeat({ memberId: "m0", memberEpoch: 1 });
-  let pieces = 0;
+  let chunks = 0;
   const { timers } = test.runtime.context;
   const schedule = timers.schedule.bind(timers);
   timers.schedule = (key, delayMs, command) => {
-    if (key.startsWith("consumer-patterns")) pieces++;
+    if (key.startsWith("consumer-patterns")) chunks++;
     schedule(key, delayMs, command);
   };
   test.advance(0);
-  assertEquals(pieces, Math.floor((40 * 301) / 5000));
+  assertEquals(chunks, Math.floor((40 * 301) / 5000));
   assertEquals(Object.keys(resolvedIn(test)).length, 40);
   assertEquals(resolvedIn(test)["topic-.*39"].length, 3);
 });
 
-Deno.test("a group that is gone when its patterns are matched stays gone", () => {
+Deno.test("patterns: a finished resolution does not re-create a deleted group", () => {
   const test = withTopics();
   joinWith(test, "a", "orders-.*");
   test.runtime.run({ records: test.group().tombstones(), response: undefined });

@@ -1,4 +1,7 @@
-/** How groups with members turn to the other protocol, as the consumer protocol's side asks for it. */
+/**
+ * The hooks through which consumer groups convert a non-empty group to or from the classic
+ * protocol.
+ */
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { Group } from "../group.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
@@ -6,14 +9,14 @@ import type { ConsumerMember } from "./member.ts";
 
 export interface ProtocolMigration {
   /**
-   * Makes a consumer group of a classic one with members, which a consumer is about to join, and adds
-   * the records of it. Throws GROUP_ID_NOT_FOUND where that may not be.
+   * Converts a non-empty classic group that a consumer is joining, and appends the records to
+   * `records`. Throws GROUP_ID_NOT_FOUND if the group cannot be upgraded.
    */
   upgrade(group: Group, records: GroupRecord[]): ConsumerGroup;
 
   /**
-   * Makes a classic group of what is left without `leaving`. Returns the records, or null where the
-   * group stays what it is. Throws GROUP_ID_NOT_FOUND where a subscription cannot be read.
+   * Converts the group, minus `leaving`, to a classic group. Returns the records, or null if the
+   * group is not downgraded. Throws GROUP_ID_NOT_FOUND if a subscription is malformed.
    */
   downgrade(group: ConsumerGroup, leaving: readonly ConsumerMember[]): GroupRecord[] | null;
 }

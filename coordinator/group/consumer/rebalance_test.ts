@@ -3,17 +3,17 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import { assignedIn, GROUP_ID, TestConsumerGroups } from "../../testing/test_consumer_groups.ts";
 import { MemberState } from "./member.ts";
 
-const AT_ONCE = { "group.consumer.assignment.interval.ms": "0" };
+const NO_ASSIGNMENT_DELAY = { "group.consumer.assignment.interval.ms": "0" };
 
-/** Groups with one topic, and `a` that has all of it. */
-function withMember(config: Record<string, string> = AT_ONCE): TestConsumerGroups {
+/** Creates a group in which `a` owns all partitions of the only topic. */
+function withMember(config: Record<string, string> = NO_ASSIGNMENT_DELAY): TestConsumerGroups {
   const test = new TestConsumerGroups(config);
   test.setTopic("topic", 4);
   test.join("a");
   return test;
 }
 
-/** Says what a member owns of the only topic. */
+/** Sends a heartbeat that reports the owned partitions of the only topic. */
 function owning(test: TestConsumerGroups, memberId: string, memberEpoch: number, owned: number[]) {
   const topicPartitions = owned.length === 0
     ? []
@@ -21,33 +21,33 @@ function owning(test: TestConsumerGroups, memberId: string, memberEpoch: number,
   return test.heartbeat({ memberId, memberEpoch, topicPartitions });
 }
 
-const partitionsIn = (answer: ReturnType<TestConsumerGroups["heartbeat"]>) => {
-  const assigned = assignedIn(answer);
+const partitionsIn = (response: ReturnType<TestConsumerGroups["heartbeat"]>) => {
+  const assigned = assignedIn(response);
   return assigned === null ? null : Object.values(assigned).flat();
 };
 
-Deno.test("a second member waits until the first has given up its share", () => {
+Deno.test("rebalance: a second member waits until the first has revoked its partitions", () => {
   const test = withMember();
   const joined = test.join("b");
   assertEquals(joined.memberEpoch, 3);
   assertEquals(partitionsIn(joined), []);
   assertEquals(test.group().requireMember("b").state, MemberState.UNRELEASED_PARTITIONS);
 
-  const told = test.heartbeat({ memberId: "a", memberEpoch: 2 });
-  const kept = partitionsIn(told)!;
-  assertEquals(told.memberEpoch, 2);
-  assertEquals(kept.length, 2);
+  const revocation = test.heartbeat({ memberId: "a", memberEpoch: 2 });
+  const retained = partitionsIn(revocation)!;
+  assertEquals(revocation.memberEpoch, 2);
+  assertEquals(retained.length, 2);
   assertEquals(test.group().requireMember("a").state, MemberState.UNREVOKED_PARTITIONS);
   assertEquals(test.group().state, "Reconciling");
 
   assertEquals(partitionsIn(owning(test, "b", 3, [])), null);
-  assertEquals(owning(test, "a", 2, kept).memberEpoch, 3);
+  assertEquals(owning(test, "a", 2, retained).memberEpoch, 3);
   const released = partitionsIn(owning(test, "b", 3, []))!;
-  assertEquals([...kept, ...released].sort(), [0, 1, 2, 3]);
+  assertEquals([...retained, ...released].sort(), [0, 1, 2, 3]);
   assertEquals(test.group().state, "Stable");
 });
 
-Deno.test("a member that still owns what it is to give up stays in its epoch", () => {
+Deno.test("rebalance: a member stays at its epoch until it revokes", () => {
   const test = withMember();
   test.join("b");
   assertEquals(owning(test, "a", 2, [0, 1, 2, 3]).memberEpoch, 2);
@@ -55,7 +55,7 @@ Deno.test("a member that still owns what it is to give up stays in its epoch", (
   assertEquals(test.heartbeat({ memberId: "a", memberEpoch: 2 }).memberEpoch, 2);
 });
 
-Deno.test("what a member has not given up in time is taken with its membership", () => {
+Deno.test("rebalance: a member that does not revoke in time is fenced and its partitions are reassigned", () => {
   const test = withMember();
   test.join("b");
   test.heartbeat({ memberId: "a", memberEpoch: 2 });
@@ -69,11 +69,11 @@ Deno.test("what a member has not given up in time is taken with its membership",
   assertEquals(partitionsIn(test.heartbeat({ memberId: "b", memberEpoch: 3 })), [0, 1, 2, 3]);
 });
 
-Deno.test("a member that gave up what it had to is not removed when that time is over", () => {
+Deno.test("rebalance: a member that revokes in time is not fenced", () => {
   const test = withMember();
   test.join("b");
-  const kept = partitionsIn(test.heartbeat({ memberId: "a", memberEpoch: 2 }))!;
-  owning(test, "a", 2, kept);
+  const retained = partitionsIn(test.heartbeat({ memberId: "a", memberEpoch: 2 }))!;
+  owning(test, "a", 2, retained);
   for (let s = 0; s < 120; s += 30) {
     test.advance(30_000);
     test.heartbeat({ memberId: "a", memberEpoch: 3 });
@@ -82,8 +82,8 @@ Deno.test("a member that gave up what it had to is not removed when that time is
   assertEquals(test.group().memberCount, 2);
 });
 
-Deno.test("a silent member is removed when its session is over, and others get its share", () => {
-  const test = withMember({ ...AT_ONCE, "group.consumer.session.timeout.ms": "45000" });
+Deno.test("rebalance: an expired member is fenced and its partitions are reassigned", () => {
+  const test = withMember({ ...NO_ASSIGNMENT_DELAY, "group.consumer.session.timeout.ms": "45000" });
   test.join("b");
   test.advance(44_999);
   test.heartbeat({ memberId: "b", memberEpoch: 3 });
@@ -92,7 +92,7 @@ Deno.test("a silent member is removed when its session is over, and others get i
   assertEquals(partitionsIn(test.heartbeat({ memberId: "b", memberEpoch: 3 })), [0, 1, 2, 3]);
 });
 
-Deno.test("the session timeout follows the group's own config", () => {
+Deno.test("rebalance: the session timeout follows the group config", () => {
   const test = new TestConsumerGroups();
   test.setTopic("topic", 1);
   test.setGroupConfigs(GROUP_ID, { "consumer.session.timeout.ms": "50000" });
@@ -103,7 +103,7 @@ Deno.test("the session timeout follows the group's own config", () => {
   assertEquals(test.group().memberCount, 0);
 });
 
-Deno.test("a new assignment waits for the interval since the last one", () => {
+Deno.test("rebalance: a new assignment waits for the assignment interval", () => {
   const test = withMember({ "group.consumer.assignment.interval.ms": "1000" });
   const joined = test.join("b");
   assertEquals(joined.memberEpoch, 2);
@@ -117,37 +117,37 @@ Deno.test("a new assignment waits for the interval since the last one", () => {
   assertEquals(test.group().assignmentEpoch, 3);
 });
 
-Deno.test("the interval between assignments follows the group's own config", () => {
+Deno.test("rebalance: the assignment interval follows the group config", () => {
   const test = withMember({ "group.consumer.assignment.interval.ms": "1000" });
   test.setGroupConfigs(GROUP_ID, { "consumer.assignment.interval.ms": "0" });
   assertEquals(test.join("b").memberEpoch, 3);
 });
 
-Deno.test("what a member no longer wants goes at once, even if nothing is assigned yet", () => {
+Deno.test("rebalance: unsubscribed topics are revoked immediately, before the next assignment", () => {
   const test = withMember({ "group.consumer.assignment.interval.ms": "1000" });
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: 2, subscribedTopicNames: [] });
-  assertEquals(partitionsIn(answer), []);
-  assertEquals(answer.memberEpoch, 2);
+  const response = test.heartbeat({ memberId: "a", memberEpoch: 2, subscribedTopicNames: [] });
+  assertEquals(partitionsIn(response), []);
+  assertEquals(response.memberEpoch, 2);
   const member = test.group().requireMember("a");
   assertEquals(member.state, MemberState.UNREVOKED_PARTITIONS);
   assertEquals(member.pendingRevocation.get(test.topicId("topic"))?.size, 4);
 });
 
-Deno.test("a member that wants its topic again before it gave it up has it back", () => {
+Deno.test("rebalance: a member that resubscribes gets its partitions back", () => {
   const test = withMember();
   test.heartbeat({ memberId: "a", memberEpoch: 2, subscribedTopicNames: [] });
-  const again = owning(test, "a", 2, []);
-  assertEquals(again.memberEpoch, 3);
-  const answer = test.heartbeat({
+  const acknowledged = owning(test, "a", 2, []);
+  assertEquals(acknowledged.memberEpoch, 3);
+  const response = test.heartbeat({
     memberId: "a",
     memberEpoch: 3,
     subscribedTopicNames: ["topic"],
     topicPartitions: [],
   });
-  assertEquals(partitionsIn(answer), [0, 1, 2, 3]);
+  assertEquals(partitionsIn(response), [0, 1, 2, 3]);
 });
 
-Deno.test("the assignor that most members ask for is used", () => {
+Deno.test("rebalance: uses the assignor that most members request", () => {
   const test = withMember();
   const assignor = () => test.groups.describe(GROUP_ID).assignorName;
   assertEquals(assignor(), "uniform");
@@ -161,12 +161,12 @@ Deno.test("the assignor that most members ask for is used", () => {
   assertEquals(assignor(), "uniform");
 });
 
-Deno.test("a group whose members ask for nothing uses the first assignor on offer", () => {
-  const test = withMember({ ...AT_ONCE, "group.consumer.assignors": "range,uniform" });
+Deno.test("rebalance: uses the first configured assignor if no member requests one", () => {
+  const test = withMember({ ...NO_ASSIGNMENT_DELAY, "group.consumer.assignors": "range,uniform" });
   assertEquals(test.groups.describe(GROUP_ID).assignorName, "range");
 });
 
-Deno.test("members that came and went leave timers for none but those that are there", () => {
+Deno.test("rebalance: only current members have timers", () => {
   const test = withMember();
   test.join("b");
   test.heartbeat({ memberId: "a", memberEpoch: 2 });
@@ -177,7 +177,7 @@ Deno.test("members that came and went leave timers for none but those that are t
   assertEquals(test.runtime.context.timers.size, 0);
 });
 
-Deno.test("an epoch that nobody was given is refused after a member was removed", () => {
+Deno.test("rebalance: an expired member is unknown and can rejoin at a new epoch", () => {
   const test = withMember();
   test.advance(45_000);
   const error = assertThrows(() => test.heartbeat({ memberId: "a", memberEpoch: 2 }), KafkaError);

@@ -1,6 +1,6 @@
 /**
- * The three steps from a change of a member to its next assignment: the group epoch goes up, a target
- * is computed for it, the member is reconciled with the target (KIP-848).
+ * The three steps of a rebalance (KIP-848): bump the group epoch, compute the target assignment for
+ * it, and reconcile the member with that target.
  */
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -17,14 +17,14 @@ import type { Subscriptions } from "./subscriptions.ts";
 import { computeTarget } from "./target_assignment.ts";
 import { TopicIds } from "./topic_ids.ts";
 
-/** A member that came or said something new, with what it was before. */
+/** A member's state before and after it joined or changed. */
 export interface MemberChange {
   readonly group: ConsumerGroup;
   readonly before: ConsumerMember;
   readonly after: ConsumerMember;
 }
 
-/** What a member is to have, and in which epoch. */
+/** A member's target assignment and its epoch. */
 export interface TargetProgress {
   readonly targetEpoch: number;
   readonly target: Target;
@@ -38,8 +38,8 @@ export class Rebalancing {
   ) {}
 
   /**
-   * The group epoch goes up where it has to (`bump`), or where the topics that the group is
-   * subscribed to are not what they were. Returns the epoch.
+   * Bumps the group epoch if `bump` is set or the subscribed topics' metadata has changed. Returns
+   * the resulting epoch.
    */
   updateSubscription(change: MemberChange, bump: boolean, records: GroupRecord[]): number {
     const { group } = change;
@@ -57,7 +57,10 @@ export class Rebalancing {
     return groupEpoch;
   }
 
-  /** Computes a target for the group epoch where there is none yet, but not too often. */
+  /**
+   * Computes the target assignment for the group epoch if needed, at most once per assignment
+   * interval.
+   */
   updateTarget(
     change: MemberChange,
     groupEpoch: number,
@@ -74,7 +77,7 @@ export class Rebalancing {
     const name = group.preferredAssignor(before, after) ?? settings.consumerAssignors[0];
     const assignor = assignorNamed(name);
     if (assignor === undefined) {
-      throw new KafkaError("UNKNOWN_SERVER_ERROR", `There is no assignor ${name}.`);
+      throw new KafkaError("UNKNOWN_SERVER_ERROR", `Assignor ${name} not found.`);
     }
     const image = context.image();
     const subscription = subscriptionsAfter(change).type(memberCountAfter(change));
@@ -83,8 +86,8 @@ export class Rebalancing {
   }
 
   /**
-   * Moves a member on towards its target. Throws FENCED_MEMBER_EPOCH for a member in a state of a
-   * later Kafka.
+   * Advances a member toward its target. Throws FENCED_MEMBER_EPOCH if its state is unknown to this
+   * version.
    */
   reconcile(
     group: ConsumerGroup,
@@ -106,7 +109,7 @@ export class Rebalancing {
     });
     if (sameProgress(next, member)) return member;
     records.push(assignmentRecord(group.groupId, next));
-    // Members of the classic protocol have a time to join and one to sync instead.
+    // Classic members use join and sync timeouts instead.
     if (next.classic !== null) return next;
     if (next.state === MemberState.UNREVOKED_PARTITIONS) {
       this.fencing.awaitRevocation(group.groupId, next);
@@ -117,7 +120,7 @@ export class Rebalancing {
   }
 }
 
-/** What the group is subscribed to once the member is what it says. */
+/** Returns the group's subscriptions with the change applied. */
 function subscriptionsAfter({ group, before, after }: MemberChange): Subscriptions {
   const subscriptions = group.subscriptions.copy();
   subscriptions.replace(before, after);
@@ -134,7 +137,9 @@ function memberCountAfter({ group, after: { memberId, instanceId } }: MemberChan
   return group.memberCount + (isKnown ? 0 : 1);
 }
 
-/** Whether enough time has passed since the last assignment; a time that is not known is long ago. */
+/**
+ * Whether the assignment interval has elapsed. Returns true if the last assignment time is unknown.
+ */
 function mayAssign(group: ConsumerGroup, intervalMs: number, nowMs: number): boolean {
   const { assignmentTimestamp } = group;
   return assignmentTimestamp === 0 || intervalMs === 0 || nowMs >= assignmentTimestamp + intervalMs;

@@ -1,7 +1,7 @@
 /**
- * The next step of a member towards its target assignment (KIP-848). It keeps its epoch until it has
- * given up what it is not to have any more; then it goes to the target's epoch, gets what nobody else
- * holds, and waits for the rest.
+ * Computes a member's next step toward its target assignment (KIP-848). The member keeps its epoch
+ * until it has revoked the partitions that are not in its target. It then moves to the target
+ * epoch, receives the partitions that are free, and waits for the rest.
  */
 import { KafkaError } from "../../../protocol/errors.ts";
 import {
@@ -15,45 +15,46 @@ import {
 } from "./assignment.ts";
 import { type ConsumerMember, MemberState } from "./member.ts";
 
-/** What a member is reconciled with. */
+/** The inputs of a reconciliation step. */
 export interface Reconciliation {
   readonly targetEpoch: number;
   readonly target: Target;
-  /** What the member says it owns, or null where it does not say. */
+  /** The partitions that the member reports owning, or null if it did not report them. */
   readonly owned: readonly TopicPartitions[] | null;
-  /** Whether it changed its subscription just now: what it no longer wants goes at once. */
+  /** Whether the subscription just changed. If so, unsubscribed topics are revoked immediately. */
   readonly subscriptionChanged: boolean;
   readonly subscribedTopicIds: ReadonlySet<string>;
-  /** Whether some member has the partition or has yet to give it up. */
+  /** Whether the partition is assigned to a member or pending revocation. */
   readonly isOwned: (topicId: string, partition: number) => boolean;
 }
 
 /**
- * The member one step on, or the same one where there is none to make. Throws FENCED_MEMBER_EPOCH for
- * a member in a state that this program does not know, until it owns nothing.
+ * Returns the member after one step, or the same object if it cannot advance. If its state is
+ * unknown to this version, throws FENCED_MEMBER_EPOCH until it owns nothing.
  */
-export function reconcile(member: ConsumerMember, to: Reconciliation): ConsumerMember {
+export function reconcile(member: ConsumerMember, input: Reconciliation): ConsumerMember {
   switch (member.state) {
     case MemberState.STABLE:
-      if (member.memberEpoch !== to.targetEpoch) return nextAssignment(member, to);
-      return to.subscriptionChanged ? withoutUnsubscribed(member, to) : member;
+      if (member.memberEpoch !== input.targetEpoch) return nextAssignment(member, input);
+      return input.subscriptionChanged ? withoutUnsubscribed(member, input) : member;
     case MemberState.UNREVOKED_PARTITIONS:
-      if (!mayOwnAny(to.owned, member.pendingRevocation)) return nextAssignment(member, to);
-      return to.subscriptionChanged ? withoutUnsubscribed(member, to) : member;
+      if (!mayOwnAny(input.owned, member.pendingRevocation)) return nextAssignment(member, input);
+      return input.subscriptionChanged ? withoutUnsubscribed(member, input) : member;
     case MemberState.UNRELEASED_PARTITIONS:
-      return nextAssignment(member, to);
+      return nextAssignment(member, input);
     case MemberState.UNKNOWN:
-      if (to.owned === null || to.owned.length > 0) {
+      if (input.owned === null || input.owned.length > 0) {
         throw new KafkaError(
           "FENCED_MEMBER_EPOCH",
-          "The member's state is not known; it has to give up its partitions and join again.",
+          "The consumer group member is in an unknown state. The member must abandon all its " +
+            "partitions and rejoin.",
         );
       }
-      return nextAssignment(member, to, to.targetEpoch);
+      return nextAssignment(member, input, input.targetEpoch);
   }
 }
 
-/** What of an assignment the test is true for, and the rest. */
+/** Splits an assignment by a predicate. */
 function split(
   assignment: Assignment,
   isKept: (topicId: string, partition: number) => boolean,
@@ -80,16 +81,16 @@ function add(
   else epochs.set(partition, epoch);
 }
 
-/** Takes from a member what it is not subscribed to any more, and nothing else. */
-function withoutUnsubscribed(member: ConsumerMember, to: Reconciliation): ConsumerMember {
+/** Revokes only the partitions of topics that the member no longer subscribes to. */
+function withoutUnsubscribed(member: ConsumerMember, input: Reconciliation): ConsumerMember {
   const { kept, dropped } = split(
     member.assigned,
-    (topicId) => to.subscribedTopicIds.has(topicId),
+    (topicId) => input.subscribedTopicIds.has(topicId),
   );
   if (dropped.size === 0) return member;
   const moved = { ...member, previousMemberEpoch: member.memberEpoch, assigned: kept };
   const pendingRevocation = union(member.pendingRevocation, dropped);
-  if (!mayOwnAny(to.owned, pendingRevocation)) return moved; // It has given them up already.
+  if (!mayOwnAny(input.owned, pendingRevocation)) return moved; // Already revoked.
   return { ...moved, state: MemberState.UNREVOKED_PARTITIONS, pendingRevocation };
 }
 
@@ -101,17 +102,17 @@ function union(a: Assignment, b: Assignment): Assignment {
   return both;
 }
 
-/** `memberEpoch` is the member's while it still has to give something up. */
+/** `memberEpoch` is the epoch that the member stays at if it has partitions to revoke. */
 function nextAssignment(
   member: ConsumerMember,
-  to: Reconciliation,
+  input: Reconciliation,
   memberEpoch: number = member.memberEpoch,
 ): ConsumerMember {
-  const isWanted = (topicId: string, partition: number) =>
-    to.subscribedTopicIds.has(topicId) && targetOf(to.target, topicId).has(partition);
-  const { kept, dropped } = split(member.assigned, isWanted);
+  const isInTarget = (topicId: string, partition: number) =>
+    input.subscribedTopicIds.has(topicId) && targetOf(input.target, topicId).has(partition);
+  const { kept, dropped } = split(member.assigned, isInTarget);
   const previousMemberEpoch = member.memberEpoch;
-  if (dropped.size > 0 && mayOwnAny(to.owned, dropped)) {
+  if (dropped.size > 0 && mayOwnAny(input.owned, dropped)) {
     return {
       ...member,
       memberEpoch,
@@ -121,10 +122,10 @@ function nextAssignment(
       pendingRevocation: dropped,
     };
   }
-  const allReleased = assignReleased(member, to, kept);
+  const allReleased = assignReleased(member, input, kept);
   return {
     ...member,
-    memberEpoch: to.targetEpoch,
+    memberEpoch: input.targetEpoch,
     previousMemberEpoch,
     state: allReleased ? MemberState.STABLE : MemberState.UNRELEASED_PARTITIONS,
     assigned: kept,
@@ -133,22 +134,22 @@ function nextAssignment(
 }
 
 /**
- * Adds to `assigned` what the member is to have and nobody else holds. Returns whether that is all of
- * it. What the member itself was about to give up is as good as free.
+ * Adds the target partitions that no other member owns to `assigned`, and returns whether that
+ * completes the target. Partitions that this member was revoking count as free.
  */
 function assignReleased(
   member: ConsumerMember,
-  to: Reconciliation,
+  input: Reconciliation,
   assigned: Map<string, Map<number, number>>,
 ): boolean {
   let allReleased = true;
-  for (const [topicId, partitions] of to.target) {
-    if (!to.subscribedTopicIds.has(topicId)) continue;
-    const own = epochsOf(member.pendingRevocation, topicId);
+  for (const [topicId, partitions] of input.target) {
+    if (!input.subscribedTopicIds.has(topicId)) continue;
+    const revoking = epochsOf(member.pendingRevocation, topicId);
     for (const partition of partitions) {
       if (assigned.get(topicId)?.has(partition)) continue;
-      if (to.isOwned(topicId, partition) && !own.has(partition)) allReleased = false;
-      else add(assigned, topicId, partition, to.targetEpoch);
+      if (input.isOwned(topicId, partition) && !revoking.has(partition)) allReleased = false;
+      else add(assigned, topicId, partition, input.targetEpoch);
     }
   }
   return allReleased;

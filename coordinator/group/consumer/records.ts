@@ -1,4 +1,4 @@
-/** The records of consumer groups, as decisions write them. */
+/** Builds the records that persist consumer groups. */
 import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
 import { listPartitionEpochs, listPartitions, type Target } from "./assignment.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
@@ -72,7 +72,10 @@ export function partitionMetadataTombstone(groupId: string): GroupRecord {
   return groupRecords.tombstone("ConsumerGroupPartitionMetadata", { groupId });
 }
 
-/** What takes a member back. A replay needs this order: it owns nothing before it is gone. */
+/**
+ * Returns the tombstones that delete a member. Replay requires this order: the assignment is
+ * removed before the member.
+ */
 export function memberTombstones(groupId: string, memberId: string): GroupRecord[] {
   const key = { groupId, memberId };
   return [
@@ -83,8 +86,9 @@ export function memberTombstones(groupId: string, memberId: string): GroupRecord
 }
 
 /**
- * What takes a whole group back, in the order that Kafka replays. `memberIds` are those it has when
- * these records come: others than its present ones where records before them replace a member.
+ * Returns the tombstones that delete a group, in the order that Kafka replays them. `memberIds` are
+ * the members at that point in the log, which differ from the current ones if earlier records in
+ * the batch replace a member.
  */
 export function groupTombstones(
   group: ConsumerGroup,

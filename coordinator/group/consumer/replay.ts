@@ -1,11 +1,10 @@
-/** Replaying the records of consumer groups. */
+/** Replays consumer group records. */
 import type { GroupRecord, GroupRecordOf } from "../../../protocol/group_records/mod.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { targetFromRecord } from "./assignment.ts";
 import { ConsumerGroup } from "./consumer_group.ts";
 import { newMember, withAssignment, withMetadata, withoutAssignment } from "./member.ts";
 
-/** The records that are of consumer groups. */
 export type ConsumerGroupRecord = Extract<GroupRecord, { type: `ConsumerGroup${string}` }>;
 
 export class ConsumerReplay {
@@ -22,7 +21,7 @@ export class ConsumerReplay {
         group.hasPartitionMetadataRecord = record.value !== null;
         return;
       case "ConsumerGroupMemberMetadata":
-        return member(group, record);
+        return replayMember(group, record);
       case "ConsumerGroupTargetAssignmentMetadata":
         group.assignmentEpoch = record.value?.assignmentEpoch ?? -1;
         group.assignmentTimestamp = record.value?.assignmentTimestamp ?? 0;
@@ -33,9 +32,9 @@ export class ConsumerReplay {
         return group.setTarget(key.memberId, target);
       }
       case "ConsumerGroupCurrentMemberAssignment":
-        return assignment(group, record);
+        return replayAssignment(group, record);
       case "ConsumerGroupRegularExpression":
-        return pattern(group, record);
+        return replayPattern(group, record);
     }
   }
 
@@ -45,17 +44,20 @@ export class ConsumerReplay {
   }
 
   /**
-   * A group of the other protocol gives way where it has no members: one that only holds offsets has
-   * no records of its own that would have removed it.
+   * Returns the group, creating it if needed. An empty classic group is replaced, because a group
+   * that only stores offsets has no record of its own and therefore no tombstone.
    */
   private knownOrNew(groupId: string): ConsumerGroup | null {
     const { groups, context } = this.env;
     const before = groups.find(groupId);
     if (before instanceof ConsumerGroup) return before;
     if (before !== undefined && !before.isEmpty) {
-      context.logger.error("record of a consumer group is passed over; the group is another kind", {
-        groupId,
-      });
+      context.logger.error(
+        "skipping consumer group record because the group has a different type",
+        {
+          groupId,
+        },
+      );
       return null;
     }
     const group = new ConsumerGroup(groupId);
@@ -73,7 +75,7 @@ export class ConsumerReplay {
   }
 }
 
-function member(
+function replayMember(
   group: ConsumerGroup,
   { key: { memberId }, value }: GroupRecordOf<"ConsumerGroupMemberMetadata">,
 ): void {
@@ -81,7 +83,7 @@ function member(
   group.setMember(withMetadata(group.members.get(memberId) ?? newMember(memberId), value));
 }
 
-function assignment(
+function replayAssignment(
   group: ConsumerGroup,
   { key: { memberId }, value }: GroupRecordOf<"ConsumerGroupCurrentMemberAssignment">,
 ): void {
@@ -90,7 +92,7 @@ function assignment(
   else if (before !== undefined) group.setMember(withoutAssignment(before));
 }
 
-function pattern(
+function replayPattern(
   group: ConsumerGroup,
   { key, value }: GroupRecordOf<"ConsumerGroupRegularExpression">,
 ): void {

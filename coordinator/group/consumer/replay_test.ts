@@ -3,11 +3,11 @@ import { type GroupRecord, groupRecords } from "../../../protocol/group_records/
 import { assignedIn, GROUP_ID, TestConsumerGroups } from "../../testing/test_consumer_groups.ts";
 import { MemberState } from "./member.ts";
 
-const AT_ONCE = { "group.consumer.assignment.interval.ms": "0" };
+const NO_ASSIGNMENT_DELAY = { "group.consumer.assignment.interval.ms": "0" };
 
-/** A group that `b` has just joined; `a` has been told to give up its share. */
+/** Creates a group that `b` has just joined and in which `a` is revoking partitions. */
 function rebalancing(): TestConsumerGroups {
-  const test = new TestConsumerGroups(AT_ONCE);
+  const test = new TestConsumerGroups(NO_ASSIGNMENT_DELAY);
   test.setTopic("topic", 4);
   test.join("a", { rebalanceTimeoutMs: 30_000, serverAssignor: "range" });
   test.join("b", { instanceId: "i" });
@@ -18,7 +18,7 @@ function rebalancing(): TestConsumerGroups {
 const replay = (test: TestConsumerGroups, ...records: GroupRecord[]) =>
   test.runtime.run({ records, response: undefined });
 
-Deno.test("a group that is loaded is described as it was before", () => {
+Deno.test("replay: a reloaded group has the same description", () => {
   const test = rebalancing();
   const before = test.groups.describe(GROUP_ID);
   test.restart();
@@ -26,7 +26,7 @@ Deno.test("a group that is loaded is described as it was before", () => {
   assertEquals(test.group().staticMember("i")?.memberId, "b");
 });
 
-Deno.test("members that were loaded have a whole session, and a whole rebalance timeout", () => {
+Deno.test("replay: members get full session and rebalance timeouts", () => {
   const test = rebalancing();
   test.advance(20_000);
   test.restart();
@@ -39,24 +39,24 @@ Deno.test("members that were loaded have a whole session, and a whole rebalance 
   assertEquals(test.group().memberCount, 0);
 });
 
-Deno.test("a group that was loaded goes on where it was", () => {
+Deno.test("replay: a reloaded group resumes its rebalance", () => {
   const test = rebalancing();
   test.restart();
   const topicId = test.topicId("topic");
-  const kept = [...test.group().requireMember("a").assigned.get(topicId)!.keys()];
-  const topicPartitions = [{ topicId, partitions: kept }];
+  const retained = [...test.group().requireMember("a").assigned.get(topicId)!.keys()];
+  const topicPartitions = [{ topicId, partitions: retained }];
   test.heartbeat({ memberId: "a", memberEpoch: 2, topicPartitions });
-  const answer = test.heartbeat({ memberId: "b", memberEpoch: 3, instanceId: "i" });
-  assertEquals(assignedIn(answer)![topicId].length, 2);
+  const response = test.heartbeat({ memberId: "b", memberEpoch: 3, instanceId: "i" });
+  assertEquals(assignedIn(response)![topicId].length, 2);
   assertEquals(test.group().state, "Stable");
 });
 
-Deno.test("topics that changed while nobody saw it are noticed with the first heartbeat", () => {
-  const test = new TestConsumerGroups(AT_ONCE);
+Deno.test("replay: the first heartbeat detects topic changes made while the group was unloaded", () => {
+  const test = new TestConsumerGroups(NO_ASSIGNMENT_DELAY);
   test.setTopic("topic", 1);
   test.join("a");
   const { records } = test.runtime;
-  const later = new TestConsumerGroups(AT_ONCE, 2);
+  const later = new TestConsumerGroups(NO_ASSIGNMENT_DELAY, 2);
   later.setTopic("topic", 3);
   later.runtime.records.push(...records);
   later.restart();
@@ -64,8 +64,8 @@ Deno.test("topics that changed while nobody saw it are noticed with the first he
   assertEquals(later.group().groupEpoch, 3);
 });
 
-Deno.test("an assignment from before KIP-1251 counts as made in the member's epoch", () => {
-  const test = new TestConsumerGroups(AT_ONCE);
+Deno.test("replay: assignment epochs default to the member epoch in records that predate KIP-1251", () => {
+  const test = new TestConsumerGroups(NO_ASSIGNMENT_DELAY);
   const key = { groupId: GROUP_ID, memberId: "a" };
   const topicId = "AAAAAAAAAAAAAAAAAAAAAQ";
   const assigned = (memberEpoch: number) =>
@@ -80,19 +80,19 @@ Deno.test("an assignment from before KIP-1251 counts as made in the member's epo
   assertEquals(epochs(), [[0, 0], [1, 0]]);
 });
 
-Deno.test("a member in a state of a later Kafka has to give up everything first", () => {
-  const test = new TestConsumerGroups(AT_ONCE);
+Deno.test("replay: a member in an unknown state is reconciled once it owns nothing", () => {
+  const test = new TestConsumerGroups(NO_ASSIGNMENT_DELAY);
   test.setTopic("topic", 1);
   test.join("a");
   const key = { groupId: GROUP_ID, memberId: "a" };
   const value = { memberEpoch: 2, previousMemberEpoch: 2, state: 77 };
   replay(test, groupRecords.record("ConsumerGroupCurrentMemberAssignment", key, value));
   assertEquals(test.group().requireMember("a").state, MemberState.UNKNOWN);
-  const answer = test.heartbeat({ memberId: "a", memberEpoch: 2, topicPartitions: [] });
-  assertEquals(assignedIn(answer), { [test.topicId("topic")]: [0] });
+  const response = test.heartbeat({ memberId: "a", memberEpoch: 2, topicPartitions: [] });
+  assertEquals(assignedIn(response), { [test.topicId("topic")]: [0] });
 });
 
-Deno.test("tombstones of what is not there are passed over", () => {
+Deno.test("replay: ignores tombstones for unknown groups and members", () => {
   const test = new TestConsumerGroups();
   const key = { groupId: GROUP_ID, memberId: "a" };
   replay(

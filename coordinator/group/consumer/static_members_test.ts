@@ -4,14 +4,14 @@ import { assignedIn, TestConsumerGroups } from "../../testing/test_consumer_grou
 
 const errorOf = (run: () => unknown): ErrorName => assertThrows(run, KafkaError).errorName;
 
-/** A group of two static members, `a` with instance `i` and `b` with `j`, that both have a share. */
+/** Creates a stable group of two static members: `a` (instance `i`) and `b` (instance `j`). */
 function withStaticMembers(): TestConsumerGroups {
   const test = new TestConsumerGroups({ "group.consumer.assignment.interval.ms": "0" });
   test.setTopic("topic", 4);
   test.join("a", { instanceId: "i" });
   test.join("b", { instanceId: "j" });
-  const kept = assignedIn(test.heartbeat({ memberId: "a", memberEpoch: 2, instanceId: "i" }))!;
-  const topicPartitions = Object.entries(kept).map(([topicId, partitions]) => ({
+  const retained = assignedIn(test.heartbeat({ memberId: "a", memberEpoch: 2, instanceId: "i" }))!;
+  const topicPartitions = Object.entries(retained).map(([topicId, partitions]) => ({
     topicId,
     partitions: [...partitions],
   }));
@@ -20,7 +20,7 @@ function withStaticMembers(): TestConsumerGroups {
   return test;
 }
 
-const leaveForAWhile = (test: TestConsumerGroups) =>
+const leaveTemporarily = (test: TestConsumerGroups) =>
   test.heartbeat({ memberId: "a", memberEpoch: -2, instanceId: "i" });
 
 const assignedTo = (
@@ -28,60 +28,60 @@ const assignedTo = (
   memberId: string,
 ) => [...test.group().requireMember(memberId).assigned.get(test.topicId("topic"))?.keys() ?? []];
 
-Deno.test("a static member that is away keeps its share, and its epoch says so", () => {
+Deno.test("static member: keeps its partitions after leaving with epoch -2", () => {
   const test = withStaticMembers();
-  const share = assignedTo(test, "a");
-  assertEquals(leaveForAWhile(test), { memberId: "a", memberEpoch: -2 });
+  const assigned = assignedTo(test, "a");
+  assertEquals(leaveTemporarily(test), { memberId: "a", memberEpoch: -2 });
   assertEquals(test.group().requireMember("a").memberEpoch, -2);
-  assertEquals(assignedTo(test, "a"), share);
+  assertEquals(assignedTo(test, "a"), assigned);
   assertEquals(test.group().groupEpoch, 3);
 });
 
-Deno.test("whoever comes back with the instance id has the same share without a rebalance", () => {
+Deno.test("static member: gets the same partitions on rejoining, without a rebalance", () => {
   const test = withStaticMembers();
-  const share = assignedTo(test, "a");
-  leaveForAWhile(test);
-  const answer = test.join("a2", { instanceId: "i" });
-  assertEquals(assignedIn(answer), { [test.topicId("topic")]: share });
-  assertEquals(answer.memberEpoch, 3);
+  const assigned = assignedTo(test, "a");
+  leaveTemporarily(test);
+  const response = test.join("a2", { instanceId: "i" });
+  assertEquals(assignedIn(response), { [test.topicId("topic")]: assigned });
+  assertEquals(response.memberEpoch, 3);
   assertEquals(test.group().groupEpoch, 3);
   assertEquals([...test.group().members.keys()].sort(), ["a2", "b"]);
   assertEquals(test.group().state, "Stable");
 });
 
-Deno.test("a static member may come back with the id it had", () => {
+Deno.test("static member: can rejoin with its previous member ID", () => {
   const test = withStaticMembers();
-  leaveForAWhile(test);
+  leaveTemporarily(test);
   assertEquals(test.join("a", { instanceId: "i" }).memberEpoch, 3);
   assertEquals(test.group().memberCount, 2);
 });
 
-Deno.test("what a member that came back has counts as assigned from the beginning", () => {
+Deno.test("static member: has assignment epoch 0 for all partitions after rejoining", () => {
   const test = withStaticMembers();
-  leaveForAWhile(test);
+  leaveTemporarily(test);
   test.join("a2", { instanceId: "i" });
   const epochs = test.group().requireMember("a2").assigned.get(test.topicId("topic"))!;
   assertEquals(new Set(epochs.values()), new Set([0]));
 });
 
-Deno.test("a member that comes back with another subscription makes the group rebalance", () => {
+Deno.test("static member: rejoining with a different subscription triggers a rebalance", () => {
   const test = withStaticMembers();
   test.setTopic("other", 1);
-  leaveForAWhile(test);
-  const answer = test.join("a2", { instanceId: "i", subscribedTopicNames: ["other"] });
-  assertEquals(assignedIn(answer), { [test.topicId("other")]: [0] });
+  leaveTemporarily(test);
+  const response = test.join("a2", { instanceId: "i", subscribedTopicNames: ["other"] });
+  assertEquals(assignedIn(response), { [test.topicId("other")]: [0] });
   assertEquals(test.group().groupEpoch, 4);
 });
 
-Deno.test("an instance id in use is not released to another member", () => {
+Deno.test("static member: joining with an instance ID in use fails with UNRELEASED_INSTANCE_ID", () => {
   const test = withStaticMembers();
   assertEquals(errorOf(() => test.join("c", { instanceId: "i" })), "UNRELEASED_INSTANCE_ID");
   assertEquals(errorOf(() => test.join("a", { instanceId: "i" })), "UNRELEASED_INSTANCE_ID");
 });
 
-Deno.test("a member whose instance id another one took over is fenced, and cannot leave", () => {
+Deno.test("static member: a replaced member is fenced and cannot leave", () => {
   const test = withStaticMembers();
-  leaveForAWhile(test);
+  leaveTemporarily(test);
   test.join("a2", { instanceId: "i" });
   for (const memberEpoch of [3, -1, -2]) {
     const heartbeat = () => test.heartbeat({ memberId: "a", memberEpoch, instanceId: "i" });
@@ -89,7 +89,7 @@ Deno.test("a member whose instance id another one took over is fenced, and canno
   }
 });
 
-Deno.test("an instance id that no member has is unknown", () => {
+Deno.test("static member: an unknown instance ID fails with UNKNOWN_MEMBER_ID", () => {
   const test = withStaticMembers();
   for (const memberEpoch of [3, -1, -2]) {
     const heartbeat = () => test.heartbeat({ memberId: "a", memberEpoch, instanceId: "k" });
@@ -97,34 +97,34 @@ Deno.test("an instance id that no member has is unknown", () => {
   }
 });
 
-Deno.test("a static member that is away may not go on as if it were there", () => {
+Deno.test("static member: cannot use its old epoch after leaving", () => {
   const test = withStaticMembers();
-  leaveForAWhile(test);
+  leaveTemporarily(test);
   assertEquals(
     errorOf(() => test.heartbeat({ memberId: "a", memberEpoch: 3, instanceId: "i" })),
     "FENCED_MEMBER_EPOCH",
   );
 });
 
-Deno.test("a static member that does not come back within its session is removed", () => {
+Deno.test("static member: is removed if it does not rejoin within the session timeout", () => {
   const test = withStaticMembers();
-  leaveForAWhile(test);
+  leaveTemporarily(test);
   test.advance(40_000);
   test.heartbeat({ memberId: "b", memberEpoch: 3, instanceId: "j" });
   test.advance(5_000);
   assertEquals([...test.group().members.keys()], ["b"]);
-  const answer = test.heartbeat({ memberId: "b", memberEpoch: 3, instanceId: "j" });
-  assertEquals(assignedIn(answer), { [test.topicId("topic")]: [0, 1, 2, 3] });
+  const response = test.heartbeat({ memberId: "b", memberEpoch: 3, instanceId: "j" });
+  assertEquals(assignedIn(response), { [test.topicId("topic")]: [0, 1, 2, 3] });
 });
 
-Deno.test("a static member that leaves for good is gone at once", () => {
+Deno.test("static member: is removed immediately on leaving with epoch -1", () => {
   const test = withStaticMembers();
   test.heartbeat({ memberId: "a", memberEpoch: -1, instanceId: "i" });
   assertEquals([...test.group().members.keys()], ["b"]);
   assertEquals(test.join("c", { instanceId: "i" }).memberId, "c");
 });
 
-Deno.test("a static member that was giving up partitions has given them up when it comes back", () => {
+Deno.test("static member: leaving completes its pending revocations", () => {
   const test = withStaticMembers();
   test.join("c");
   const b = { memberId: "b", instanceId: "j" };

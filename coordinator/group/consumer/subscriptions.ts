@@ -1,28 +1,30 @@
-/** What the members of a group are subscribed to, counted. */
+/** Reference counts of a group's subscribed topics and patterns. */
 import type { ConsumerMember } from "./member.ts";
 
-/** Whether all members of a group are subscribed to the same topics. */
+/** Homogeneous if all members subscribe to the same topics. */
 export type SubscriptionType = "homogeneous" | "heterogeneous";
 
-/** The topics that a pattern came to when it was matched last. */
+/** The result of a pattern's last resolution. */
 export interface ResolvedPattern {
   readonly topics: ReadonlySet<string>;
-  /** The offset of the metadata that it was matched against. */
+  /** The offset of the metadata image that the pattern was resolved against. */
   readonly version: number;
-  /** When, in milliseconds since 1970. */
+  /** The time of the resolution (Unix time in milliseconds). */
   readonly timestamp: number;
 }
 
 interface TopicCount {
-  /** Members that name the topic. */
+  /** The number of members that subscribe to the topic by name. */
   readonly byName: number;
-  /** Patterns that match it. */
+  /** The number of patterns that match the topic. */
   readonly byPattern: number;
 }
 
 const NO_COUNT: TopicCount = { byName: 0, byPattern: 0 };
 
-/** Counts of the members and patterns that want each topic, and of the members of each pattern. */
+/**
+ * Counts the members and patterns that subscribe to each topic, and the members of each pattern.
+ */
 export class Subscriptions {
   constructor(
     private readonly topics: Map<string, TopicCount> = new Map(),
@@ -46,7 +48,7 @@ export class Subscriptions {
     return this.topics.has(name);
   }
 
-  /** Whether one of these topics is among them. */
+  /** Whether the group subscribes to any of these topics. */
   hasTopicOf(names: ReadonlySet<string>): boolean {
     if (names.size <= this.topics.size) {
       for (const name of names) if (this.topics.has(name)) return true;
@@ -64,7 +66,7 @@ export class Subscriptions {
     return this.patterns.size;
   }
 
-  /** How many members are subscribed to a pattern. */
+  /** Returns the number of members that subscribe to a pattern. */
   membersOf(pattern: string): number {
     return this.patterns.get(pattern) ?? 0;
   }
@@ -73,7 +75,10 @@ export class Subscriptions {
     return this.resolved;
   }
 
-  /** A member changed its subscription, came (`before` is null) or went (`after` is). */
+  /**
+   * Updates the counts for a member that changed, joined (`before` is null) or left (`after` is
+   * null).
+   */
   replace(before: ConsumerMember | null, after: ConsumerMember | null): void {
     const same = before?.subscribedTopicNames === after?.subscribedTopicNames &&
       before?.subscribedTopicRegex === after?.subscribedTopicRegex;
@@ -82,11 +87,11 @@ export class Subscriptions {
     if (after !== null) this.count(after, 1);
   }
 
-  private count(member: ConsumerMember, by: number): void {
-    for (const name of member.subscribedTopicNames) this.countTopic(name, by, 0);
+  private count(member: ConsumerMember, delta: number): void {
+    for (const name of member.subscribedTopicNames) this.countTopic(name, delta, 0);
     const pattern = member.subscribedTopicRegex;
     if (pattern === "") return;
-    const members = this.membersOf(pattern) + by;
+    const members = this.membersOf(pattern) + delta;
     if (members > 0) this.patterns.set(pattern, members);
     else this.patterns.delete(pattern);
   }
@@ -98,7 +103,7 @@ export class Subscriptions {
     else this.topics.delete(name);
   }
 
-  /** Takes over what a pattern came to; null forgets it. */
+  /** Sets a pattern's resolution, or deletes it if `resolved` is null. */
   setResolved(pattern: string, resolved: ResolvedPattern | null): void {
     const before = this.resolved.get(pattern);
     if (before !== undefined) {
@@ -110,7 +115,7 @@ export class Subscriptions {
     for (const name of resolved.topics) this.countTopic(name, 0, 1);
   }
 
-  /** Whether `memberCount` members with these subscriptions all want the same topics. */
+  /** Returns the subscription type of a group with `memberCount` members. */
   type(memberCount: number): SubscriptionType {
     const [members] = this.patterns.values();
     if (members === undefined) {

@@ -26,14 +26,14 @@ function typeOf(
   return subscriptions.type(members.length);
 }
 
-Deno.test("members that name the same topics are homogeneous, others are not", () => {
+Deno.test("Subscriptions: are homogeneous only if all members name the same topics", () => {
   assertEquals(typeOf([]), "homogeneous");
   assertEquals(typeOf([member(["a", "b"]), member(["b", "a"])]), "homogeneous");
   assertEquals(typeOf([member(["a", "b"]), member(["a"])]), "heterogeneous");
   assertEquals(typeOf([member(["a"]), member([])]), "heterogeneous");
 });
 
-Deno.test("members of one pattern are homogeneous, unless somebody names topics or has another", () => {
+Deno.test("Subscriptions: a shared pattern is homogeneous unless a member has names or another pattern", () => {
   const a = { "a.*": resolved("a1", "a2") };
   assertEquals(typeOf([member([], "a.*"), member([], "a.*")], a), "homogeneous");
   assertEquals(typeOf([member([], "a.*"), member(["a1"])], a), "heterogeneous");
@@ -41,7 +41,7 @@ Deno.test("members of one pattern are homogeneous, unless somebody names topics 
   assertEquals(typeOf([member([], "a.*"), member([], "b.*")], a), "heterogeneous");
 });
 
-Deno.test("a topic is wanted as long as a name or a pattern stands for it", () => {
+Deno.test("Subscriptions: a topic is subscribed while any name or pattern refers to it", () => {
   const subscriptions = new Subscriptions();
   const named = member(["a1"]);
   subscriptions.replace(null, named);
@@ -54,7 +54,7 @@ Deno.test("a topic is wanted as long as a name or a pattern stands for it", () =
   assertEquals([...subscriptions.topicNames], []);
 });
 
-Deno.test("a copy goes its own way", () => {
+Deno.test("Subscriptions: a copy is independent of the original", () => {
   const subscriptions = new Subscriptions();
   subscriptions.replace(null, member(["a"], "x"));
   const copy = subscriptions.copy();
@@ -63,7 +63,7 @@ Deno.test("a copy goes its own way", () => {
   assertEquals([copy.hasTopic("a"), copy.membersOf("x"), copy.patternCount], [false, 0, 0]);
 });
 
-Deno.test("topics are looked up from whichever side is smaller", () => {
+Deno.test("Subscriptions: hasAnyTopic() works whichever set is smaller", () => {
   const subscriptions = new Subscriptions();
   subscriptions.replace(null, member(["a", "b", "c"]));
   assertEquals(subscriptions.hasTopicOf(new Set(["c"])), true);

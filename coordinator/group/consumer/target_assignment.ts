@@ -1,4 +1,4 @@
-/** Computing what each member of a group is to have. */
+/** Computes a group's target assignment. */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -17,7 +17,10 @@ import { targetMetadataRecord, targetRecord } from "./records.ts";
 import type { SubscriptionType } from "./subscriptions.ts";
 import { TopicIds } from "./topic_ids.ts";
 
-/** A group in which `updated` has taken its place, perhaps that of a member with its instance id. */
+/**
+ * Builds the assignor input with `updated` added, or replacing the member with its member ID or
+ * instance ID.
+ */
 function memberSpecs(
   group: ConsumerGroup,
   updated: ConsumerMember,
@@ -35,12 +38,11 @@ function memberSpecs(
     if (member === replaced || member.memberId === updated.memberId) continue;
     specs.set(member.memberId, specOf(member, group.targetOf(member.memberId) ?? NO_TARGET));
   }
-  const holder = replaced?.memberId ?? updated.memberId;
-  specs.set(updated.memberId, specOf(updated, group.targetOf(holder) ?? NO_TARGET));
+  const previousMemberId = replaced?.memberId ?? updated.memberId;
+  specs.set(updated.memberId, specOf(updated, group.targetOf(previousMemberId) ?? NO_TARGET));
   return specs;
 }
 
-/** What to compute a target assignment from. */
 export interface TargetInput {
   readonly group: ConsumerGroup;
   readonly groupEpoch: number;
@@ -52,8 +54,8 @@ export interface TargetInput {
 }
 
 /**
- * Assigns all partitions anew, adds the records of what changed, and returns `updated`'s share.
- * Throws UNKNOWN_SERVER_ERROR where the assignor finds no assignment.
+ * Runs the assignor, appends records for the targets that changed, and returns the target of
+ * `updated`. Throws UNKNOWN_SERVER_ERROR if the assignor fails.
  */
 export function computeTarget(input: TargetInput, records: GroupRecord[]): Target {
   const { group, groupEpoch, updated, subscription, assignor, image, nowMs } = input;

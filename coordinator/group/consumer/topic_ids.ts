@@ -1,9 +1,9 @@
-/** The ids of the topics that members are subscribed to. */
+/** Maps member subscriptions to topic IDs. */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import type { ConsumerMember } from "./member.ts";
 import type { ResolvedPattern } from "./subscriptions.ts";
 
-/** Finds ids in one image; what a pattern came to is looked up once for all its members. */
+/** Looks up IDs in one metadata image, caching the result for each pattern. */
 export class TopicIds {
   private readonly ofPatterns = new Map<string, ReadonlySet<string>>();
 
@@ -12,7 +12,7 @@ export class TopicIds {
     private readonly resolved: ReadonlyMap<string, ResolvedPattern>,
   ) {}
 
-  /** The topics of a member that exist; a pattern that is not resolved yet stands for none. */
+  /** Returns the IDs of a member's topics that exist. An unresolved pattern contributes none. */
   of(member: ConsumerMember): ReadonlySet<string> {
     const { subscribedTopicNames: names, subscribedTopicRegex: pattern } = member;
     if (pattern === "") return this.named(names);

@@ -1,4 +1,4 @@
-/** JoinGroup (11) to a consumer group: members of the classic protocol enter it or join again (KIP-848). */
+/** Handles JoinGroup (11) for classic members that join or rejoin a consumer group (KIP-848). */
 import { randomUuid } from "../../../protocol/codec/uuid.ts";
 import { DecodeError } from "../../../protocol/codec/reader.ts";
 import type { ConsumerProtocolSubscription } from "../../../protocol/data/consumer_protocol_subscription.ts";
@@ -22,20 +22,20 @@ import { toldAs } from "../../runtime/told_error.ts";
 import type { Downgrades } from "./downgrade.ts";
 import { listTopicIds } from "./topic_names.ts";
 
-/** One request to join a group. */
-interface Joining {
+/** A JoinGroup request and its context. */
+interface JoinContext {
   readonly group: ConsumerGroup;
   readonly origin: RequestOrigin;
   readonly request: JoinGroupRequest;
   readonly subscription: ConsumerProtocolSubscription;
   readonly before: ConsumerMember;
-  /** The records that it takes so far. */
+  /** The records generated so far. */
   readonly records: GroupRecord[];
 }
 
-interface Joined {
+interface JoinOutcome {
   readonly member: ConsumerMember;
-  /** Whether the group is a classic one from now on. */
+  /** Whether the join downgraded the group to a classic group. */
   readonly downgraded: boolean;
 }
 
@@ -48,37 +48,42 @@ export class ClassicJoins {
 
   /**
    * Throws INCONSISTENT_GROUP_PROTOCOL, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID,
-   * FENCED_INSTANCE_ID, GROUP_ID_NOT_FOUND, and UNKNOWN_SERVER_ERROR where the subscription cannot be
-   * read.
+   * FENCED_INSTANCE_ID or GROUP_ID_NOT_FOUND, or UNKNOWN_SERVER_ERROR if the subscription is
+   * malformed.
    */
   join(
     group: ConsumerGroup,
     origin: RequestOrigin,
     request: JoinGroupRequest,
-    answer: JoinAnswer,
+    respond: JoinAnswer,
   ): Result {
     const { settings, context } = this.env;
     const { upgrade, downgrade } = settings.migrationPolicy;
-    if (!upgrade && !downgrade) throw inconsistent("The group is closed to the classic protocol.");
+    if (!upgrade && !downgrade) {
+      throw inconsistent(
+        `Cannot join the consumer group ${group.groupId} with the classic protocol because the ` +
+          "group migration is disabled.",
+      );
+    }
     const memberId = request.memberId === "" ? randomUuid(context.random) : request.memberId;
     requireRoom(group, memberId, settings.consumerSizeMax);
     requireProtocol(group, request);
     if (needsMemberId(request, origin)) {
-      answer({ memberId, errorCode: ErrorCode.MEMBER_ID_REQUIRED });
+      respond({ memberId, errorCode: ErrorCode.MEMBER_ID_REQUIRED });
       return NOTHING;
     }
     const records: GroupRecord[] = [];
-    const before = memberBefore(group, memberId, request, records);
+    const before = resolveMember(group, memberId, request, records);
     const subscription = subscriptionOf(request);
     const joined = this.advance({ group, origin, request, subscription, before, records });
     return {
       records,
       response: undefined,
       onCommitted: (error) => {
-        if (error !== null) return answer({ errorCode: toldAs(error).code });
+        if (error !== null) return respond({ errorCode: toldAs(error).code });
         this.beginTimers(group.groupId, request, joined);
         const { member } = joined;
-        answer({
+        respond({
           errorCode: ErrorCode.NONE,
           memberId: member.memberId,
           generationId: member.memberEpoch,
@@ -89,40 +94,40 @@ export class ClassicJoins {
     };
   }
 
-  private advance(joining: Joining): Joined {
-    const { group, before, records, request, subscription } = joining;
+  private advance(join: JoinContext): JoinOutcome {
+    const { group, before, records, request, subscription } = join;
     const { patterns, rebalancing } = this.consumer;
     const { groupInstanceId } = request;
     const replaced = groupInstanceId === null ? undefined : group.staticMember(groupInstanceId);
-    const after = joiningMember(joining);
+    const after = applyRequest(join);
     if (!sameMetadata(before, after)) records.push(memberRecord(group.groupId, after));
-    const pattern = patterns.update(group, before, after, records, joining.origin.topicAccess);
+    const pattern = patterns.update(group, before, after, records, join.origin.topicAccess);
     const changed = pattern !== "none" ||
       !sameNames(before.subscribedTopicNames, after.subscribedTopicNames);
     const change = { group, before, after };
     const groupEpoch = rebalancing.updateSubscription(change, changed, records);
     const owned = listTopicIds(subscription.ownedPartitions, this.env.context.image());
     if (replaced === undefined || !this.downgrades.isDueWithReplaced(group, replaced)) {
-      const progress = rebalancing.updateTarget(change, groupEpoch, records);
-      const member = rebalancing.reconcile(group, after, progress, changed, owned, records);
+      const target = rebalancing.updateTarget(change, groupEpoch, records);
+      const member = rebalancing.reconcile(group, after, target, changed, owned, records);
       return { member, downgraded: false };
     }
     const { assignmentEpoch: targetEpoch } = group;
     const isStale = targetEpoch < groupEpoch;
-    const progress = { targetEpoch, target: group.targetFor(after) };
+    const target = { targetEpoch, target: group.targetFor(after) };
     const member = isStale
       ? after
-      : rebalancing.reconcile(group, after, progress, changed, owned, records);
-    const reason = isStale ? "the assignment is not that of the latest subscriptions" : null;
+      : rebalancing.reconcile(group, after, target, changed, owned, records);
+    const reason = isStale ? "the target assignment is stale" : null;
     records.push(...this.downgrades.withReplaced(group, replaced, member, reason));
     return { member, downgraded: true };
   }
 
-  /** In a consumer group the member is to ask for its assignment, and to show signs of life. */
+  /** Starts the member's session and sync timeouts, unless the group was downgraded. */
   private beginTimers(
     groupId: string,
     { sessionTimeoutMs, rebalanceTimeoutMs }: JoinGroupRequest,
-    { member: { memberId }, downgraded }: Joined,
+    { member: { memberId }, downgraded }: JoinOutcome,
   ): void {
     const { fencing } = this.consumer;
     fencing.timersOf(groupId).cancel("join", memberId);
@@ -132,8 +137,8 @@ export class ClassicJoins {
   }
 }
 
-function inconsistent(why: string): KafkaError {
-  return new KafkaError("INCONSISTENT_GROUP_PROTOCOL", why);
+function inconsistent(message: string): KafkaError {
+  return new KafkaError("INCONSISTENT_GROUP_PROTOCOL", message);
 }
 
 function requireProtocol(
@@ -142,10 +147,12 @@ function requireProtocol(
 ): void {
   const names = protocols.map(({ name }) => name);
   if (protocolType === CONSUMER_PROTOCOL_TYPE && group.supportsClassicProtocol(names)) return;
-  throw inconsistent("The member has no protocol that all classic members have.");
+  throw inconsistent(
+    "The member's protocols are not supported by all classic members of the group.",
+  );
 }
 
-/** Dynamic members get an id first and join with it (KIP-394). */
+/** A dynamic member first receives its ID and then rejoins with it (KIP-394). */
 function needsMemberId(
   { memberId, groupInstanceId }: JoinGroupRequest,
   { version }: RequestOrigin,
@@ -154,11 +161,11 @@ function needsMemberId(
 }
 
 /**
- * Whom the request is from. Any id will do for a dynamic member. A static one without an id takes the
- * place of whoever has its instance id, of either protocol. Throws UNKNOWN_MEMBER_ID,
- * FENCED_INSTANCE_ID.
+ * Resolves the sender of the request. A dynamic member can use any ID. A static member without an
+ * ID replaces the member with its instance ID, whichever protocol that member uses. Throws
+ * UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID.
  */
-function memberBefore(
+function resolveMember(
   group: ConsumerGroup,
   memberId: string,
   request: JoinGroupRequest,
@@ -167,11 +174,16 @@ function memberBefore(
   const { groupInstanceId: instanceId } = request;
   if (instanceId === null) return group.members.get(memberId) ?? newMember(memberId);
   if (request.memberId !== "") return requireStaticMember(group, instanceId, memberId);
-  const holder = group.staticMember(instanceId);
-  return holder === undefined ? newMember(memberId) : takeOver(group, holder, memberId, records);
+  const existing = group.staticMember(instanceId);
+  return existing === undefined
+    ? newMember(memberId)
+    : takeOver(group, existing, memberId, records);
 }
 
-/** All protocols of a consumer say the same subscription. Throws UNKNOWN_SERVER_ERROR. */
+/**
+ * Parses the first protocol's subscription, since all of a consumer's protocols carry the same one.
+ * Throws UNKNOWN_SERVER_ERROR.
+ */
 function subscriptionOf(
   { protocols: [{ metadata }] }: JoinGroupRequest,
 ): ConsumerProtocolSubscription {
@@ -179,12 +191,15 @@ function subscriptionOf(
     return readSubscription(metadata);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    throw new KafkaError("UNKNOWN_SERVER_ERROR", `No subscription: ${error.message}.`);
+    throw new KafkaError(
+      "UNKNOWN_SERVER_ERROR",
+      `Malformed embedded consumer protocol subscription: ${error.message}.`,
+    );
   }
 }
 
-/** The member with what the request says of it. */
-function joiningMember({ before, origin, request, subscription }: Joining): ConsumerMember {
+/** Applies the request to the member. */
+function applyRequest({ before, origin, request, subscription }: JoinContext): ConsumerMember {
   const { rebalanceTimeoutMs, sessionTimeoutMs, protocols } = request;
   return {
     ...before,

@@ -5,14 +5,14 @@ import { GROUP_ID } from "../../testing/test_consumer_groups.ts";
 import { sameMetadata, sameProgress } from "../consumer/member.ts";
 import { acknowledge, assignedTo, errorOf, mixedGroup, testGroups } from "./testing/groups.ts";
 
-/** A group of one consumer that has the whole topic. */
+/** Creates a group with one consumer that owns the whole topic. */
 function oneConsumer(config: Readonly<Record<string, string>> = {}) {
   const test = testGroups(config);
   test.join("consumer");
   return test;
 }
 
-Deno.test("a classic member that joins is answered at once, with its epoch as the generation", () => {
+Deno.test("classic join: responds immediately, with the member epoch as the generation", () => {
   const test = oneConsumer();
   const classic = new ClassicClient(test, { memberId: "classic", protocols: ["range", "sticky"] });
   assertEquals(classic.joined(), {
@@ -31,7 +31,7 @@ Deno.test("a classic member that joins is answered at once, with its epoch as th
   assertEquals(test.group().groupEpoch, 3);
 });
 
-Deno.test("a classic member gets what the consumer has given up, and never before", () => {
+Deno.test("classic join: the member gets partitions only after the consumer revokes them", () => {
   const test = oneConsumer();
   const classic = new ClassicClient(test);
   classic.joined();
@@ -47,32 +47,32 @@ Deno.test("a classic member gets what the consumer has given up, and never befor
   assertEquals(test.group().state, "Stable");
 });
 
-Deno.test("a classic member keeps its epoch until it has said that it gave its partitions up", () => {
+Deno.test("classic join: the member keeps its epoch until it acknowledges the revocation", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
   const { generation } = classic;
   test.join("another");
   assertEquals(classic.heartbeat(), "REBALANCE_IN_PROGRESS");
-  const lost = { ...classic.owned };
+  const previouslyOwned = { ...classic.owned };
   assertEquals(classic.joined().generationId, generation);
-  assert(classic.synced().topic.length < lost.topic.length);
+  assert(classic.synced().topic.length < previouslyOwned.topic.length);
   assertEquals(classic.heartbeat(), "REBALANCE_IN_PROGRESS");
   assertEquals(classic.joined().generationId, generation + 1);
   assertEquals(classic.heartbeat(), "NONE");
 });
 
-Deno.test("a dynamic member is given its id before it joins, from version 4 on", () => {
+Deno.test("classic join: a dynamic member must first get an ID from version 4", () => {
   const test = oneConsumer();
-  const asked = new ClassicClient(test).ask();
-  assertEquals(asked.response.errorCode, ErrorCode.MEMBER_ID_REQUIRED);
-  assertNotEquals(asked.response.memberId, "");
+  const joinCall = new ClassicClient(test).ask();
+  assertEquals(joinCall.response.errorCode, ErrorCode.MEMBER_ID_REQUIRED);
+  assertNotEquals(joinCall.response.memberId, "");
   assertEquals(test.group().memberCount, 1);
   const old = new ClassicClient(test, { joinVersion: 3 });
   assertEquals(old.ask().response.errorCode, ErrorCode.NONE);
   assertEquals(test.group().memberCount, 2);
 });
 
-Deno.test("any id will do for a dynamic member, also that of a consumer", () => {
+Deno.test("classic join: a dynamic member can use any ID, even a consumer's", () => {
   const test = testGroups();
   test.join("consumer");
   test.join("another");
@@ -83,7 +83,7 @@ Deno.test("any id will do for a dynamic member, also that of a consumer", () => 
   assertEquals(classic.heartbeat(), "NONE");
 });
 
-Deno.test("a group is closed to classic members under policy DISABLED only", () => {
+Deno.test("classic join: is rejected only under the DISABLED migration policy", () => {
   for (const [policy, error] of [["UPGRADE", null], ["DOWNGRADE", null], ["DISABLED", ""]]) {
     const test = oneConsumer({ "group.consumer.migration.policy": policy! });
     const join = () => new ClassicClient(test).joined();
@@ -92,24 +92,24 @@ Deno.test("a group is closed to classic members under policy DISABLED only", () 
   }
 });
 
-Deno.test("a classic member joins an empty consumer group as a classic group, under any policy", () => {
+Deno.test("classic join: converts an empty consumer group to a classic group under any policy", () => {
   const test = oneConsumer({ "group.consumer.migration.policy": "DISABLED" });
   test.heartbeat({ memberId: "consumer", memberEpoch: -1 });
   const classic = new ClassicClient(test);
-  const asked = classic.join();
+  const joinCall = classic.join();
   test.advance(0);
-  assertEquals(classic.take(asked.response).leader, classic.memberId);
+  assertEquals(classic.take(joinCall.response).leader, classic.memberId);
   assertEquals(test.classicGroup().memberCount, 1);
   test.restart();
   assertEquals(test.classicGroup().groupId, GROUP_ID);
 });
 
-Deno.test("members have to be consumers, with a protocol that all classic members have", () => {
+Deno.test("classic join: requires the consumer protocol type and a protocol that all classic members support", () => {
   const test = oneConsumer();
   const client = () =>
     new ClassicClient(test, { memberId: "misfit", protocols: ["range", "mine"] });
-  const refused = { protocolType: "connect" };
-  assertEquals(errorOf(() => client().joined(refused)), "INCONSISTENT_GROUP_PROTOCOL");
+  const otherType = { protocolType: "connect" };
+  assertEquals(errorOf(() => client().joined(otherType)), "INCONSISTENT_GROUP_PROTOCOL");
   const none = { protocols: [] };
   assertEquals(errorOf(() => client().joined(none)), "INCONSISTENT_GROUP_PROTOCOL");
   new ClassicClient(test, { memberId: "first", protocols: ["mine", "sticky"] }).joined();
@@ -119,7 +119,7 @@ Deno.test("members have to be consumers, with a protocol that all classic member
   assertEquals(test.group().memberCount, 3);
 });
 
-Deno.test("a group that is full takes no classic member", () => {
+Deno.test("classic join: a full group rejects new members", () => {
   const test = oneConsumer({ "group.consumer.max.size": "2" });
   const first = new ClassicClient(test);
   first.joined();
@@ -127,7 +127,7 @@ Deno.test("a group that is full takes no classic member", () => {
   assertEquals(first.joined().errorCode, ErrorCode.NONE);
 });
 
-Deno.test("metadata that is no subscription is a mistake of the client's", () => {
+Deno.test("classic join: a malformed subscription fails with UNKNOWN_SERVER_ERROR", () => {
   const test = oneConsumer();
   const protocols = [{ name: "range", metadata: new Uint8Array([0]) }];
   const join = () => new ClassicClient(test, { memberId: "odd" }).joined({ protocols });
@@ -135,7 +135,7 @@ Deno.test("metadata that is no subscription is a mistake of the client's", () =>
   assertEquals(test.group().memberCount, 1);
 });
 
-Deno.test("a subscription of another version is read as far as it is known", () => {
+Deno.test("classic join: reads the known fields of a newer subscription version", () => {
   const test = oneConsumer();
   const metadata = new Uint8Array([
     0,
@@ -166,34 +166,34 @@ Deno.test("a subscription of another version is read as far as it is known", () 
   assertEquals(test.group().requireMember("newer").rackId, "r");
 });
 
-Deno.test("a static classic member comes back with a new id and has what it had", () => {
+Deno.test("classic join: a static member rejoins with a new ID and keeps its assignment", () => {
   const test = oneConsumer();
   const first = new ClassicClient(test, { instanceId: "i" });
   first.joined();
   acknowledge(test, "consumer", [0, 1, 2, 3]);
   acknowledge(test, "consumer", assignedTo(test, "consumer"));
   first.joined();
-  const had = first.synced();
+  const assignment = first.synced();
   const { groupEpoch } = test.group();
   const second = new ClassicClient(test, { instanceId: "i" });
   second.joined();
   assertNotEquals(second.memberId, first.memberId);
-  assertEquals(second.synced(), had);
+  assertEquals(second.synced(), assignment);
   assertEquals(test.group().groupEpoch, groupEpoch);
   assertEquals(first.heartbeat(), "FENCED_INSTANCE_ID");
 });
 
-Deno.test("a static member that knows its id has to be the one with the instance id", () => {
+Deno.test("classic join: a static member's ID must match its instance ID", () => {
   const test = oneConsumer();
-  const stranger = new ClassicClient(test, { instanceId: "i", memberId: "stranger" });
-  assertEquals(errorOf(() => stranger.joined()), "UNKNOWN_MEMBER_ID");
+  const unknownMember = new ClassicClient(test, { instanceId: "i", memberId: "stranger" });
+  assertEquals(errorOf(() => unknownMember.joined()), "UNKNOWN_MEMBER_ID");
   const first = new ClassicClient(test, { instanceId: "i" });
   first.joined();
   assertEquals(first.joined().errorCode, ErrorCode.NONE);
-  assertEquals(errorOf(() => stranger.joined()), "FENCED_INSTANCE_ID");
+  assertEquals(errorOf(() => unknownMember.joined()), "FENCED_INSTANCE_ID");
 });
 
-Deno.test("a consumer takes the place of a static classic member without its leave", () => {
+Deno.test("classic join: a consumer can replace a static classic member that has not left", () => {
   const test = oneConsumer();
   const classic = new ClassicClient(test, { instanceId: "i" });
   classic.joined();
@@ -203,7 +203,7 @@ Deno.test("a consumer takes the place of a static classic member without its lea
   assertEquals(classic.heartbeat(), "FENCED_INSTANCE_ID");
 });
 
-Deno.test("a member that wants other topics makes the group rebalance", () => {
+Deno.test("classic join: a changed subscription triggers a rebalance", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
   test.setTopic("other", 2);
@@ -214,7 +214,7 @@ Deno.test("a member that wants other topics makes the group rebalance", () => {
   assertEquals(other.synced(), { other: [0, 1] });
 });
 
-Deno.test("a classic member in the place of one with a pattern takes the pattern back", () => {
+Deno.test("classic join: replacing a member with a pattern subscription deletes the pattern", () => {
   const test = oneConsumer();
   test.join("matcher", {
     instanceId: "i",
@@ -227,7 +227,7 @@ Deno.test("a classic member in the place of one with a pattern takes the pattern
   assertEquals(test.group().subscriptions.resolvedPatterns.size, 0);
 });
 
-Deno.test("a member that is refused by the log hears of it, and is none", () => {
+Deno.test("classic join: fails and adds no member if its records are rejected", () => {
   const test = oneConsumer();
   const classic = new ClassicClient(test, { memberId: "classic" });
   test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
@@ -235,18 +235,18 @@ Deno.test("a member that is refused by the log hears of it, and is none", () => 
   assertEquals(test.group().memberCount, 1);
 });
 
-Deno.test("a member is answered, and its times begin, when its records are committed", () => {
+Deno.test("classic join: responds and starts the timeouts when its records are committed", () => {
   const test = oneConsumer();
   test.runtime.holdCommits = true;
-  const asked = new ClassicClient(test, { memberId: "classic" }).ask();
-  assertEquals(asked.isWaiting, true);
+  const joinCall = new ClassicClient(test, { memberId: "classic" }).ask();
+  assertEquals(joinCall.isWaiting, true);
   const timers = test.runtime.context.timers.size;
   test.runtime.commit();
-  assertEquals(asked.response.errorCode, ErrorCode.NONE);
+  assertEquals(joinCall.response.errorCode, ErrorCode.NONE);
   assertEquals(test.runtime.context.timers.size, timers + 2);
 });
 
-Deno.test("what is written of classic members is read as the same group", () => {
+Deno.test("classic join: classic members are restored by replay", () => {
   const test = testGroups();
   mixedGroup(test, { instanceId: "i", rackId: "r" });
   const before = test.groups.describe(GROUP_ID);

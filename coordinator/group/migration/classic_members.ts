@@ -1,6 +1,7 @@
 /**
- * Members of the classic protocol in consumer groups (KIP-848): the member epoch is their generation,
- * and the coordinator makes their assignments. A rebalance is asked for by heartbeats, as they know it.
+ * Serves classic members of consumer groups (KIP-848). The member epoch acts as the generation, and
+ * the coordinator computes the assignment. As in the classic protocol, heartbeat responses signal a
+ * rebalance.
  */
 import { DecodeError } from "../../../protocol/codec/reader.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
@@ -38,26 +39,26 @@ export class ClassicMembers implements ClassicMembersOfConsumerGroups {
     private readonly joins: ClassicJoins,
   ) {}
 
-  /** See `ClassicJoins.join` for the errors. */
+  /** See `ClassicJoinHandler.join` for the errors. */
   join(
     group: Group,
     origin: RequestOrigin,
     request: JoinGroupRequest,
-    answer: JoinAnswer,
+    respond: JoinAnswer,
   ): Result {
-    if (group instanceof ConsumerGroup) return this.joins.join(group, origin, request, answer);
+    if (group instanceof ConsumerGroup) return this.joins.join(group, origin, request, respond);
     throw new KafkaError("INCONSISTENT_GROUP_PROTOCOL");
   }
 
   /**
-   * Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, INCONSISTENT_GROUP_PROTOCOL,
-   * REBALANCE_IN_PROGRESS, and UNKNOWN_SERVER_ERROR where the member's subscription cannot be read.
+   * Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, INCONSISTENT_GROUP_PROTOCOL
+   * or REBALANCE_IN_PROGRESS, or UNKNOWN_SERVER_ERROR if the member's subscription is malformed.
    */
   sync(
     group: Group,
     _origin: RequestOrigin,
     request: SyncGroupRequest,
-    answer: SyncAnswer,
+    respond: SyncAnswer,
   ): Result {
     const { groupId, protocolType, protocolName } = request;
     const consumerGroup = requireConsumerGroup(group);
@@ -69,21 +70,28 @@ export class ClassicMembers implements ClassicMembersOfConsumerGroups {
       records: [],
       response: undefined,
       onCommitted: (error) => {
-        if (error !== null) return answer({ errorCode: toldAs(error).code });
+        if (error !== null) return respond({ errorCode: toldAs(error).code });
         const { memberId, classic: { sessionTimeoutMs } } = member;
         this.fencing.timersOf(groupId).cancel("sync", memberId);
         this.fencing.awaitHeartbeat(groupId, memberId, sessionTimeoutMs);
-        answer({ errorCode: ErrorCode.NONE, protocolType, protocolName, assignment });
+        respond({ errorCode: ErrorCode.NONE, protocolType, protocolName, assignment });
       },
     };
   }
 
-  /** A member that has yet to give something up has joined already; what comes next comes after that. */
+  /**
+   * Throws REBALANCE_IN_PROGRESS if the member's epoch is behind. A member that is revoking
+   * partitions is exempt: it must sync to finish the revocation first.
+   */
   private requireNoRebalance(group: ConsumerGroup, member: ConsumerMember): void {
     const { memberId, memberEpoch, state, rebalanceTimeoutMs } = member;
     if (memberEpoch >= group.assignmentEpoch || state === MemberState.UNREVOKED_PARTITIONS) return;
     this.fencing.awaitJoin(group.groupId, memberId, rebalanceTimeoutMs);
-    throw new KafkaError("REBALANCE_IN_PROGRESS", "The member has to join again.");
+    throw new KafkaError(
+      "REBALANCE_IN_PROGRESS",
+      `A new rebalance is triggered in group ${group.groupId} and member ${memberId} should ` +
+        "rejoin to catch up.",
+    );
   }
 
   private assignmentOf({ assigned, classic }: KnownClassicMember): Uint8Array {
@@ -92,13 +100,16 @@ export class ClassicMembers implements ClassicMembersOfConsumerGroups {
       return writeAssignment(listTopicNames(assigned, this.env.context.image()), metadata);
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      throw new KafkaError("UNKNOWN_SERVER_ERROR", `No subscription: ${error.message}.`);
+      throw new KafkaError(
+        "UNKNOWN_SERVER_ERROR",
+        `Malformed embedded consumer protocol subscription: ${error.message}.`,
+      );
     }
   }
 
   /**
-   * Answers REBALANCE_IN_PROGRESS where the member has something to gain by joining again. Throws
-   * UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION.
+   * Returns REBALANCE_IN_PROGRESS if rejoining would advance the member. Throws UNKNOWN_MEMBER_ID,
+   * FENCED_INSTANCE_ID or ILLEGAL_GENERATION.
    */
   heartbeat(group: Group, _origin: RequestOrigin, request: HeartbeatRequest): HeartbeatResult {
     const consumerGroup = requireConsumerGroup(group);
@@ -113,7 +124,9 @@ export class ClassicMembers implements ClassicMembersOfConsumerGroups {
     return { records: [], response: { errorCode: ErrorCode.REBALANCE_IN_PROGRESS } };
   }
 
-  /** Members of either protocol leave. Throws UNKNOWN_MEMBER_ID for a group of another kind. */
+  /**
+   * Removes members of either protocol. Throws UNKNOWN_MEMBER_ID if the group is of another type.
+   */
   leave(group: Group, _origin: RequestOrigin, { members }: LeaveGroupRequest): LeaveResult {
     const consumerGroup = requireConsumerGroup(group);
     const leaving = new Set<ConsumerMember>();
@@ -124,7 +137,7 @@ export class ClassicMembers implements ClassicMembersOfConsumerGroups {
   }
 }
 
-/** The group. Throws UNKNOWN_MEMBER_ID where it is of another kind. */
+/** Throws UNKNOWN_MEMBER_ID if the group is of another type. */
 function requireConsumerGroup(group: Group): ConsumerGroup {
   if (group instanceof ConsumerGroup) return group;
   throw new KafkaError("UNKNOWN_MEMBER_ID", `Group ${group.groupId} is not a consumer group.`);
@@ -140,56 +153,74 @@ function requireMember(
     : requireStaticMember(group, groupInstanceId, memberId);
   const { classic, memberEpoch } = member;
   if (classic === null) {
-    throw new KafkaError("UNKNOWN_MEMBER_ID", `Member ${memberId} uses the consumer protocol.`);
+    throw new KafkaError(
+      "UNKNOWN_MEMBER_ID",
+      `Member ${memberId} does not use the classic protocol.`,
+    );
   }
   if (memberEpoch !== generationId) {
     throw new KafkaError(
       "ILLEGAL_GENERATION",
-      `The member says generation ${generationId} and is in ${memberEpoch}.`,
+      `The request generation id ${generationId} is not equal to the member epoch ` +
+        `${memberEpoch} of member ${memberId}.`,
     );
   }
   return { ...member, classic };
 }
 
-/** Throws INCONSISTENT_GROUP_PROTOCOL where the member was told another protocol (KIP-559). */
+/**
+ * Throws INCONSISTENT_GROUP_PROTOCOL if the request's protocol differs from the member's (KIP-559).
+ */
 function requireProtocol(
   { classic }: KnownClassicMember,
   { protocolType, protocolName }: SyncGroupRequest,
 ): void {
   const [{ name }] = classic.supportedProtocols;
-  const isOther = (protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE ||
+  const isMismatch = (protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE ||
     (protocolName ?? name) !== name;
-  if (isOther) {
-    throw new KafkaError("INCONSISTENT_GROUP_PROTOCOL", `The member's protocol is ${name}.`);
+  if (isMismatch) {
+    throw new KafkaError(
+      "INCONSISTENT_GROUP_PROTOCOL",
+      `The request's protocol does not match the member's protocol ${name}.`,
+    );
   }
 }
 
 /**
- * A member joins again for a new assignment, to say that it has given up what it had to, and once what
- * it waits for is free.
+ * A member must rejoin to get a new assignment, to acknowledge a revocation, or to receive
+ * partitions that have been released.
  */
 function shouldJoin(group: ConsumerGroup, member: ConsumerMember): boolean {
   if (member.memberEpoch < group.assignmentEpoch) return true;
   if (member.state === MemberState.UNREVOKED_PARTITIONS) return true;
-  return member.state === MemberState.UNRELEASED_PARTITIONS && !waitsForOthers(group, member);
+  return member.state === MemberState.UNRELEASED_PARTITIONS &&
+    !awaitsUnreleasedPartitions(group, member);
 }
 
-function waitsForOthers(group: ConsumerGroup, { memberId, assigned }: ConsumerMember): boolean {
+function awaitsUnreleasedPartitions(
+  group: ConsumerGroup,
+  { memberId, assigned }: ConsumerMember,
+): boolean {
   for (const [topicId, partitions] of group.targetOf(memberId) ?? NO_TARGET) {
-    const own = epochsOf(assigned, topicId);
+    const owned = epochsOf(assigned, topicId);
     for (const partition of partitions) {
-      if (!own.has(partition) && group.isOwned(topicId, partition)) return true;
+      if (!owned.has(partition) && group.isOwned(topicId, partition)) return true;
     }
   }
   return false;
 }
 
-/** Who is to leave: a static member may be named without its id. Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID. */
+/**
+ * Resolves a leaving member. A static member can be identified by its instance ID alone. Throws
+ * UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID.
+ */
 function requireLeaving(
   group: ConsumerGroup,
   { memberId, groupInstanceId }: LeavingMember,
 ): ConsumerMember {
   if (groupInstanceId === null) return group.requireMember(memberId);
-  const named = memberId === "" ? group.staticMember(groupInstanceId)?.memberId ?? "" : memberId;
-  return requireStaticMember(group, groupInstanceId, named);
+  const resolvedId = memberId === ""
+    ? group.staticMember(groupInstanceId)?.memberId ?? ""
+    : memberId;
+  return requireStaticMember(group, groupInstanceId, resolvedId);
 }

@@ -4,8 +4,11 @@ import { assignedTopics, ClassicClient } from "../../testing/classic_client.ts";
 import type { TestConsumerGroups } from "../../testing/test_consumer_groups.ts";
 import { acknowledge, assignedTo, errorOf, mixedGroup, testGroups } from "./testing/groups.ts";
 
-/** The consumer lives for `seconds` more, and so does a classic member where it is named. */
-function live(test: TestConsumerGroups, seconds: number, classic?: ClassicClient): void {
+/**
+ * Advances the clock by `seconds`, with heartbeats from the consumer and, if given, the classic
+ * member.
+ */
+function runFor(test: TestConsumerGroups, seconds: number, classic?: ClassicClient): void {
   for (let second = 0; second < seconds; second++) {
     test.advance(1000);
     acknowledge(test, "consumer", assignedTo(test, "consumer"));
@@ -13,7 +16,7 @@ function live(test: TestConsumerGroups, seconds: number, classic?: ClassicClient
   }
 }
 
-Deno.test("a member is told its assignment in the version of its subscription", () => {
+Deno.test("classic member: receives its assignment in the version of its subscription", () => {
   for (const version of [0, 1, 2, 3]) {
     const test = testGroups();
     const classic = mixedGroup(test, { subscriptionVersion: version });
@@ -23,17 +26,17 @@ Deno.test("a member is told its assignment in the version of its subscription", 
   }
 });
 
-Deno.test("a sync answers with the protocol that the member names", () => {
+Deno.test("classic member: SyncGroup echoes the requested protocol", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
-  const { assignment: _, ...answer } =
+  const { assignment: _, ...response } =
     classic.sync({ protocolType: "consumer", protocolName: "range" }).response;
-  const said = { protocolType: "consumer", protocolName: "range" };
-  assertEquals(answer, { errorCode: ErrorCode.NONE, ...said });
+  const requested = { protocolType: "consumer", protocolName: "range" };
+  assertEquals(response, { errorCode: ErrorCode.NONE, ...requested });
   assertEquals(classic.sync().response.protocolName, null);
 });
 
-Deno.test("a member syncs with its own id, generation and protocol only", () => {
+Deno.test("classic member: SyncGroup validates the member ID, generation and protocol", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
   const sync = (fields: Parameters<ClassicClient["sync"]>[0]) =>
@@ -46,7 +49,7 @@ Deno.test("a member syncs with its own id, generation and protocol only", () => 
   assertEquals(sync({ protocolName: "sticky" }), "INCONSISTENT_GROUP_PROTOCOL");
 });
 
-Deno.test("a member has to join before it syncs once there is another assignment", () => {
+Deno.test("classic member: must rejoin before syncing if there is a new assignment", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
   test.join("another");
@@ -55,7 +58,7 @@ Deno.test("a member has to join before it syncs once there is another assignment
   assert(classic.synced().topic.length < 2);
 });
 
-Deno.test("a heartbeat is for a classic member with its generation", () => {
+Deno.test("classic member: Heartbeat validates the member ID and generation", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
   assertEquals(classic.heartbeat(), "NONE");
@@ -64,52 +67,52 @@ Deno.test("a heartbeat is for a classic member with its generation", () => {
   assertEquals(classic.heartbeat({ generationId: 99 }), "ILLEGAL_GENERATION");
 });
 
-Deno.test("a member lives as long as it heartbeats within its session", () => {
+Deno.test("classic member: stays while it sends heartbeats within its session timeout", () => {
   const test = testGroups();
   const classic = mixedGroup(test, { sessionTimeoutMs: 6000 });
-  live(test, 20, classic);
+  runFor(test, 20, classic);
   assertEquals(test.group().memberCount, 2);
-  live(test, 5);
+  runFor(test, 5);
   assertEquals(test.group().memberCount, 2);
-  live(test, 1);
+  runFor(test, 1);
   assertEquals([...test.group().members.keys()], ["consumer"]);
 });
 
-Deno.test("a member that does not join again within its rebalance timeout is removed", () => {
+Deno.test("classic member: is removed if it does not rejoin within its rebalance timeout", () => {
   const test = testGroups();
   const classic = mixedGroup(test, { rebalanceTimeoutMs: 20_000 });
   test.setTopic("topic", 6);
-  live(test, 1, classic);
+  runFor(test, 1, classic);
   assertEquals(classic.heartbeat(), "REBALANCE_IN_PROGRESS");
-  live(test, 19, classic);
+  runFor(test, 19, classic);
   assertEquals(test.group().memberCount, 2);
-  live(test, 1, classic);
+  runFor(test, 1, classic);
   assertEquals([...test.group().members.keys()], ["consumer"]);
 });
 
-Deno.test("a member that joins again in time stays", () => {
+Deno.test("classic member: stays if it rejoins in time", () => {
   const test = testGroups();
   const classic = mixedGroup(test, { rebalanceTimeoutMs: 20_000 });
   test.setTopic("topic", 6);
-  live(test, 10, classic);
+  runFor(test, 10, classic);
   classic.joined();
   classic.synced();
-  live(test, 15, classic);
+  runFor(test, 15, classic);
   assertEquals(test.group().memberCount, 2);
 });
 
-Deno.test("a member that does not ask for its assignment within its rebalance timeout is removed", () => {
+Deno.test("classic member: is removed if it does not sync within its rebalance timeout", () => {
   const test = testGroups();
   test.join("consumer");
   const classic = new ClassicClient(test, { rebalanceTimeoutMs: 20_000 });
   classic.joined();
-  live(test, 19, classic);
+  runFor(test, 19, classic);
   assertEquals(test.group().memberCount, 2);
-  live(test, 1, classic);
+  runFor(test, 1, classic);
   assertEquals([...test.group().members.keys()], ["consumer"]);
 });
 
-Deno.test("members of both protocols leave by LeaveGroup, each with its error", () => {
+Deno.test("LeaveGroup: removes members of both protocols, with an error per member", () => {
   const test = testGroups();
   const classic = mixedGroup(test, { instanceId: "i" });
   test.join("another");
@@ -131,7 +134,7 @@ Deno.test("members of both protocols leave by LeaveGroup, each with its error", 
   assertEquals([...test.group().members.keys()].sort(), ["consumer", "static"]);
 });
 
-Deno.test("a member that is named twice leaves once", () => {
+Deno.test("LeaveGroup: a member that is listed twice is removed once", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
   const { groupEpoch } = test.group();
@@ -140,7 +143,7 @@ Deno.test("a member that is named twice leaves once", () => {
   assertEquals(test.group().groupEpoch, groupEpoch + 1);
 });
 
-Deno.test("nobody leaves an empty consumer group, and nothing is written", () => {
+Deno.test("LeaveGroup: fails and writes nothing for an empty consumer group", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
   classic.leave([[classic.memberId, null], ["consumer", null]]);

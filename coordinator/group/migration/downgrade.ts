@@ -1,6 +1,6 @@
 /**
- * A consumer group becomes a classic group once its last member of the consumer protocol is gone and
- * some of the classic protocol are left (KIP-848).
+ * Downgrades a consumer group to a classic group when its last consumer protocol member leaves and
+ * classic members remain (KIP-848).
  */
 import { DecodeError } from "../../../protocol/codec/reader.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
@@ -17,8 +17,8 @@ import { writeAssignment } from "../embedded_protocol.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { listTopicNames } from "./topic_names.ts";
 
-/** A member of the classic group, and whose target assignment it has. */
-interface Remaining {
+/** A member of the downgraded group, and the ID of the member whose target assignment it gets. */
+interface RemainingMember {
   readonly member: ConsumerMember;
   readonly targetOf: string;
 }
@@ -29,16 +29,21 @@ export class Downgrades {
     private readonly classic: ClassicGroups,
   ) {}
 
-  /** See `ProtocolMigration.downgrade`. What is left rebalances. */
+  /** See `ProtocolMigration.downgrade`. The remaining members rebalance. */
   without(group: ConsumerGroup, leaving: readonly ConsumerMember[]): GroupRecord[] | null {
-    const gone = new Set(leaving.map(({ memberId }) => memberId));
-    const stay = [...group.members.values()].filter(({ memberId }) => !gone.has(memberId));
-    if (stay.length === 0 || !this.isPossible(stay)) return null;
-    const remaining = stay.map((member) => ({ member, targetOf: member.memberId }));
-    return this.convert(group, [...group.members.keys()], remaining, "consumers have left");
+    const leavingIds = new Set(leaving.map(({ memberId }) => memberId));
+    const staying = [...group.members.values()].filter(({ memberId }) => !leavingIds.has(memberId));
+    if (staying.length === 0 || !this.isPossible(staying)) return null;
+    const remaining = staying.map((member) => ({ member, targetOf: member.memberId }));
+    return this.convert(
+      group,
+      [...group.members.keys()],
+      remaining,
+      "the last consumer protocol member left",
+    );
   }
 
-  /** Whether the group becomes a classic one when a classic member takes the place of `replaced`. */
+  /** Whether replacing `replaced` with a classic member downgrades the group. */
   isDueWithReplaced(group: ConsumerGroup, replaced: ConsumerMember): boolean {
     if (replaced.classic !== null) return false;
     const members = [...group.members.values()];
@@ -51,17 +56,20 @@ export class Downgrades {
     if (settings.migrationPolicy.downgrade && members.length <= settings.classicSizeMax) {
       return true;
     }
-    logger.info("consumer group of classic members only does not become a classic group", {
-      policy: settings.migrationPolicy,
-      members: members.length,
-    });
+    logger.info(
+      "cannot downgrade consumer group because of the migration policy or group.max.size",
+      {
+        policy: settings.migrationPolicy,
+        members: members.length,
+      },
+    );
     return false;
   }
 
   /**
-   * The records of the classic group in which `member` is in the place of `replaced`. They come after
-   * those that replaced it in the consumer group. The group rebalances where `reason` is not null.
-   * Throws GROUP_ID_NOT_FOUND where a subscription cannot be read.
+   * Returns the records of a downgrade in which `member` replaces `replaced`. They must follow the
+   * records of the replacement in the consumer group. The group rebalances unless `reason` is null.
+   * Throws GROUP_ID_NOT_FOUND if a subscription is malformed.
    */
   withReplaced(
     group: ConsumerGroup,
@@ -70,7 +78,7 @@ export class Downgrades {
     reason: string | null,
   ): GroupRecord[] {
     const memberIds: string[] = [];
-    const remaining: Remaining[] = [];
+    const remaining: RemainingMember[] = [];
     for (const other of group.members.values()) {
       const isReplaced = other.memberId === replaced.memberId;
       memberIds.push(isReplaced ? member.memberId : other.memberId);
@@ -83,7 +91,7 @@ export class Downgrades {
   private convert(
     group: ConsumerGroup,
     memberIds: readonly string[],
-    remaining: readonly Remaining[],
+    remaining: readonly RemainingMember[],
     reason: string | null,
   ): GroupRecord[] {
     const { context } = this.env;
@@ -97,7 +105,7 @@ export class Downgrades {
     );
     classic.setAssignments(this.assignments(group, classic, remaining));
     const records = [...groupTombstones(group, memberIds), this.classic.adopt(classic)];
-    context.logger.info("consumer group becomes a classic group", {
+    context.logger.info("downgrading consumer group to classic group", {
       groupId,
       members: classic.memberCount,
     });
@@ -108,7 +116,7 @@ export class Downgrades {
   private assignments(
     group: ConsumerGroup,
     classic: ClassicGroup,
-    remaining: readonly Remaining[],
+    remaining: readonly RemainingMember[],
   ): Map<string, Uint8Array> {
     const image = this.env.context.image();
     try {
@@ -121,7 +129,7 @@ export class Downgrades {
       if (!(error instanceof DecodeError)) throw error;
       throw new KafkaError(
         "GROUP_ID_NOT_FOUND",
-        `Consumer group ${group.groupId} cannot become a classic group: ${error.message}.`,
+        `Cannot downgrade consumer group ${group.groupId} to classic group: ${error.message}.`,
       );
     }
   }

@@ -12,7 +12,7 @@ const leaveConsumer = (test: TestConsumerGroups) =>
 const namesOf = (records: readonly GroupRecord[]) =>
   records.map(({ type, value }) => `${value === null ? "-" : "+"}${type}`);
 
-Deno.test("the last consumer that leaves turns the group into a classic one that rebalances", () => {
+Deno.test("downgrade: the last consumer leaving converts the group and triggers a rebalance", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
   const { groupEpoch } = test.group();
@@ -29,26 +29,26 @@ Deno.test("the last consumer that leaves turns the group into a classic one that
   assertEquals(joined.leader, classic.memberId);
 });
 
-Deno.test("members have what they were to have in the consumer group", () => {
+Deno.test("downgrade: members are assigned their previous target", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
-  const share = assignedTo(test, classic.memberId);
+  const assigned = assignedTo(test, classic.memberId);
   leaveConsumer(test);
   const { assignment } = test.classicGroup().members.get(classic.memberId)!;
-  assertEquals(assignedTopics(assignment), { topic: share });
+  assertEquals(assignedTopics(assignment), { topic: assigned });
 });
 
-Deno.test("an assignment is written in the version of the member's subscription", () => {
-  for (const [said, written] of [[0, 0], [1, 1], [3, 3]]) {
+Deno.test("downgrade: writes each assignment in the version of the member's subscription", () => {
+  for (const [subscribed, written] of [[0, 0], [1, 1], [3, 3]]) {
     const test = testGroups();
-    const classic = mixedGroup(test, { subscriptionVersion: said });
+    const classic = mixedGroup(test, { subscriptionVersion: subscribed });
     leaveConsumer(test);
     const { assignment } = test.classicGroup().members.get(classic.memberId)!;
     assertEquals([...assignment.slice(0, 2)], [0, written]);
   }
 });
 
-Deno.test("topics that are gone have no name, and drop out of the assignment", () => {
+Deno.test("downgrade: omits deleted topics from the assignment", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
   test.deleteTopic("topic");
@@ -57,7 +57,7 @@ Deno.test("topics that are gone have no name, and drop out of the assignment", (
   assertEquals(assignedTopics(assignment), {});
 });
 
-Deno.test("the consumer group is taken back before the classic one is written", () => {
+Deno.test("downgrade: writes the consumer group's tombstones before the classic group's record", () => {
   const test = testGroups();
   mixedGroup(test);
   const before = test.runtime.records.length;
@@ -76,11 +76,11 @@ Deno.test("the consumer group is taken back before the classic one is written", 
   ]);
 });
 
-Deno.test("what is written of a downgrade is read as a stable classic group with its members", () => {
+Deno.test("downgrade: replays as a stable classic group with its members", () => {
   for (const compacted of [false, true]) {
     const test = testGroups();
     const classic = mixedGroup(test, { instanceId: "i" });
-    const share = assignedTo(test, classic.memberId);
+    const assigned = assignedTo(test, classic.memberId);
     const { groupEpoch } = test.group();
     leaveConsumer(test);
     if (compacted) test.compact();
@@ -90,11 +90,11 @@ Deno.test("what is written of a downgrade is read as a stable classic group with
     const member = group.staticMember("i")!;
     assertEquals(member.memberId, classic.memberId);
     assertEquals([member.sessionTimeoutMs, member.rebalanceTimeoutMs], [10_000, 60_000]);
-    assertEquals(assignedTopics(member.assignment), { topic: share });
+    assertEquals(assignedTopics(member.assignment), { topic: assigned });
   }
 });
 
-Deno.test("records that are refused leave the consumer group as it was", () => {
+Deno.test("downgrade: rejected records leave the consumer group unchanged", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
   test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
@@ -107,14 +107,14 @@ Deno.test("records that are refused leave the consumer group as it was", () => {
   assertEquals(test.group().hasMember(classic.memberId), true);
 });
 
-Deno.test("a consumer that is silent for too long makes the group classic as well", () => {
+Deno.test("downgrade: also happens when the last consumer's session expires", () => {
   const test = testGroups();
   const classic = mixedGroup(test, { sessionTimeoutMs: 50_000 });
   test.advance(45_000);
   assertEquals([...test.classicGroup().members.keys()], [classic.memberId]);
 });
 
-Deno.test("members of the classic group have the session that they asked for", () => {
+Deno.test("downgrade: members keep their session timeout", () => {
   const test = testGroups();
   mixedGroup(test, { sessionTimeoutMs: 6000 });
   leaveConsumer(test);
@@ -124,7 +124,7 @@ Deno.test("members of the classic group have the session that they asked for", (
   assertEquals(test.classicGroup().memberCount, 0);
 });
 
-Deno.test("a group goes there and back again", () => {
+Deno.test("downgrade: the group can be upgraded again", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
   leaveConsumer(test);
@@ -138,7 +138,7 @@ Deno.test("a group goes there and back again", () => {
   assertEquals(test.group().state, "Stable");
 });
 
-Deno.test("a group stays a consumer group while there is another consumer", () => {
+Deno.test("downgrade: does not happen while another consumer remains", () => {
   const test = testGroups();
   mixedGroup(test);
   test.join("another");
@@ -146,7 +146,7 @@ Deno.test("a group stays a consumer group while there is another consumer", () =
   assertEquals(test.group().memberCount, 2);
 });
 
-Deno.test("a static consumer that leaves for a while does not end the consumer group", () => {
+Deno.test("downgrade: does not happen when a static consumer leaves temporarily", () => {
   const test = testGroups();
   test.join("consumer", { instanceId: "i" });
   const classic = new ClassicClient(test);
@@ -157,20 +157,20 @@ Deno.test("a static consumer that leaves for a while does not end the consumer g
   assertEquals(test.classicGroup().memberCount, 1);
 });
 
-Deno.test("an empty group stays a consumer group", () => {
+Deno.test("downgrade: does not happen if the group becomes empty", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
   classic.leave([[classic.memberId, null], ["consumer", null]]);
   assertEquals(test.group().isEmpty, true);
 });
 
-const STAYS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+const NO_DOWNGRADE_CONFIGS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "the policy is UPGRADE": { "group.consumer.migration.policy": "UPGRADE" },
-  "it is beyond the size of classic groups": { "group.max.size": "1" },
+  "the group exceeds group.max.size": { "group.max.size": "1" },
 };
 
-for (const [why, config] of Object.entries(STAYS)) {
-  Deno.test(`a group of classic members only stays a consumer group where ${why}`, () => {
+for (const [condition, config] of Object.entries(NO_DOWNGRADE_CONFIGS)) {
+  Deno.test(`downgrade: does not happen if ${condition}`, () => {
     const test = testGroups(config);
     const classics = [mixedGroup(test), new ClassicClient(test)];
     classics[1].joined();
@@ -180,15 +180,15 @@ for (const [why, config] of Object.entries(STAYS)) {
   });
 }
 
-Deno.test("a classic member in the place of the last consumer makes the group classic, without a rebalance", () => {
+Deno.test("downgrade: replacing the last consumer with a classic member needs no rebalance", () => {
   const test = testGroups();
   test.join("consumer", { instanceId: "i" });
   const { groupEpoch } = test.group();
   const classic = new ClassicClient(test, { instanceId: "i" });
-  const answer = classic.joined();
+  const response = classic.joined();
   const group = test.classicGroup();
-  assertEquals(answer.errorCode, ErrorCode.NONE);
-  assertEquals(answer.generationId, groupEpoch);
+  assertEquals(response.errorCode, ErrorCode.NONE);
+  assertEquals(response.generationId, groupEpoch);
   assertEquals([group.state, group.generation], ["Stable", groupEpoch]);
   assertEquals(group.staticMember("i")!.memberId, classic.memberId);
   assertEquals(classic.synced(), { topic: [0, 1, 2, 3] });
@@ -196,7 +196,7 @@ Deno.test("a classic member in the place of the last consumer makes the group cl
   assertEquals(errorOf(() => test.heartbeat(old)), "GROUP_ID_NOT_FOUND");
 });
 
-Deno.test("a classic member in the last consumer's place that wants other topics makes the group rebalance", () => {
+Deno.test("downgrade: replacing the last consumer triggers a rebalance if the subscription differs", () => {
   const test = testGroups();
   test.setTopic("other", 1);
   test.join("consumer", { instanceId: "i" });
@@ -209,7 +209,7 @@ Deno.test("a classic member in the last consumer's place that wants other topics
   );
 });
 
-Deno.test("what is written of a member in another's place is read as the same group", () => {
+Deno.test("downgrade: a static member replacement is restored by replay", () => {
   const test = testGroups();
   test.join("consumer", { instanceId: "i", subscribedTopicRegex: "t.*", subscribedTopicNames: [] });
   test.advance(0);
@@ -223,7 +223,7 @@ Deno.test("what is written of a member in another's place is read as the same gr
   assertEquals([...test.classicGroup().members.keys()], [classic.memberId]);
 });
 
-Deno.test("a classic member in a consumer's place leaves the group alone where another consumer is left", () => {
+Deno.test("downgrade: does not happen if a consumer is replaced but another remains", () => {
   const test = testGroups();
   test.join("consumer", { instanceId: "i" });
   test.join("another");
@@ -233,7 +233,7 @@ Deno.test("a classic member in a consumer's place leaves the group alone where a
   assertEquals([...test.group().members.keys()].sort(), ["another", classic.memberId].sort());
 });
 
-Deno.test("a member whose subscription cannot be read keeps the group from becoming classic", () => {
+Deno.test("downgrade: fails if a member's subscription is malformed", () => {
   const test = testGroups();
   mixedGroup(test, { memberId: "classic" });
   const member = test.group().requireMember("classic");

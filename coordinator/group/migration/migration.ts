@@ -1,7 +1,7 @@
 /**
- * Groups with members of both protocols (KIP-848): a classic group becomes a consumer group when the
- * first consumer joins it, and a classic one again when the last one is gone, as far as
- * `group.consumer.migration.policy` lets it.
+ * Online migration between the group protocols (KIP-848). A classic group is upgraded when the
+ * first consumer protocol member joins, and downgraded when the last one leaves, subject to
+ * `group.consumer.migration.policy`.
  */
 import type { ClassicGroups } from "../classic/classic_groups.ts";
 import type { ConsumerGroups } from "../consumer/consumer_groups.ts";
@@ -11,7 +11,7 @@ import { ClassicMembers } from "./classic_members.ts";
 import { Downgrades } from "./downgrade.ts";
 import { Upgrades } from "./upgrade.ts";
 
-/** Lets the groups of one shard turn from one protocol to the other while they have members. */
+/** Wires up migration between the classic and consumer groups of one shard. */
 export function connectProtocols(
   environment: GroupEnvironment,
   classic: ClassicGroups,

@@ -15,10 +15,10 @@ import { ClassicGroup } from "../classic/classic_group.ts";
 import { ConsumerGroup } from "../consumer/consumer_group.ts";
 
 const TOPICS = ["t0", "t1"];
-const OF_EACH = 3;
+const CONSUMERS_PER_PROTOCOL = 3;
 
-/** What a run has to have seen to be worth something. */
-const HAPPENS = [
+/** Events that the test must exercise to be meaningful. */
+const REQUIRED_COVERAGE = [
   "a group is upgraded",
   "a group is downgraded",
   "classic: joined a consumer group",
@@ -31,11 +31,11 @@ const HAPPENS = [
   "event: restart coordinator",
 ];
 
-/** The time in which the dead are noticed, and rebalances that wait for them end. */
+/** Enough rounds for dead members to expire and for rebalances that wait for them to finish. */
 const SETTLING_ROUNDS = 150;
 const ROUND_MS = 1000;
 
-/** Something that happens. `who` is one of the consumers of a protocol. */
+/** One model event. `who` is the index of a consumer within its protocol. */
 type Event =
   | { kind: "heartbeat"; who: number; delivery: Delivery }
   | { kind: "classic step"; who: number }
@@ -44,7 +44,7 @@ type Event =
   | { kind: "pass time"; ms: number }
   | { kind: "restart coordinator"; compacted: boolean };
 
-const who = fc.nat(OF_EACH - 1);
+const who = fc.nat(CONSUMERS_PER_PROTOCOL - 1);
 const classic = fc.boolean();
 
 const event: fc.Arbitrary<Event> = fc.oneof(
@@ -97,14 +97,14 @@ class Model {
   constructor(fault: ConsumerFault | null, private readonly counts: Map<string, number>) {
     this.test = new TestConsumerGroups({}, 7, fault?.plant);
     this.test.setTopic("t0", 4);
-    const count = (what: string) => this.count(what);
+    const count = (key: string) => this.count(key);
     const wants = { names: TOPICS, pattern: "" };
     this.consumers = Array.from(
-      { length: OF_EACH },
+      { length: CONSUMERS_PER_PROTOCOL },
       () => new ModelConsumer(this.test, null, wants, count),
     );
     this.classics = Array.from(
-      { length: OF_EACH },
+      { length: CONSUMERS_PER_PROTOCOL },
       (_, i) => new ModelClassicConsumer(this.test, i > 0, TOPICS, count),
     );
     for (const consumer of this.consumers) consumer.crash();
@@ -120,8 +120,8 @@ class Model {
     this.settle();
   }
 
-  private count(what: string): void {
-    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+  private count(key: string): void {
+    this.counts.set(key, (this.counts.get(key) ?? 0) + 1);
   }
 
   private check(): void {
@@ -167,9 +167,9 @@ class Model {
   }
 
   /**
-   * Whether a classic group rebalances. What it knows of its members' partitions then is neither
-   * recorded nor what they work on: Kafka, too, may have a partition owned twice for a moment where a
-   * group is upgraded or loaded just then.
+   * Whether a classic group is rebalancing. Its in-memory assignments then match neither the log
+   * nor what the members consume. As in Kafka, upgrading or loading the group at that moment can
+   * briefly give a partition two owners.
    */
   private get isUnsettled(): boolean {
     const group = this.test.store.find(GROUP_ID);
@@ -183,15 +183,17 @@ class Model {
   private restart(compacted: boolean): void {
     const { test } = this;
     if (this.isUnsettled) return;
-    const isOfConsumers = test.store.find(GROUP_ID) instanceof ConsumerGroup;
-    const before = isOfConsumers ? stateOf(test) : null;
+    const isConsumerGroup = test.store.find(GROUP_ID) instanceof ConsumerGroup;
+    const before = isConsumerGroup ? stateOf(test) : null;
     if (compacted) test.compact();
     test.restart();
     for (const each of this.classics) each.disconnect();
-    if (isOfConsumers) assertEquals(stateOf(test), before);
+    if (isConsumerGroup) assertEquals(stateOf(test), before);
   }
 
-  /** With all that are alive at work, the group comes to rest with everything assigned. */
+  /**
+   * Checks that the group converges to a complete assignment if all live consumers keep running.
+   */
   private settle(): void {
     const { test, consumers, classics } = this;
     for (let round = 0; round < SETTLING_ROUNDS; round++) {
@@ -212,46 +214,48 @@ class Model {
     assertEquals(group.stateName, alive.length === 0 ? "Empty" : "Stable");
     assertEquals(group.memberCount, alive.length);
     if (alive.length > 0) {
-      const ofConsumers = consumers.some((each) => each.alive);
-      assertEquals(group.kind, ofConsumers ? "consumer" : "classic");
+      const hasLiveConsumer = consumers.some((each) => each.alive);
+      assertEquals(group.kind, hasLiveConsumer ? "consumer" : "classic");
     }
     checkComplete(test, this.all);
   }
 }
 
-Deno.test("no partition has two owners while a group goes from one protocol to the other, and all are assigned in the end", () => {
+Deno.test("migration model: no partition ever has two owners, and all are eventually assigned", () => {
   const counts = new Map<string, number>();
   fc.assert(
     fc.property(history, (events) => new Model(null, counts).run(events)),
     { numRuns: 300, seed: 848 },
   );
   console.log(Object.fromEntries([...counts].sort(([a], [b]) => a < b ? -1 : 1)));
-  for (const what of HAPPENS) assert(counts.get(what)! > 20, `${what} was hardly seen`);
+  for (const key of REQUIRED_COVERAGE) {
+    assert(counts.get(key)! > 20, `too few occurrences of ${key}`);
+  }
 });
 
-/** Faults of consumer groups that concern groups of both protocols. */
-const SEEN_HERE = ["every partition counts as free", "silent members are never removed"];
+/** The consumer group bugs that also affect mixed groups. */
+const SHARED_FAULT_NAMES = ["every partition counts as free", "silent members are never removed"];
 
 const FAULTS: readonly ConsumerFault[] = [
-  ...CONSUMER_FAULTS.filter(({ name }) => SEEN_HERE.includes(name)),
+  ...CONSUMER_FAULTS.filter(({ name }) => SHARED_FAULT_NAMES.includes(name)),
   {
-    name: "groups keep to their protocol",
+    name: "groups never migrate",
     plant({ groups }) {
       groups.migration = null;
     },
   },
   {
-    name: "what is left of a consumer group does not rebalance",
+    name: "a downgraded group does not rebalance",
     plant({ classic }) {
       classic.rebalance = () => ({ records: [], response: undefined });
     },
   },
   {
-    name: "classic members are never told to join again",
+    name: "classic members never get REBALANCE_IN_PROGRESS",
     plant({ classic: { consumerGroups } }) {
       const heartbeat = consumerGroups!.heartbeat.bind(consumerGroups);
-      consumerGroups!.heartbeat = (...asked) => ({
-        ...heartbeat(...asked),
+      consumerGroups!.heartbeat = (...args) => ({
+        ...heartbeat(...args),
         response: { errorCode: ErrorCode.NONE },
       });
     },
@@ -259,11 +263,11 @@ const FAULTS: readonly ConsumerFault[] = [
 ];
 
 for (const fault of FAULTS) {
-  Deno.test(`the model of migration notices when ${fault.name}`, () => {
+  Deno.test(`migration model: detects an injected bug: ${fault.name}`, () => {
     const { failed } = fc.check(
       fc.property(history, (events) => new Model(fault, new Map()).run(events)),
       { numRuns: 300, seed: 848, endOnFailure: true },
     );
-    assert(failed, "nothing was noticed");
+    assert(failed, "the injected bug was not detected");
   });
 }

@@ -1,4 +1,7 @@
-/** Partitions by topic name, as the classic protocol has them, and by topic id. Unknown topics drop out. */
+/**
+ * Converts partitions between topic names (classic protocol) and topic IDs. Unknown topics are
+ * dropped.
+ */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import {
   type Assignment,
@@ -17,8 +20,8 @@ export function listTopicIds(
   { topicsByName }: MetadataImage,
 ): TopicPartitions[] {
   return named.flatMap(({ topic, partitions }) => {
-    const known = topicsByName.get(topic);
-    return known === undefined ? [] : [{ topicId: known.id, partitions }];
+    const found = topicsByName.get(topic);
+    return found === undefined ? [] : [{ topicId: found.id, partitions }];
   });
 }
 
@@ -27,7 +30,7 @@ export function listTopicNames(
   { topicsById }: MetadataImage,
 ): { topic: string; partitions: number[] }[] {
   return listPartitions(assignment).flatMap(({ topicId, partitions }) => {
-    const known = topicsById.get(topicId);
-    return known === undefined ? [] : [{ topic: known.name, partitions }];
+    const found = topicsById.get(topicId);
+    return found === undefined ? [] : [{ topic: found.name, partitions }];
   });
 }

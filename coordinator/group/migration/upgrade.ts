@@ -1,4 +1,7 @@
-/** A classic group becomes a consumer group when the first consumer joins it (KIP-848). */
+/**
+ * Upgrades a classic group to a consumer group when the first consumer protocol member joins
+ * (KIP-848).
+ */
 import { DecodeError } from "../../../protocol/codec/reader.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -28,9 +31,9 @@ export class Upgrades {
   ) {}
 
   /**
-   * The group as one of the consumer protocol, with its records. Members that wait are told to join
-   * again: the consumer that comes causes a rebalance in any case.
-   * Throws GROUP_ID_NOT_FOUND, or UNKNOWN_SERVER_ERROR for a group in its first rebalance.
+   * Returns the converted group and appends its records. Pending requests fail with
+   * REBALANCE_IN_PROGRESS, because the new member triggers a rebalance anyway. Throws
+   * GROUP_ID_NOT_FOUND, or UNKNOWN_SERVER_ERROR if the group is in its initial rebalance.
    */
   upgrade(group: Group, records: GroupRecord[]): ConsumerGroup {
     const classic = this.requireFit(group);
@@ -38,7 +41,7 @@ export class Upgrades {
     const upgraded = this.convert(classic);
     records.push(groupTombstone(group.groupId), ...recordsOf(upgraded));
     this.beginSessions(upgraded);
-    this.env.context.logger.info("classic group becomes a consumer group", {
+    this.env.context.logger.info("upgrading classic group to consumer group", {
       groupId: group.groupId,
       members: upgraded.memberCount,
     });
@@ -47,14 +50,18 @@ export class Upgrades {
 
   private requireFit(group: Group): ClassicGroup {
     const { settings } = this.env;
-    if (!(group instanceof ClassicGroup)) throw refused(group, "it is not a classic group");
-    if (!settings.migrationPolicy.upgrade) throw refused(group, "upgrades are disabled");
-    if (!group.isOfConsumers) throw refused(group, "its members are not consumers");
-    if (group.memberCount > settings.consumerSizeMax) throw refused(group, "it is too large");
+    if (!(group instanceof ClassicGroup)) throw cannotUpgrade(group, "it is not a classic group");
+    if (!settings.migrationPolicy.upgrade) throw cannotUpgrade(group, "online upgrade is disabled");
+    if (!group.isOfConsumers) {
+      throw cannotUpgrade(group, "the group does not use the consumer embedded protocol");
+    }
+    if (group.memberCount > settings.consumerSizeMax) {
+      throw cannotUpgrade(group, "the group size exceeds the consumer group maximum size");
+    }
     return group;
   }
 
-  /** The group with what its members have now as what they are to have. */
+  /** Builds the consumer group, with each member's current assignment as its target. */
   private convert(classic: ClassicGroup): ConsumerGroup {
     const { groupId, generation } = classic;
     const group = new ConsumerGroup(groupId);
@@ -68,18 +75,21 @@ export class Upgrades {
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      throw refused(classic, `what its members say cannot be read: ${error.message}`);
+      throw cannotUpgrade(classic, `the embedded consumer protocol is malformed: ${error.message}`);
     }
     group.metadataHash = this.consumer.hasher.hash(group.subscriptions.topicNames);
     return group;
   }
 
-  /** A member that has never asked for its assignment has none. */
+  /** Parses a member's assignment, which is empty if it has never synced. */
   private assignedTo(group: ClassicGroup, { assignment }: ClassicMember): Target {
     if (assignment.length === 0) return NO_TARGET;
     const { assignedPartitions, userData } = readAssignment(assignment);
     if (userData !== null && userData.length > 0) {
-      throw refused(group, "its assignor hands out data of its own, which would be lost");
+      throw cannotUpgrade(
+        group,
+        "an unsupported custom assignor is in use, and its user data would be lost",
+      );
     }
     const known = listTopicIds(assignedPartitions, this.env.context.image());
     return new Map(known.map(({ topicId, partitions }) => [topicId, new Set(partitions)]));
@@ -88,17 +98,17 @@ export class Upgrades {
   private beginSessions({ groupId, members }: ConsumerGroup): void {
     const { fencing } = this.consumer;
     for (const { memberId, classic } of members.values()) {
-      // Those of an earlier life as a consumer group mean nothing any more.
+      // Cancel timers left over from before an earlier downgrade.
       fencing.timersOf(groupId).cancelAll(memberId);
       fencing.awaitHeartbeat(groupId, memberId, classic!.sessionTimeoutMs);
     }
   }
 }
 
-function refused({ groupId }: Group, why: string): KafkaError {
+function cannotUpgrade({ groupId }: Group, reason: string): KafkaError {
   return new KafkaError(
     "GROUP_ID_NOT_FOUND",
-    `Classic group ${groupId} cannot become a consumer group: ${why}.`,
+    `Cannot upgrade classic group ${groupId} to consumer group because ${reason}.`,
   );
 }
 
@@ -108,7 +118,10 @@ function consumerMember(
   target: Target,
 ): ConsumerMember {
   if (protocolName === null) {
-    throw new KafkaError("UNKNOWN_SERVER_ERROR", "The group has not chosen a protocol yet.");
+    throw new KafkaError(
+      "UNKNOWN_SERVER_ERROR",
+      "Cannot upgrade the group because it has not selected a protocol yet.",
+    );
   }
   const subscription = readSubscription(member.metadataOf(protocolName));
   return {
@@ -130,7 +143,7 @@ function consumerMember(
   };
 }
 
-/** Everything of a group, in the order that Kafka writes it. */
+/** Returns all of a group's records, in the order that Kafka writes them. */
 function recordsOf(group: ConsumerGroup): GroupRecord[] {
   const { groupId, groupEpoch, metadataHash, assignmentEpoch, assignmentTimestamp } = group;
   const members = [...group.members.values()];

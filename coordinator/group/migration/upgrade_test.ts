@@ -4,21 +4,21 @@ import { assignmentBytes, ClassicClient } from "../../testing/classic_client.ts"
 import { assignedIn, GROUP_ID } from "../../testing/test_consumer_groups.ts";
 import { acknowledge, assignedTo, classicGroup, errorOf, testGroups } from "./testing/groups.ts";
 
-Deno.test("the first consumer turns a classic group with members into a consumer group", () => {
+Deno.test("upgrade: the first consumer converts a non-empty classic group", () => {
   const test = testGroups();
   const [a, b] = classicGroup(test, {}, {});
   const { generation } = test.classicGroup();
-  const answer = test.join("consumer");
+  const response = test.join("consumer");
   assertEquals(test.group().groupEpoch, generation + 1);
   assertEquals(test.group().memberCount, 3);
   assertEquals(test.group().classicMemberCount, 2);
   assertEquals(assignedTo(test, a.memberId), [0, 1]);
   assertEquals(assignedTo(test, b.memberId), [2, 3]);
-  assertEquals(answer.memberEpoch, generation + 1);
-  assertEquals(assignedIn(answer), {});
+  assertEquals(response.memberEpoch, generation + 1);
+  assertEquals(assignedIn(response), {});
 });
 
-Deno.test("members keep what they had said when they joined", () => {
+Deno.test("upgrade: members keep their JoinGroup settings", () => {
   const test = testGroups();
   const traits = { instanceId: "i", rackId: "r", sessionTimeoutMs: 7000, rebalanceTimeoutMs: 9000 };
   const [a] = classicGroup(test, { ...traits, protocols: ["range", "roundrobin"] });
@@ -38,7 +38,7 @@ Deno.test("members keep what they had said when they joined", () => {
   assertEquals(new Set(epochs), new Set([generation]));
 });
 
-Deno.test("what is written of an upgrade is read as the same group", () => {
+Deno.test("upgrade: the group is restored by replay", () => {
   const test = testGroups();
   classicGroup(test, {}, { instanceId: "i" });
   test.join("consumer");
@@ -50,7 +50,7 @@ Deno.test("what is written of an upgrade is read as the same group", () => {
   assertEquals(test.groups.describe(GROUP_ID), before);
 });
 
-Deno.test("records that are refused leave the classic group as it was", () => {
+Deno.test("upgrade: rejected records leave the classic group unchanged", () => {
   const test = testGroups();
   const [a] = classicGroup(test, {});
   test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
@@ -61,7 +61,7 @@ Deno.test("records that are refused leave the classic group as it was", () => {
   assertEquals(test.classicGroup().memberCount, 1);
 });
 
-Deno.test("members that wait in the middle of a rebalance are told to join again", () => {
+Deno.test("upgrade: pending joins fail with REBALANCE_IN_PROGRESS", () => {
   const test = testGroups({ "group.initial.rebalance.delay.ms": "0" });
   const [a, b] = classicGroup(test, {}, {});
   const joining = a.join();
@@ -71,7 +71,7 @@ Deno.test("members that wait in the middle of a rebalance are told to join again
   assertEquals(b.heartbeat(), "REBALANCE_IN_PROGRESS");
 });
 
-Deno.test("members that wait for the leader's assignment are told to join again", () => {
+Deno.test("upgrade: pending syncs fail with REBALANCE_IN_PROGRESS", () => {
   const test = testGroups();
   const a = new ClassicClient(test);
   const b = new ClassicClient(test);
@@ -86,7 +86,7 @@ Deno.test("members that wait for the leader's assignment are told to join again"
   assertEquals(errorOf(() => a.sync()), "REBALANCE_IN_PROGRESS");
 });
 
-Deno.test("a member that is silent after the upgrade is removed when its own session ends", () => {
+Deno.test("upgrade: each classic member expires after its own session timeout", () => {
   const test = testGroups();
   classicGroup(test, { sessionTimeoutMs: 6000 }, { sessionTimeoutMs: 20_000 });
   test.join("consumer");
@@ -96,22 +96,22 @@ Deno.test("a member that is silent after the upgrade is removed when its own ses
   assertEquals(test.group().memberCount, 2);
 });
 
-Deno.test("timers of the classic group do nothing once it is a consumer group", () => {
+Deno.test("upgrade: the classic group's timers have no effect afterward", () => {
   const test = testGroups();
   const [a] = classicGroup(test, {}, {});
-  a.join(); // The other one has a minute to join as well.
+  a.join(); // Starts the one-minute join timeout for the other member.
   test.join("consumer");
-  const alive = () => {
+  const tick = () => {
     test.advance(1000);
     acknowledge(test, "consumer", assignedTo(test, "consumer"));
   };
-  for (let second = 0; second < 70; second++) alive();
+  for (let second = 0; second < 70; second++) tick();
   assertEquals([...test.group().members.keys()], ["consumer"]);
   assertEquals(test.runtime.context.timers.size, 1);
 });
 
 for (const policy of ["DISABLED", "DOWNGRADE"]) {
-  Deno.test(`a classic group with members is closed to consumers under policy ${policy}`, () => {
+  Deno.test(`upgrade: is rejected for a non-empty group under policy ${policy}`, () => {
     const test = testGroups({ "group.consumer.migration.policy": policy });
     const [a] = classicGroup(test, {});
     assertEquals(errorOf(() => test.join("consumer")), "GROUP_ID_NOT_FOUND");
@@ -119,7 +119,7 @@ for (const policy of ["DISABLED", "DOWNGRADE"]) {
   });
 }
 
-Deno.test("an empty classic group gives way to a consumer under any policy", () => {
+Deno.test("upgrade: an empty classic group is replaced under any policy", () => {
   const test = testGroups({ "group.consumer.migration.policy": "DISABLED" });
   const [a] = classicGroup(test, {});
   a.leave();
@@ -130,7 +130,7 @@ Deno.test("an empty classic group gives way to a consumer under any policy", () 
   assertEquals([...test.group().members.keys()], ["consumer"]);
 });
 
-Deno.test("only a consumer that joins upgrades a group", () => {
+Deno.test("upgrade: only a joining heartbeat triggers it", () => {
   const test = testGroups();
   classicGroup(test, {});
   const later = { memberId: "consumer", memberEpoch: 1 };
@@ -139,7 +139,7 @@ Deno.test("only a consumer that joins upgrades a group", () => {
   assertEquals(errorOf(() => test.heartbeat(leaving)), "GROUP_ID_NOT_FOUND");
 });
 
-Deno.test("groups of something else than consumers are not upgraded", () => {
+Deno.test("upgrade: is rejected for other protocol types", () => {
   const test = testGroups();
   const connector = new ClassicClient(test);
   connector.join({ protocolType: "connect" });
@@ -147,62 +147,62 @@ Deno.test("groups of something else than consumers are not upgraded", () => {
   assertEquals(errorOf(() => test.join("consumer")), "GROUP_ID_NOT_FOUND");
 });
 
-Deno.test("a group beyond the size of consumer groups is not upgraded", () => {
+Deno.test("upgrade: is rejected if the group exceeds group.consumer.max.size", () => {
   const test = testGroups({ "group.consumer.max.size": "1" });
   classicGroup(test, {}, {});
   assertEquals(errorOf(() => test.join("consumer")), "GROUP_ID_NOT_FOUND");
 });
 
-Deno.test("a group that fills its size takes no consumer, and stays classic", () => {
+Deno.test("upgrade: a full group rejects the consumer and stays classic", () => {
   const test = testGroups({ "group.consumer.max.size": "2" });
   classicGroup(test, {}, {});
   assertEquals(errorOf(() => test.join("consumer")), "GROUP_MAX_SIZE_REACHED");
   assertEquals(test.classicGroup().memberCount, 2);
 });
 
-Deno.test("a group in its first rebalance has no protocol to read its members by", () => {
+Deno.test("upgrade: fails during the initial rebalance because no protocol is selected", () => {
   const test = testGroups({ "group.initial.rebalance.delay.ms": "3000" });
   const waiting = new ClassicClient(test).join();
   assertEquals(errorOf(() => test.join("consumer")), "UNKNOWN_SERVER_ERROR");
   assertEquals(waiting.response.errorCode, 27);
 });
 
-/** A classic group whose only member says or was assigned something odd. */
-function oddGroup(metadata: Uint8Array | null, assignment: Uint8Array) {
+/** Creates a single-member classic group with the given raw metadata and assignment. */
+function rawGroup(metadata: Uint8Array | null, assignment: Uint8Array) {
   const test = testGroups();
   const client = new ClassicClient(test);
   const protocols = metadata === null ? {} : { protocols: [{ name: "range", metadata }] };
-  const asked = client.join(protocols);
+  const joinCall = client.join(protocols);
   test.advance(0);
-  client.take(asked.response);
+  client.take(joinCall.response);
   client.sync({ assignments: [{ memberId: client.memberId, assignment }] });
   return test;
 }
 
-Deno.test("subscriptions and assignments that cannot be read keep a group classic", () => {
+Deno.test("upgrade: is rejected if a subscription or assignment is malformed", () => {
   const good = assignmentBytes({ topic: [0] });
-  const odd = {
-    metadata: oddGroup(new Uint8Array([0]), good),
-    "metadata of a version below 0": oddGroup(new Uint8Array([255, 255, 0, 0]), good),
-    assignment: oddGroup(null, new Uint8Array([1, 2, 3])),
+  const malformed = {
+    metadata: rawGroup(new Uint8Array([0]), good),
+    "metadata with a negative version": rawGroup(new Uint8Array([255, 255, 0, 0]), good),
+    assignment: rawGroup(null, new Uint8Array([1, 2, 3])),
   };
-  for (const [what, test] of Object.entries(odd)) {
-    assertEquals(errorOf(() => test.join("consumer")), "GROUP_ID_NOT_FOUND", what);
+  for (const [name, test] of Object.entries(malformed)) {
+    assertEquals(errorOf(() => test.join("consumer")), "GROUP_ID_NOT_FOUND", name);
     assertEquals(test.classicGroup().memberCount, 1);
   }
 });
 
-Deno.test("data of an assignor's own would be lost, and keeps a group classic", () => {
+Deno.test("upgrade: is rejected if an assignment has user data", () => {
   const withData = (data: number[]) => assignmentBytes({ topic: [0] }, new Uint8Array(data));
-  const own = oddGroup(null, withData([1]));
-  assertEquals(errorOf(() => own.join("consumer")), "GROUP_ID_NOT_FOUND");
-  const none = oddGroup(null, withData([]));
-  none.join("consumer");
-  assertEquals(none.group().memberCount, 2);
+  const withUserData = rawGroup(null, withData([1]));
+  assertEquals(errorOf(() => withUserData.join("consumer")), "GROUP_ID_NOT_FOUND");
+  const withoutUserData = rawGroup(null, withData([]));
+  withoutUserData.join("consumer");
+  assertEquals(withoutUserData.group().memberCount, 2);
 });
 
-Deno.test("topics that do not exist drop out of what members have", () => {
-  const test = oddGroup(null, assignmentBytes({ topic: [1], gone: [0] }));
+Deno.test("upgrade: drops nonexistent topics from assignments", () => {
+  const test = rawGroup(null, assignmentBytes({ topic: [1], gone: [0] }));
   test.join("consumer");
   const [{ assigned }] = test.group().members.values();
   assertEquals([...assigned.keys()], [test.topicId("topic")]);

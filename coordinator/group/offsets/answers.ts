@@ -1,4 +1,4 @@
-/** The forms that the answers of OffsetCommit (8) and OffsetFetch (9) have in their versions. */
+/** Builds OffsetCommit (8) and OffsetFetch (9) responses for each API version. */
 import { ErrorCode } from "../../../protocol/errors.ts";
 import type {
   OffsetCommitRequest,
@@ -15,15 +15,15 @@ import type {
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { NO_LEADER_EPOCH, NO_OFFSET } from "./committed_offset.ts";
 
-/** A group of an OffsetFetch request, whatever its version. */
+/** One group of an OffsetFetch request, normalized across versions. */
 export type RequestedGroup = OffsetFetchRequest["groups"][number];
 export type FetchedGroup = NonNullable<OffsetFetchResponse["groups"]>[number];
 
-/** From these versions on an OffsetFetch answer has an error for the group, and groups. */
+/** The first OffsetFetch versions with a group-level error and with multiple groups. */
 const GROUP_ERROR_VERSION = 2;
 const GROUPS_VERSION = 8;
 
-/** The answer for a partition without an offset. */
+/** Builds the response entry for a partition without an offset. */
 export function noOffset(partitionIndex: number, errorCode: number) {
   return {
     partitionIndex,
@@ -34,7 +34,7 @@ export function noOffset(partitionIndex: number, errorCode: number) {
   };
 }
 
-/** The answer to a commit that fails as a whole. */
+/** Builds an OffsetCommit response that fails every partition. */
 export function commitFailure(
   { topics }: OffsetCommitRequest,
   errorCode: number,
@@ -48,7 +48,7 @@ export function commitFailure(
   };
 }
 
-/** The same for a commit within a transaction. */
+/** Builds a TxnOffsetCommit response that fails every partition. */
 export function transactionalCommitFailure(
   { topics }: TxnOffsetCommitRequest,
   errorCode: number,
@@ -61,7 +61,7 @@ export function transactionalCommitFailure(
   };
 }
 
-/** The answer for a group whose offsets cannot be fetched. */
+/** Builds the response entry for a group whose offsets cannot be fetched. */
 export function fetchFailure(
   { groupId, topics }: RequestedGroup,
   errorCode: number,
@@ -77,21 +77,21 @@ export function fetchFailure(
   };
 }
 
-const RETRIED_ELSEWHERE: readonly number[] = [
+const LOG_ERROR_CODES: readonly number[] = [
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.REQUEST_TIMED_OUT,
 ];
 
 /**
- * What a client is told instead of an error of the coordinator's own log: consumers before Kafka 3.9
- * give up on those, and look for the coordinator again on NOT_COORDINATOR.
+ * Maps errors from the coordinator's log to NOT_COORDINATOR. Consumers before Kafka 3.9 treat the
+ * original errors as fatal, but rediscover the coordinator on NOT_COORDINATOR.
  */
 export function fetchErrorCode(errorCode: number): number {
-  return RETRIED_ELSEWHERE.includes(errorCode) ? ErrorCode.NOT_COORDINATOR : errorCode;
+  return LOG_ERROR_CODES.includes(errorCode) ? ErrorCode.NOT_COORDINATOR : errorCode;
 }
 
-/** The groups of a request; before version 8 it is about one group. */
+/** Returns the groups of a request. Before version 8 there is exactly one. */
 export function requestedGroups(
   { groups, groupId, topics }: OffsetFetchRequest,
   version: number,
@@ -109,7 +109,7 @@ export function requestedGroups(
   }];
 }
 
-/** The answer to a request, group by group as `requestedGroups` gave them. */
+/** Builds the response from one result per group of `requestedGroups`. */
 export function fetchResponse(
   groups: readonly FetchedGroup[],
   version: number,

@@ -16,7 +16,7 @@ import {
   requestedGroups,
 } from "./answers.ts";
 
-Deno.test("answers: a commit that fails is told partition by partition", () => {
+Deno.test("offset responses: a failed commit reports the error for each partition", () => {
   const request = requestOf(OffsetCommitRequest, {
     groupId: "g",
     topics: [{
@@ -33,7 +33,7 @@ Deno.test("answers: a commit that fails is told partition by partition", () => {
   });
 });
 
-Deno.test("answers: before version 8 a fetch is about one group", () => {
+Deno.test("offset responses: a fetch has a single group before version 8", () => {
   const topics = [{ name: "a", partitionIndexes: [0, 1] }];
   const request = requestOf(OffsetFetchRequest, { groupId: "g", topics }, 7);
   assertEquals(requestedGroups(request, 7), [{
@@ -46,13 +46,13 @@ Deno.test("answers: before version 8 a fetch is about one group", () => {
   assertEquals(requestedGroups(all, 2)[0].topics, null);
 });
 
-Deno.test("answers: from version 8 on a fetch is about the groups that it names", () => {
+Deno.test("offset responses: a fetch has a list of groups from version 8", () => {
   const groups = [{ groupId: "g", topics: null }, { groupId: "h", topics: [] }];
   const request = requestOf(OffsetFetchRequest, { groups }, 8);
   assertEquals(requestedGroups(request, 8), request.groups);
 });
 
-Deno.test("answers: a fetch is answered in the form of its version", () => {
+Deno.test("offset responses: a fetch response matches the request version", () => {
   const partitions = [{ partitionIndex: 0, committedOffset: 5, metadata: "", errorCode: 0 }];
   const group = { groupId: "g", topics: [{ name: "a", partitions }] };
   assertEquals(fetchResponse([group], 8), { groups: [group] });
@@ -63,7 +63,7 @@ Deno.test("answers: a fetch is answered in the form of its version", () => {
   }
 });
 
-Deno.test("answers: a group that cannot be fetched has an error from version 2 on, its partitions before", () => {
+Deno.test("offset responses: a fetch error is group-level from version 2 and per partition before", () => {
   const group = {
     groupId: "g",
     memberId: null,
@@ -89,7 +89,7 @@ Deno.test("answers: a group that cannot be fetched has an error from version 2 o
   });
 });
 
-Deno.test("answers: errors of the coordinator's log send a client that fetches to look for it again", () => {
+Deno.test("offset responses: a fetch maps log errors to NOT_COORDINATOR", () => {
   const { NOT_COORDINATOR } = ErrorCode;
   assertEquals(fetchErrorCode(ErrorCode.REQUEST_TIMED_OUT), NOT_COORDINATOR);
   assertEquals(fetchErrorCode(ErrorCode.NOT_ENOUGH_REPLICAS), NOT_COORDINATOR);

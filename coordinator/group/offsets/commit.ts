@@ -1,4 +1,4 @@
-/** OffsetCommit (8): which offsets a request commits, and for whom. */
+/** Handles OffsetCommit (8): validates the committer and builds the offset records. */
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type {
@@ -10,33 +10,33 @@ import type { CommitPartitionCheck, Group, RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { NO_EXPIRY, offsetRecord } from "./committed_offset.ts";
 
-/** What commits bring about besides offsets. */
+/** The side effects that commits have on groups. */
 export interface OffsetHooks {
-  /** Makes and keeps the group that a commit from outside any membership asks for. */
+  /** Creates and stores a simple group for a commit by a non-member. */
   createGroup(groupId: string): Group;
-  /** A member has committed: it lives. */
+  /** Called when a member commits, which counts as a heartbeat. */
   onCommitted(group: Group, memberId: string): void;
 }
 
-/** `retentionTimeMs` of a request that leaves the retention to the broker. */
+/** The `retentionTimeMs` value that selects the broker's retention. */
 const BROKER_RETENTION = -1;
 
-/** From this version on clients know GROUP_ID_NOT_FOUND (KIP-848). */
+/** From this version on, clients understand GROUP_ID_NOT_FOUND (KIP-848). */
 const GROUP_ID_NOT_FOUND_VERSION = 9;
 
-const admitAll: CommitPartitionCheck = () => {};
+const ALLOW_ALL_PARTITIONS: CommitPartitionCheck = () => {};
 
-/** Whoever commits to a group that does not exist has to be a member of none. */
-function admitOutsider(
+/** Only non-members can commit to a group that does not exist. */
+function validateUnknownGroup(
   { version }: RequestOrigin,
   { groupId, generationIdOrMemberEpoch }: OffsetCommitRequest,
 ): CommitPartitionCheck {
-  if (generationIdOrMemberEpoch < 0) return admitAll;
+  if (generationIdOrMemberEpoch < 0) return ALLOW_ALL_PARTITIONS;
   if (version < GROUP_ID_NOT_FOUND_VERSION) throw new KafkaError("ILLEGAL_GENERATION");
   throw new KafkaError("GROUP_ID_NOT_FOUND", `Group ${groupId} not found.`);
 }
 
-function admit(
+function validateCommit(
   group: Group,
   hooks: OffsetHooks,
   { version }: RequestOrigin,
@@ -49,12 +49,12 @@ function admit(
     isTransactional: false,
     version,
   });
-  // Members of consumer groups have to send heartbeats, whatever they commit.
+  // In consumer groups, a commit does not count as a heartbeat.
   if (group.kind === "classic" && group.hasMember(memberId)) hooks.onCommitted(group, memberId);
   return check;
 }
 
-/** `offset.metadata.max.bytes`, counted in UTF-16 units, as Java counts. */
+/** Checks `offset.metadata.max.bytes`. Like Kafka, counts UTF-16 code units rather than bytes. */
 export function isMetadataTooLong(
   metadata: string | null,
   { settings }: GroupEnvironment,
@@ -63,8 +63,8 @@ export function isMetadataTooLong(
 }
 
 /**
- * Commits what the request says. Topics have name and id (`topics.ts`).
- * Throws what the group says of whoever commits, GROUP_ID_NOT_FOUND or ILLEGAL_GENERATION.
+ * Commits the offsets in a request whose topics have both names and IDs (see `topics.ts`). Throws
+ * the group's validation error, GROUP_ID_NOT_FOUND or ILLEGAL_GENERATION.
  */
 export function commitOffsets(
   environment: GroupEnvironment,
@@ -75,8 +75,8 @@ export function commitOffsets(
   const { groupId, retentionTimeMs } = request;
   const group = environment.groups.find(groupId);
   const check = group === undefined
-    ? admitOutsider(origin, request)
-    : admit(group, hooks, origin, request);
+    ? validateUnknownGroup(origin, request)
+    : validateCommit(group, hooks, origin, request);
   const commitTimeMs = environment.context.now();
   const expireTimeMs = retentionTimeMs === BROKER_RETENTION
     ? NO_EXPIRY
@@ -102,7 +102,7 @@ export function commitOffsets(
       return { partitionIndex, errorCode: ErrorCode.NONE };
     }),
   }));
-  // A new group comes with its first offset. Kafka makes it also where no offset is taken.
+  // Replaying the first offset creates a new group. Kafka also creates it if no offset is accepted.
   if (group === undefined && records.length === 0) hooks.createGroup(groupId);
   return { records, response: { topics } };
 }

@@ -12,8 +12,8 @@ import {
 const TOPIC_ID = "dTUmRe_tSbeOeVGLK5nQPg";
 const NOW = 1_700_000_000_000;
 
-function refusal(test: TestOffsets, draft: CommitDraft): string {
-  return assertThrows(() => test.commit(draft), KafkaError).errorName;
+function commitError(test: TestOffsets, options: CommitDraft): string {
+  return assertThrows(() => test.commit(options), KafkaError).errorName;
 }
 
 const hex = (bytes: Uint8Array | null) => bytes?.toHex() ?? null;
@@ -23,7 +23,7 @@ function encoded(record: GroupRecord) {
   return [hex(key), hex(value)];
 }
 
-Deno.test("offset commit: what is committed is answered, recorded and fetched", () => {
+Deno.test("offset commit: offsets are acknowledged, persisted and fetchable", () => {
   const test = new TestOffsets();
   const response = test.commit({ topics: { a: { 0: 5, 1: 6 }, b: { 2: 7 } } });
   assertEquals(response.topics, [
@@ -39,7 +39,7 @@ Deno.test("offset commit: what is committed is answered, recorded and fetched", 
   assertEquals([test.offsets.size, test.offsets.offsetCount(GROUP)], [3, 3]);
 });
 
-Deno.test("offset commit: a later commit takes the place of an earlier one", () => {
+Deno.test("offset commit: a later commit overwrites an earlier one", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5, 1: 6 } } });
   test.commit({ topics: { a: { 0: 3 } } });
@@ -47,7 +47,7 @@ Deno.test("offset commit: a later commit takes the place of an earlier one", () 
   assertEquals(test.offsets.size, 2);
 });
 
-Deno.test("offset commit: the record is Kafka's newest, with leader epoch and topic id", () => {
+Deno.test("offset commit: writes Kafka's latest record version, with leader epoch and topic ID", () => {
   const test = new TestOffsets();
   test.commit({
     groupId: "grp",
@@ -63,7 +63,7 @@ Deno.test("offset commit: the record is Kafka's newest, with leader epoch and to
   ]);
 });
 
-Deno.test("offset commit: a retention of the client's own is kept as the time of expiry", () => {
+Deno.test("offset commit: a client-specified retention is stored as an expiration time", () => {
   const test = new TestOffsets();
   test.commit({
     groupId: "grp",
@@ -79,7 +79,7 @@ Deno.test("offset commit: a retention of the client's own is kept as the time of
   ]);
 });
 
-Deno.test("offset commit: metadata that is too long is refused, partition by partition", () => {
+Deno.test("offset commit: oversized metadata is rejected per partition", () => {
   const test = new TestOffsets();
   const longest = "é".repeat(METADATA_BYTES_MAX);
   const { topics } = test.commit({ metadata: `${longest}x`, topics: { a: { 0: 5 } } });
@@ -91,43 +91,43 @@ Deno.test("offset commit: metadata that is too long is refused, partition by par
   assertEquals(test.fetch().topics![0].partitions![0].metadata, longest);
 });
 
-Deno.test("offset commit: metadata that is null is empty", () => {
+Deno.test("offset commit: null metadata is stored as an empty string", () => {
   const test = new TestOffsets();
   test.commit({ metadata: null, topics: { a: { 0: 5 } } });
   assertEquals(test.fetch().topics![0].partitions![0].metadata, "");
 });
 
-Deno.test("offset commit: from outside any membership, it makes the group", () => {
+Deno.test("offset commit: a commit by a non-member creates the group", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 } } });
   assertEquals(test.groupIds, [GROUP]);
 });
 
-Deno.test("offset commit: the group is made even where no offset is taken", () => {
+Deno.test("offset commit: creates the group even if no offset is accepted", () => {
   const test = new TestOffsets();
   test.commit({ metadata: "far too long", topics: { a: { 0: 5 } } });
   assertEquals(test.groupIds, [GROUP]);
 });
 
-Deno.test("offset commit: a group whose first offsets are refused by the log is not there", () => {
+Deno.test("offset commit: does not create the group if the log rejects its first offsets", () => {
   const test = new TestOffsets();
   test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
-  assertEquals(refusal(test, { topics: { a: { 0: 5 } } }), "RECORD_LIST_TOO_LARGE");
+  assertEquals(commitError(test, { topics: { a: { 0: 5 } } }), "RECORD_LIST_TOO_LARGE");
   assertEquals(test.groupIds, []);
 });
 
-Deno.test("offset commit: a member of a group that is not there is told so, in the words of its version", () => {
+Deno.test("offset commit: a member of an unknown group gets a version-specific error", () => {
   const test = new TestOffsets();
-  const draft = { memberId: "m", generation: 0, topics: { a: { 0: 5 } } };
-  assertEquals(refusal(test, { ...draft, version: 9 }), "GROUP_ID_NOT_FOUND");
-  assertEquals(refusal(test, { ...draft, version: 8 }), "ILLEGAL_GENERATION");
+  const options = { memberId: "m", generation: 0, topics: { a: { 0: 5 } } };
+  assertEquals(commitError(test, { ...options, version: 9 }), "GROUP_ID_NOT_FOUND");
+  assertEquals(commitError(test, { ...options, version: 8 }), "ILLEGAL_GENERATION");
   assertEquals(test.groupIds, []);
 });
 
-Deno.test("offset commit: the group is asked whether it admits whoever commits", () => {
+Deno.test("offset commit: the group validates the committer", () => {
   const test = new TestOffsets();
   const group = test.group();
-  const draft = {
+  const options = {
     memberId: "m",
     instanceId: "i",
     generation: 4,
@@ -135,7 +135,7 @@ Deno.test("offset commit: the group is asked whether it admits whoever commits",
     topics: { a: { 0: 5 } },
     topicIds: { a: TOPIC_ID },
   };
-  test.commit(draft);
+  test.commit(options);
   assertEquals(group.commits, [{
     memberId: "m",
     instanceId: "i",
@@ -145,24 +145,24 @@ Deno.test("offset commit: the group is asked whether it admits whoever commits",
   }]);
   assertEquals(group.checked, [["a", TOPIC_ID, 0]]);
   group.refusal = "FENCED_INSTANCE_ID";
-  assertEquals(refusal(test, draft), "FENCED_INSTANCE_ID");
+  assertEquals(commitError(test, options), "FENCED_INSTANCE_ID");
 });
 
-Deno.test("offset commit: a partition that the group refuses refuses the whole commit", () => {
+Deno.test("offset commit: one partition rejected by the group fails the whole commit", () => {
   const test = new TestOffsets();
   test.group().refusedPartition = { partition: 1, error: "STALE_MEMBER_EPOCH" };
-  assertEquals(refusal(test, { topics: { a: { 0: 5, 1: 6 } } }), "STALE_MEMBER_EPOCH");
+  assertEquals(commitError(test, { topics: { a: { 0: 5, 1: 6 } } }), "STALE_MEMBER_EPOCH");
   assertEquals(test.committed(), []);
 });
 
-Deno.test("offset commit: a partition whose metadata is too long is not asked about", () => {
+Deno.test("offset commit: a partition with oversized metadata skips group validation", () => {
   const test = new TestOffsets();
   test.group().refusedPartition = { partition: 0, error: "STALE_MEMBER_EPOCH" };
   const { topics } = test.commit({ metadata: "far too long", topics: { a: { 0: 5 } } });
   assertEquals(topics![0].partitions![0].errorCode, ErrorCode.OFFSET_METADATA_TOO_LARGE);
 });
 
-Deno.test("offset commit: keeps a classic member alive, and nobody else", () => {
+Deno.test("offset commit: counts as a heartbeat only for classic members", () => {
   const test = new TestOffsets();
   const group = test.group();
   group.members.add("m");
@@ -174,16 +174,16 @@ Deno.test("offset commit: keeps a classic member alive, and nobody else", () => 
   assertEquals(test.alive, ["m"]);
 });
 
-Deno.test("offset commit: a member that is refused is not kept alive", () => {
+Deno.test("offset commit: a rejected commit does not count as a heartbeat", () => {
   const test = new TestOffsets();
   const group = test.group();
   group.members.add("m");
   group.refusal = "ILLEGAL_GENERATION";
-  refusal(test, { memberId: "m", generation: 1, topics: { a: { 0: 5 } } });
+  commitError(test, { memberId: "m", generation: 1, topics: { a: { 0: 5 } } });
   assertEquals(test.alive, []);
 });
 
-Deno.test("offset commit: offsets at the ends of what an int64 holds are kept", () => {
+Deno.test("offset commit: stores offsets at the limits of int64", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: Infinity, 1: -Infinity, 2: -1, 3: 2 ** 53 - 1 } } });
   assertEquals(test.committed(), [
@@ -194,7 +194,7 @@ Deno.test("offset commit: offsets at the ends of what an int64 holds are kept", 
   ]);
 });
 
-Deno.test("offset commit: the time of a commit is the coordinator's", () => {
+Deno.test("offset commit: the commit timestamp comes from the coordinator's clock", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 } } });
   const [record] = test.runtime.records;

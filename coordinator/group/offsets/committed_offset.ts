@@ -1,4 +1,4 @@
-/** One committed offset, and the records that keep and delete it. */
+/** A committed offset, and the records that store and delete it. */
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import {
   type GroupRecord,
@@ -6,32 +6,32 @@ import {
   groupRecords,
 } from "../../../protocol/group_records/mod.ts";
 
-/** The records of `__consumer_offsets` that tell of offsets. */
+/** The offset records of `__consumer_offsets`. */
 export type OffsetRecord = GroupRecordOf<"OffsetCommit"> | GroupRecordOf<"LegacyOffsetCommit">;
 
 type OffsetValue = NonNullable<OffsetRecord["value"]>;
 
 export const NO_OFFSET = -1;
 export const NO_LEADER_EPOCH = -1;
-/** No time of its own at which an offset expires: it is kept for the broker's retention. */
+/** The offset has no explicit expiration time, so the broker's retention applies. */
 export const NO_EXPIRY = -1;
 
 export interface CommittedOffset {
   readonly offset: number;
-  /** -1 where the client did not say. */
+  /** -1 if the client did not provide it. */
   readonly leaderEpoch: number;
   readonly metadata: string;
-  /** In milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly commitTimeMs: number;
-  /** In milliseconds since 1970; -1 unless the client asked for a retention (before KIP-211). */
+  /** Unix time in milliseconds, or -1 unless the client requested a retention (before KIP-211). */
   readonly expireTimeMs: number;
-  /** The zero uuid where it is not known: commits before KIP-848's topic ids, transactional ones. */
+  /** The zero UUID if unknown, as in older records that predate topic IDs (KIP-848). */
   readonly topicId: string;
-  /** Where the record stands in the log: of two commits, the later one counts. */
+  /** The record's offset in the log. Of two commits, the later record wins. */
   readonly recordOffset: number;
 }
 
-/** What a record says, which stands at `recordOffset` of the log. */
+/** Converts the value of the record at `recordOffset`. */
 export function committedOffset(value: OffsetValue, recordOffset: number): CommittedOffset {
   const isLegacy = !("topicId" in value);
   return {
@@ -45,11 +45,11 @@ export function committedOffset(value: OffsetValue, recordOffset: number): Commi
   };
 }
 
-/** Only this version of the value has a time of expiry; it lacks leader epoch and topic id. */
+/** The only value version with an expiration time. It has no leader epoch or topic ID. */
 const EXPIRING_VERSION = 1;
 const LATEST_VERSION = 4;
 
-/** The record that keeps an offset, in the version that Kafka writes. */
+/** Builds an offset record in the version that Kafka would write. */
 export function offsetRecord(
   group: string,
   topic: string,
@@ -60,7 +60,8 @@ export function offsetRecord(
   >,
 ): GroupRecord {
   const expires = expireTimeMs !== NO_EXPIRY;
-  // Written out, since a commit may have thousands: `groupRecords.record` looks up what has defaults.
+  // Built by hand because a commit may have thousands of offsets, and `groupRecords.record` looks
+  // up field defaults.
   return {
     type: "OffsetCommit",
     key: { group, topic, partition },
@@ -76,7 +77,6 @@ export function offsetRecord(
   };
 }
 
-/** The record that deletes an offset. */
 export function offsetTombstone(group: string, topic: string, partition: number): GroupRecord {
   return groupRecords.tombstone("OffsetCommit", { group, topic, partition });
 }

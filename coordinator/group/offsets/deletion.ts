@@ -1,4 +1,4 @@
-/** Offsets that are deleted: by OffsetDelete (47), with their group, or with their topic. */
+/** Deletes offsets for OffsetDelete (47), group deletion and topic deletion. */
 import { ErrorCode } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type {
@@ -11,17 +11,17 @@ import type { GroupStore } from "../group_store.ts";
 import { type CommittedOffset, offsetTombstone } from "./committed_offset.ts";
 import type { OffsetStore } from "./offset_store.ts";
 
-/** A topic that is gone, by id; there may be a new one of its name. */
+/** A deleted topic. A new topic with the same name may already exist. */
 export interface DeletedTopic {
   readonly id: string;
   readonly name: string;
-  /** Its offsets stand before this place in the log. */
+  /** All commits for the topic precede this log offset. */
   readonly endOffset: number;
 }
 
 /**
- * Deletes single offsets; partitions of topics that the group is subscribed to keep theirs and have
- * GROUP_SUBSCRIBED_TO_TOPIC. Throws GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP.
+ * Deletes individual offsets. Partitions of subscribed topics keep theirs and fail with
+ * GROUP_SUBSCRIBED_TO_TOPIC. Throws GROUP_ID_NOT_FOUND or NON_EMPTY_GROUP.
  */
 export function deleteOffsets(
   groups: GroupStore,
@@ -31,7 +31,7 @@ export function deleteOffsets(
   const group = groups.require(groupId);
   group.checkOffsetDelete();
   const records: GroupRecord[] = [];
-  const answers = topics.map(({ name, partitions }) => {
+  const topicResponses = topics.map(({ name, partitions }) => {
     const isSubscribed = group.isSubscribedTo(name);
     const errorCode = isSubscribed ? ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC : ErrorCode.NONE;
     return {
@@ -44,10 +44,10 @@ export function deleteOffsets(
       }),
     };
   });
-  return { records, response: { topics: answers } };
+  return { records, response: { topics: topicResponses } };
 }
 
-/** Deletes everything of a group, what is pending too. */
+/** Returns tombstones for all of a group's offsets, including pending ones. */
 export function deleteAllOffsets(store: OffsetStore, groupId: string): GroupRecord[] {
   const records = Array.from(
     store.ofGroup(groupId),
@@ -63,37 +63,37 @@ export function deleteAllOffsets(store: OffsetStore, groupId: string): GroupReco
 }
 
 /**
- * An offset of a topic that has a new one of its name stays where it is known to be the new one's, or
- * was committed since.
+ * Whether an offset belongs to the deleted topic. It belongs to a re-created topic instead if it
+ * has a different topic ID or was committed after the deletion.
  */
-function isOf({ id, endOffset }: DeletedTopic, offset: CommittedOffset | undefined): boolean {
+function belongsTo({ id, endOffset }: DeletedTopic, offset: CommittedOffset | undefined): boolean {
   return offset !== undefined && offset.recordOffset < endOffset &&
     (offset.topicId === ZERO_UUID || offset.topicId === id);
 }
 
-/** Deletes the offsets of topics that are gone, of all groups, part by part. */
+/** Yields, in chunks, tombstones for the offsets of deleted topics in all groups. */
 export function* deleteOffsetsOfTopics(
   store: OffsetStore,
   topics: Iterable<DeletedTopic>,
 ): Generator<GroupRecord[], void> {
   const byName = Map.groupBy(topics, ({ name }) => name);
-  const isGone = (name: string, offset: CommittedOffset | undefined) =>
-    byName.get(name)?.some((topic) => isOf(topic, offset)) === true;
-  // Those first that may become committed meanwhile.
+  const isOfDeletedTopic = (name: string, offset: CommittedOffset | undefined) =>
+    byName.get(name)?.some((topic) => belongsTo(topic, offset)) === true;
+  // Delete pending offsets first, because they may be committed during the scan.
   for (const [group, pending] of store.allPending) {
     const records: GroupRecord[] = [];
     for (const name of byName.keys()) {
       for (const [partition, producers] of pending.get(name) ?? []) {
         const isPending = [...producers].some((producerId) =>
-          isGone(name, store.findPending(producerId, group, name, partition))
+          isOfDeletedTopic(name, store.findPending(producerId, group, name, partition))
         );
         if (isPending) records.push(offsetTombstone(group, name, partition));
       }
     }
     yield records;
   }
-  for (const part of store.ofTopics(new Set(byName.keys()))) {
-    yield part.filter(({ topic, offset }) => isGone(topic, offset))
+  for (const chunk of store.ofTopics(new Set(byName.keys()))) {
+    yield chunk.filter(({ topic, offset }) => isOfDeletedTopic(topic, offset))
       .map(({ group, topic, partition }) => offsetTombstone(group, topic, partition));
   }
 }

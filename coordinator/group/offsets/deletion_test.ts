@@ -5,16 +5,16 @@ import { GROUP, lines, TestOffsets } from "./testing/test_offsets.ts";
 const OLD_ID = "AAAAAAAAQACAAAAAAAAAAQ";
 const NEW_ID = "AAAAAAAAQACAAAAAAAAAAg";
 
-/** Asks to delete; the answer in lines, `topic-partition: error`. */
+/** Sends OffsetDelete and returns the response as `topic-partition: error` lines. */
 function remove(test: TestOffsets, topics: Record<string, number[]>, groupId = GROUP): string[] {
-  const { topics: answers = [] } = test.runtime.run(test.offsets.deleteOffsets({
+  const { topics: topicResponses = [] } = test.runtime.run(test.offsets.deleteOffsets({
     groupId,
     topics: Object.entries(topics).map(([name, partitions]) => ({
       name,
       partitions: partitions.map((partitionIndex) => ({ partitionIndex })),
     })),
   }));
-  return answers.flatMap(({ name, partitions = [] }) =>
+  return topicResponses.flatMap(({ name, partitions = [] }) =>
     partitions.map(({ partitionIndex, errorCode }) => `${name}-${partitionIndex}: ${errorCode}`)
   );
 }
@@ -34,7 +34,7 @@ const deleteAll = (test: TestOffsets) =>
     () => test.runtime.run({ records: test.offsets.deleteAll(GROUP), response: undefined }),
   );
 
-Deno.test("offset delete: single offsets go; what is not there is no error and no record", () => {
+Deno.test("offset delete: deletes individual offsets, and ignores missing ones without an error", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5, 1: 6 }, b: { 0: 7 } } });
   const records = recordCount(test, () => {
@@ -44,7 +44,7 @@ Deno.test("offset delete: single offsets go; what is not there is no error and n
   assertEquals(test.committed(), ["a-1: 6", "b-0: 7"]);
 });
 
-Deno.test("offset delete: topics that the group is subscribed to keep their offsets", () => {
+Deno.test("offset delete: subscribed topics keep their offsets", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 }, b: { 0: 7 } } });
   test.group().subscriptions.add("a");
@@ -53,16 +53,16 @@ Deno.test("offset delete: topics that the group is subscribed to keep their offs
   assertEquals(test.committed(), ["a-0: 5"]);
 });
 
-Deno.test("offset delete: the group has to be there, and to allow it", () => {
+Deno.test("offset delete: fails if the group does not exist or does not allow it", () => {
   const test = new TestOffsets();
-  const refusal = () => assertThrows(() => remove(test, { a: [0] }), KafkaError).errorName;
-  assertEquals(refusal(), "GROUP_ID_NOT_FOUND");
+  const deleteError = () => assertThrows(() => remove(test, { a: [0] }), KafkaError).errorName;
+  assertEquals(deleteError(), "GROUP_ID_NOT_FOUND");
   test.commit({ topics: { a: { 0: 5 } } });
   test.group().refusal = "NON_EMPTY_GROUP";
-  assertEquals(refusal(), "NON_EMPTY_GROUP");
+  assertEquals(deleteError(), "NON_EMPTY_GROUP");
 });
 
-Deno.test("offset delete: what is pending goes too", () => {
+Deno.test("offset delete: also deletes pending offsets", () => {
   const test = new TestOffsets();
   test.commitInTransaction(7, "a", 0, 5);
   assertEquals(remove(test, { a: [0] }), ["a-0: 0"]);
@@ -70,7 +70,7 @@ Deno.test("offset delete: what is pending goes too", () => {
   assertEquals(test.committed(), []);
 });
 
-Deno.test("group deletion: takes all offsets of the group and of no other, each once", () => {
+Deno.test("group deletion: writes one tombstone per offset and leaves other groups alone", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5, 1: 6 }, b: { 0: 7 } } });
   test.commit({ groupId: "other", topics: { a: { 0: 8 } } });
@@ -84,7 +84,7 @@ Deno.test("group deletion: takes all offsets of the group and of no other, each 
   assertEquals(deleteAll(test), 0);
 });
 
-Deno.test("topic deletion: its offsets go in all groups, those of other topics stay", () => {
+Deno.test("topic deletion: deletes the topic's offsets in all groups and no others", () => {
   const test = new TestOffsets();
   const topicIds = { a: OLD_ID, b: NEW_ID };
   test.commit({ topics: { a: { 0: 5, 1: 6 }, b: { 0: 7 } }, topicIds });
@@ -94,7 +94,7 @@ Deno.test("topic deletion: its offsets go in all groups, those of other topics s
   assertEquals(deleteTopics(test, { id: OLD_ID, name: "a" }), 0);
 });
 
-Deno.test("topic deletion: offsets of a new topic of that name stay", () => {
+Deno.test("topic deletion: keeps the offsets of a re-created topic", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 } }, topicIds: { a: OLD_ID } });
   test.commit({ topics: { a: { 1: 6 } }, topicIds: { a: NEW_ID } });
@@ -102,24 +102,24 @@ Deno.test("topic deletion: offsets of a new topic of that name stay", () => {
   assertEquals(test.committed(), ["a-1: 6"]);
 });
 
-Deno.test("topic deletion: what is committed while it is under way stays", () => {
+Deno.test("topic deletion: keeps offsets committed while the deletion is in progress", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5, 1: 6 }, b: { 0: 7 } } });
   const { endOffset } = test.offsets;
   test.commit({ topics: { a: { 1: 8 } } });
-  const parts = test.offsets.deleteOfTopics([{ id: OLD_ID, name: "a", endOffset }]);
-  test.runtime.context.workOff(parts);
+  const chunks = test.offsets.deleteOfTopics([{ id: OLD_ID, name: "a", endOffset }]);
+  test.runtime.context.workOff(chunks);
   assertEquals(test.committed(), ["a-1: 8", "b-0: 7"]);
 });
 
-Deno.test("topic deletion: offsets that do not say which topic they are of go by its name", () => {
+Deno.test("topic deletion: matches offsets without a topic ID by name", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 } } });
   assertEquals(deleteTopics(test, { id: NEW_ID, name: "a" }), 1);
   assertEquals(test.committed(), []);
 });
 
-Deno.test("topic deletion: pending offsets go with it, each partition once", () => {
+Deno.test("topic deletion: deletes pending offsets, with one tombstone per partition", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 } }, topicIds: { a: OLD_ID } });
   test.commitInTransaction(7, "a", 0, 9);
@@ -133,7 +133,7 @@ Deno.test("topic deletion: pending offsets go with it, each partition once", () 
   assertEquals(test.committed(), ["a-2: 9", "b-1: 9"]);
 });
 
-Deno.test("topic deletion: several topics at once", () => {
+Deno.test("topic deletion: handles several topics in one pass", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 }, b: { 0: 6 }, c: { 0: 7 } } });
   const topics = [{ id: OLD_ID, name: "a" }, { id: NEW_ID, name: "c" }];

@@ -1,6 +1,6 @@
 /**
- * Offsets that are kept no longer: `offsets.retention.minutes` after their group was last in use
- * (KIP-211), or at the time that an old client gave.
+ * Expires offsets `offsets.retention.minutes` after their group was last active (KIP-211), or at
+ * the explicit time that an old client set.
  */
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { Group, OffsetExpiry } from "../group.ts";
@@ -8,16 +8,16 @@ import type { GroupEnvironment } from "../group_store.ts";
 import { type CommittedOffset, NO_EXPIRY, offsetTombstone } from "./committed_offset.ts";
 import type { OffsetStore } from "./offset_store.ts";
 
-/** What has expired of one group. */
+/** The expiration result of one group. */
 export interface ExpiredOfGroup {
   readonly group: Group;
-  /** Tombstones of its offsets. */
+  /** Tombstones for the expired offsets. */
   readonly records: GroupRecord[];
-  /** Whether it has no members, and no offsets left, committed or pending: it may go. */
+  /** Whether the group has no members and no committed or pending offsets left. */
   readonly isEmptied: boolean;
 }
 
-/** Which offsets have expired now, group by group. */
+/** Yields the expired offsets of each group. */
 export function* expireOffsets(
   { context, settings, groups }: GroupEnvironment,
   store: OffsetStore,
@@ -32,7 +32,7 @@ export function* expireOffsets(
     const { groupId } = group;
     const records: GroupRecord[] = [];
     const expiry = group.offsetExpiry();
-    let isKept = store.pendingOf(groupId) !== undefined ||
+    let hasOffsets = store.pendingOf(groupId) !== undefined ||
       (expiry === null && store.hasGroup(groupId));
     if (expiry !== null) {
       for (const { topic, partition, offset } of store.ofGroup(groupId)) {
@@ -40,9 +40,9 @@ export function* expireOffsets(
           isExpired(offset, expiry) && !expiry.keeps(topic) &&
           !store.hasPending(groupId, topic, partition)
         ) records.push(offsetTombstone(groupId, topic, partition));
-        else isKept = true;
+        else hasOffsets = true;
       }
     }
-    yield { group, records, isEmptied: !isKept && group.isEmpty };
+    yield { group, records, isEmptied: !hasOffsets && group.isEmpty };
   }
 }

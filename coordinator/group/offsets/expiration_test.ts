@@ -5,24 +5,24 @@ import { ClassicGroup, type GroupBeginning } from "../classic/classic_group.ts";
 import { ClassicMember } from "../classic/classic_member.ts";
 import { GROUP, RETENTION_MS, TestOffsets } from "./testing/test_offsets.ts";
 
-/** Lets offsets expire later. Returns the groups that may go. */
+/** Advances the clock and expires offsets. Returns the groups that can be deleted. */
 function expire(test: TestOffsets, afterMs = 0): string[] {
   test.runtime.clock.advance(afterMs);
   return test.expire();
 }
 
-/** Two offsets of a classic group without members. */
-function empty(beginning: Partial<GroupBeginning>): TestOffsets {
+/** Creates an empty classic group with two offsets. */
+function empty(initial: Partial<GroupBeginning>): TestOffsets {
   const test = new TestOffsets();
   const stateSinceMs = test.runtime.clock.now();
-  const group = new ClassicGroup(GROUP, { stateSinceMs, ...beginning });
+  const group = new ClassicGroup(GROUP, { stateSinceMs, ...initial });
   group.refreshSubscription();
   test.groups.set(group);
   test.commit({ topics: { a: { 0: 5 }, b: { 0: 6 } } });
   return test;
 }
 
-/** The same of one with a member that is subscribed to topic a. */
+/** Creates a classic group with two offsets and one member, which subscribes to topic `a`. */
 function stable(protocolType: string): { test: TestOffsets; group: ClassicGroup } {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 }, b: { 0: 6 } } });
@@ -41,7 +41,7 @@ function stable(protocolType: string): { test: TestOffsets; group: ClassicGroup 
   return { test, group };
 }
 
-Deno.test("expiration: offsets are kept for the retention, to the millisecond", () => {
+Deno.test("expiration: offsets expire exactly when the retention ends", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 } } });
   test.runtime.clock.advance(1000);
@@ -54,7 +54,7 @@ Deno.test("expiration: offsets are kept for the retention, to the millisecond", 
   assertEquals(test.committed(), []);
 });
 
-Deno.test("expiration: a commit begins the retention anew", () => {
+Deno.test("expiration: a commit restarts the retention", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 } } });
   test.runtime.clock.advance(RETENTION_MS - 1);
@@ -63,7 +63,7 @@ Deno.test("expiration: a commit begins the retention anew", () => {
   assertEquals(test.committed(), ["a-0: 5"]);
 });
 
-Deno.test("expiration: the time that an old client gave counts, whatever the retention", () => {
+Deno.test("expiration: an explicit expiration time overrides the retention", () => {
   const test = new TestOffsets();
   test.commit({ version: 2, retentionTimeMs: 2 * RETENTION_MS, topics: { a: { 0: 5 } } });
   test.commit({ version: 2, retentionTimeMs: 10, topics: { a: { 1: 6 } } });
@@ -76,20 +76,20 @@ Deno.test("expiration: the time that an old client gave counts, whatever the ret
   assertEquals(expire(test, 1), [GROUP]);
 });
 
-Deno.test("expiration: a retention without end keeps the offset", () => {
+Deno.test("expiration: an offset with infinite retention never expires", () => {
   const test = new TestOffsets();
   test.commit({ version: 2, retentionTimeMs: Infinity, topics: { a: { 0: 5 } } });
   expire(test, 1e12);
   assertEquals(test.committed(), ["a-0: 5"]);
 });
 
-Deno.test("expiration: a simple group goes with its last offset", () => {
+Deno.test("expiration: a simple group without offsets is deleted", () => {
   const test = new TestOffsets();
   test.commit({ metadata: "far too long", topics: { a: { 0: 5 } } });
   assertEquals(expire(test), [GROUP]);
 });
 
-Deno.test("expiration: a group with members stays, though it has no offsets", () => {
+Deno.test("expiration: a non-empty group is not deleted even without offsets", () => {
   const test = new TestOffsets();
   test.group().members.add("m");
   test.commit({ memberId: "m", topics: { a: { 0: 5 } } });
@@ -98,7 +98,7 @@ Deno.test("expiration: a group with members stays, though it has no offsets", ()
   assertEquals(expire(test), []);
 });
 
-Deno.test("expiration: topics that the group is subscribed to keep their offsets", () => {
+Deno.test("expiration: subscribed topics keep their offsets", () => {
   const test = new TestOffsets();
   const group = test.group();
   group.kind = "consumer";
@@ -109,7 +109,7 @@ Deno.test("expiration: topics that the group is subscribed to keep their offsets
   assertEquals(test.committed(), ["a-0: 5"]);
 });
 
-Deno.test("expiration: a classic group that is empty keeps its offsets from when it became so", () => {
+Deno.test("expiration: retention of an empty classic group starts when it became empty", () => {
   const test = empty({ protocolType: "consumer" });
   test.runtime.clock.advance(RETENTION_MS - 1);
   test.commit({ topics: { a: { 0: 7 } } });
@@ -118,7 +118,7 @@ Deno.test("expiration: a classic group that is empty keeps its offsets from when
   assertEquals(test.committed(), []);
 });
 
-Deno.test("expiration: from the commit, where the group's record does not say since when", () => {
+Deno.test("expiration: retention starts at the commit if the group record has no timestamp", () => {
   const test = empty({ protocolType: "connect", stateSinceMs: null });
   test.runtime.clock.advance(1);
   test.commit({ topics: { a: { 0: 7 } } });
@@ -126,7 +126,7 @@ Deno.test("expiration: from the commit, where the group's record does not say si
   assertEquals(test.committed(), ["a-0: 7"]);
 });
 
-Deno.test("expiration: a stable classic group of consumers keeps what they are subscribed to", () => {
+Deno.test("expiration: a stable classic group keeps the offsets of subscribed topics", () => {
   const { test } = stable("consumer");
   assertEquals(expire(test, RETENTION_MS), []);
   assertEquals(test.committed(), ["a-0: 5"]);
@@ -139,13 +139,13 @@ Deno.test("expiration: nothing expires while a classic group rebalances", () => 
   assertEquals(test.committed(), ["a-0: 5", "b-0: 6"]);
 });
 
-Deno.test("expiration: nothing of a group with members that are no consumers expires", () => {
+Deno.test("expiration: nothing expires in a non-empty group of another protocol type", () => {
   const { test } = stable("connect");
   assertEquals(expire(test, RETENTION_MS), []);
   assertEquals(test.committed(), ["a-0: 5", "b-0: 6"]);
 });
 
-Deno.test("expiration: an offset with a pending one stays, and so does the group", () => {
+Deno.test("expiration: a pending offset retains the partition's committed offset and the group", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5, 1: 6 } } });
   test.commitInTransaction(7, "a", 0, 9);
@@ -155,7 +155,7 @@ Deno.test("expiration: an offset with a pending one stays, and so does the group
   assertEquals(expire(test), [GROUP]);
 });
 
-Deno.test("expiration: a group with pending offsets of other partitions stays", () => {
+Deno.test("expiration: pending offsets of other partitions retain only the group", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 } } });
   test.commitInTransaction(7, "a", 1, 9);
@@ -163,7 +163,7 @@ Deno.test("expiration: a group with pending offsets of other partitions stays", 
   assertEquals(test.committed(), []);
 });
 
-Deno.test("expiration: a group that has nothing but pending offsets stays", () => {
+Deno.test("expiration: a group with only pending offsets is not deleted", () => {
   const test = new TestOffsets();
   test.commitInTransaction(7, "a", 0, 9);
   assertEquals(expire(test, RETENTION_MS), []);

@@ -1,4 +1,4 @@
-/** OffsetFetch (9): what a group has committed. */
+/** Handles OffsetFetch (9). */
 import { mapInSteps, type Steps } from "../../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
@@ -10,8 +10,11 @@ import type { OffsetStore } from "./offset_store.ts";
 type FetchedTopic = NonNullable<FetchedGroup["topics"]>[number];
 type FetchedPartition = NonNullable<FetchedTopic["partitions"]>[number];
 
-/** Whether there is such a group. Throws what it says of whoever asks. */
-function admit(groups: GroupStore, { groupId, memberId, memberEpoch }: RequestedGroup): boolean {
+/** Returns whether the group exists. Throws if the group rejects the requesting member. */
+function validateFetch(
+  groups: GroupStore,
+  { groupId, memberId, memberEpoch }: RequestedGroup,
+): boolean {
   const group = groups.find(groupId);
   if (group === undefined) return false;
   try {
@@ -23,19 +26,19 @@ function admit(groups: GroupStore, { groupId, memberId, memberEpoch }: Requested
   }
 }
 
-/** Whether an offset was committed for another topic of that name. */
-function isOfOther(topicId: string, committed: CommittedOffset): boolean {
+/** Whether the offset was committed for a different topic with the same name. */
+function hasTopicIdMismatch(topicId: string, committed: CommittedOffset): boolean {
   return topicId !== ZERO_UUID && committed.topicId !== ZERO_UUID && committed.topicId !== topicId;
 }
 
-function fetched(
+function partitionResponse(
   partitionIndex: number,
   topicId: string,
   committed: CommittedOffset | undefined,
   isPending: boolean,
 ): FetchedPartition {
   if (isPending) return noOffset(partitionIndex, ErrorCode.UNSTABLE_OFFSET_COMMIT);
-  if (committed === undefined || isOfOther(topicId, committed)) {
+  if (committed === undefined || hasTopicIdMismatch(topicId, committed)) {
     return noOffset(partitionIndex, ErrorCode.NONE);
   }
   const { offset, leaderEpoch, metadata } = committed;
@@ -49,9 +52,9 @@ function fetched(
 }
 
 /**
- * The offsets of the partitions that are asked for, or all that are committed where topics are null.
- * With `requireStable`, partitions with offsets in open transactions have UNSTABLE_OFFSET_COMMIT
- * (KIP-447). Throws what the group says of whoever asks.
+ * Returns the offsets of the requested partitions, or all committed offsets if `topics` is null.
+ * With `requireStable`, partitions with offsets in open transactions fail with
+ * UNSTABLE_OFFSET_COMMIT (KIP-447). Throws if the group rejects the requesting member.
  */
 export function* fetchOffsets(
   { groups, context }: GroupEnvironment,
@@ -60,20 +63,21 @@ export function* fetchOffsets(
   requireStable: boolean,
 ): Steps<FetchedGroup> {
   const { groupId } = request;
-  const isKnown = admit(groups, request);
+  const groupExists = validateFetch(groups, request);
   const pending = requireStable ? store.pendingOf(groupId) : undefined;
-  const asked = request.topics ?? (isKnown ? committedPartitions(store, groupId) : []);
+  const requested = request.topics ?? (groupExists ? committedPartitions(store, groupId) : []);
   const topics: FetchedTopic[] = [];
-  for (const { name, topicId, partitionIndexes } of asked) {
+  for (const { name, topicId, partitionIndexes } of requested) {
     const pendingOfTopic = pending?.get(name);
     // Offsets outlive their topic if no coordinator was loaded when it was deleted. A consumer that
-    // asks by name must not start a re-created topic at such an offset, or it would skip records.
+    // fetches by name must not start a re-created topic at such an offset, or it would skip
+    // records.
     const currentId = topicId === ZERO_UUID ? context.image().topicsByName.get(name)?.id : topicId;
     const partitions = yield* mapInSteps(partitionIndexes, (partition) =>
-      fetched(
+      partitionResponse(
         partition,
         currentId ?? ZERO_UUID,
-        isKnown ? store.find(groupId, name, partition) : undefined,
+        groupExists ? store.find(groupId, name, partition) : undefined,
         pendingOfTopic?.has(partition) === true,
       ));
     topics.push({ name, topicId, partitions });
@@ -83,7 +87,7 @@ export function* fetchOffsets(
 
 type RequestedTopics = NonNullable<RequestedGroup["topics"]>;
 
-/** All that a group has committed, as if it was asked for by name. */
+/** Lists all of a group's committed partitions in request form. */
 function committedPartitions(store: OffsetStore, groupId: string): RequestedTopics {
   const byTopic = Map.groupBy(store.ofGroup(groupId), ({ topic }) => topic);
   return Array.from(byTopic, ([name, entries]) => ({

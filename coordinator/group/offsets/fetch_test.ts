@@ -8,7 +8,7 @@ const TOPIC_ID = "dTUmRe_tSbeOeVGLK5nQPg";
 const OTHER_ID = "AAAAAAAAQACAAAAAAAAAAQ";
 const UNSTABLE = `error ${ErrorCode.UNSTABLE_OFFSET_COMMIT}`;
 
-Deno.test("offset fetch: an offset comes with leader epoch and metadata", () => {
+Deno.test("offset fetch: returns the offset with its leader epoch and metadata", () => {
   const test = new TestOffsets();
   test.commit({ leaderEpoch: 3, metadata: "m", topics: { a: { 0: 5 } } });
   assertEquals(test.fetch({ a: [0] }), {
@@ -27,7 +27,7 @@ Deno.test("offset fetch: an offset comes with leader epoch and metadata", () => 
   });
 });
 
-Deno.test("offset fetch: partitions without an offset have -1 and no error", () => {
+Deno.test("offset fetch: returns -1 and no error for a partition without an offset", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 } } });
   assertEquals(lines(test.fetch({ a: [1, 0], b: [0] })), ["a-1: -1", "a-0: 5", "b-0: -1"]);
@@ -40,7 +40,7 @@ Deno.test("offset fetch: partitions without an offset have -1 and no error", () 
   }]);
 });
 
-Deno.test("offset fetch: everything is each topic once, its partitions in order", () => {
+Deno.test("offset fetch: fetching all offsets lists each topic once, with sorted partitions", () => {
   const test = new TestOffsets();
   test.commit({ topics: { b: { 2: 1 } } });
   test.commit({ topics: { a: { 1: 2 } } });
@@ -49,13 +49,13 @@ Deno.test("offset fetch: everything is each topic once, its partitions in order"
   assertEquals(test.committed(), ["b-0: 4", "b-2: 1", "b-10: 3", "a-1: 2"]);
 });
 
-Deno.test("offset fetch: a group that is not there has no offsets, and no error", () => {
+Deno.test("offset fetch: returns no offsets and no error for an unknown group", () => {
   const test = new TestOffsets();
   assertEquals(lines(test.fetch({ a: [0] })), ["a-0: -1"]);
   assertEquals(test.fetch(null), { groupId: GROUP, topics: [] });
 });
 
-Deno.test("offset fetch: the offsets of a dead group are not told", () => {
+Deno.test("offset fetch: returns no offsets for a dead group", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 } } });
   test.group().refusal = "GROUP_ID_NOT_FOUND";
@@ -63,7 +63,7 @@ Deno.test("offset fetch: the offsets of a dead group are not told", () => {
   assertEquals(test.committed(), []);
 });
 
-Deno.test("offset fetch: the group is asked about the member (KIP-848)", () => {
+Deno.test("offset fetch: the group validates the member (KIP-848)", () => {
   const test = new TestOffsets();
   const group = test.group();
   const request = { groupId: GROUP, memberId: "m", memberEpoch: 4, topics: null };
@@ -78,7 +78,7 @@ Deno.test("offset fetch: the group is asked about the member (KIP-848)", () => {
   });
 });
 
-Deno.test("offset fetch: before version 2 a refusal is told partition by partition", () => {
+Deno.test("offset fetch: reports a group error per partition before version 2", () => {
   const test = new TestOffsets();
   test.group().refusal = "UNKNOWN_MEMBER_ID";
   const code = ErrorCode.UNKNOWN_MEMBER_ID;
@@ -88,7 +88,7 @@ Deno.test("offset fetch: before version 2 a refusal is told partition by partiti
   ]);
 });
 
-Deno.test("offset fetch: an offset of another topic of that name is none", () => {
+Deno.test("offset fetch: ignores an offset of a different topic with the same name", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 } }, topicIds: { a: TOPIC_ID } });
   test.commit({ topics: { b: { 0: 6 } } });
@@ -98,7 +98,7 @@ Deno.test("offset fetch: an offset of another topic of that name is none", () =>
   assertEquals(lines(test.fetch({ b: [0] }, { topicId: OTHER_ID })), ["b-0: 6"]);
 });
 
-Deno.test("offset fetch: what is pending is unstable where stable offsets are asked for (KIP-447)", () => {
+Deno.test("offset fetch: pending offsets are unstable if requireStable is set (KIP-447)", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5, 1: 6 } } });
   test.commitInTransaction(77, "a", 0, 9);

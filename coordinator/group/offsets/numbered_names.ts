@@ -1,16 +1,16 @@
-/** Numbers that stand for names which many rows share, each for as long as it is in use. */
+/** Interns names that many rows share as small integers, with reference counting. */
 export class NumberedNames {
   private readonly numbers = new Map<string, number>();
   private readonly names: string[] = [];
   private readonly uses: number[] = [];
   private readonly free: number[] = [];
 
-  /** How many names have a number. */
+  /** The number of interned names. */
   get size(): number {
     return this.numbers.size;
   }
 
-  /** The number of a name, or -1 where it is not in use. */
+  /** Returns a name's number, or -1 if it is not interned. */
   find(name: string): number {
     return this.numbers.get(name) ?? -1;
   }
@@ -19,10 +19,12 @@ export class NumberedNames {
     return this.names[number];
   }
 
-  /** The number of a name, a new one where it has none. Whoever keeps it has to `retain` it. */
+  /**
+   * Returns a name's number, allocating one if needed. A caller that stores it must call `retain`.
+   */
   numberOf(name: string): number {
-    const known = this.numbers.get(name);
-    if (known !== undefined) return known;
+    const existing = this.numbers.get(name);
+    if (existing !== undefined) return existing;
     const number = this.free.pop() ?? this.names.length;
     this.numbers.set(name, number);
     this.names[number] = name;

@@ -1,9 +1,9 @@
 /**
- * The committed offsets of a shard: OffsetCommit (8), OffsetFetch (9), OffsetDelete (47), what
- * DeleteGroups (42) and the deletion of topics do to them, and their retention.
+ * Manages the committed offsets of a shard: OffsetCommit (8), OffsetFetch (9), OffsetDelete (47),
+ * cleanup after DeleteGroups (42) and topic deletion, and retention.
  *
- * Requests come with their topics resolved (`topics.ts`). Offsets that belong to a transaction
- * (TxnOffsetCommit, 28) are pending until it ends.
+ * Requests arrive with their topics already resolved (see `topics.ts`). Offsets from
+ * TxnOffsetCommit (28) are pending until their transaction ends.
  */
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
@@ -46,7 +46,7 @@ export class OffsetManager {
     private readonly hooks: OffsetHooks,
   ) {}
 
-  /** How many offsets are committed, in all groups. */
+  /** The number of committed offsets in all groups. */
   get size(): number {
     return this.store.size;
   }
@@ -56,7 +56,7 @@ export class OffsetManager {
     this.store.visitGroup(groupId, visit);
   }
 
-  /** How many offsets a group has committed. */
+  /** Returns the number of committed offsets in a group. */
   offsetCount(groupId: string): number {
     return [...this.store.ofGroup(groupId)].length;
   }
@@ -69,7 +69,9 @@ export class OffsetManager {
     return commitOffsets(this.environment, this.hooks, origin, request);
   }
 
-  /** See `commitTransactionalOffsets`; to be recorded in the producer's transaction. */
+  /**
+   * See `commitTransactionalOffsets`. The records must be appended in the producer's transaction.
+   */
   commitTransactional(
     origin: RequestOrigin,
     request: TxnOffsetCommitRequest,
@@ -77,7 +79,7 @@ export class OffsetManager {
     return commitTransactionalOffsets(this.environment, origin, request);
   }
 
-  /** The offsets of a group (`fetchOffsets`); what the group refuses is an answer too. */
+  /** See `fetchOffsets`. Validation errors are returned in the response instead of thrown. */
   *fetch(group: RequestedGroup, requireStable: boolean, version: number): Steps<FetchedGroup> {
     try {
       return yield* fetchOffsets(this.environment, this.store, group, requireStable);
@@ -94,7 +96,7 @@ export class OffsetManager {
     return deleteOffsets(this.environment.groups, this.store, request);
   }
 
-  /** The tombstones of all offsets of a group that is deleted, pending ones too. */
+  /** Returns tombstones for all of a group's offsets, including pending ones. */
   deleteAll(groupId: string): GroupRecord[] {
     return deleteAllOffsets(this.store, groupId);
   }
@@ -104,7 +106,7 @@ export class OffsetManager {
     return expireOffsets(this.environment, this.store);
   }
 
-  /** All records about offsets so far stand before this place in the log. */
+  /** The log offset after the last replayed offset record. */
   get endOffset(): number {
     return this.store.endOffset;
   }

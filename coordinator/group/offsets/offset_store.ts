@@ -1,6 +1,6 @@
 /**
- * The offsets that the records of a shard come to: those that are committed, and apart from them
- * those of open transactions (KIP-98), which count once their transaction is committed.
+ * The offsets of a shard, built by replaying its records. Offsets of open transactions (KIP-98) are
+ * stored separately and take effect when their transaction commits.
  */
 import { NO_PRODUCER_ID } from "../../runtime/shard.ts";
 import { type CommittedOffset, committedOffset, type OffsetRecord } from "./committed_offset.ts";
@@ -9,13 +9,13 @@ import { type GroupPartitions, PartitionTable } from "./partition_table.ts";
 
 export class OffsetStore {
   private readonly table = new OffsetTable();
-  /** What is committed in open transactions, by producer id. */
+  /** The offsets of open transactions, keyed by producer ID. */
   private readonly pending = new Map<number, PartitionTable<CommittedOffset>>();
-  /** The producers that have pending offsets of a partition; never an empty set. */
+  /** The producers with pending offsets for each partition. The sets are never empty. */
   private readonly producers = new PartitionTable<Set<number>>();
   private end = 0;
 
-  /** How many offsets are committed. */
+  /** The number of committed offsets. */
   get size(): number {
     return this.table.size;
   }
@@ -43,17 +43,17 @@ export class OffsetStore {
     this.table.visitGroup(group, visit);
   }
 
-  /** The committed offsets of topics in all groups: see `OffsetTable.ofTopics`. */
+  /** Scans the committed offsets of these topics in all groups. See `OffsetTable.ofTopics`. */
   ofTopics(names: ReadonlySet<string>): Iterable<OffsetEntry[]> {
     return this.table.ofTopics(names);
   }
 
-  /** All records about offsets so far stand before this place in the log. */
+  /** The log offset after the last replayed offset record. */
   get endOffset(): number {
     return this.end;
   }
 
-  /** The partitions of a group that have pending offsets, with the producers' ids. */
+  /** Returns a group's partitions that have pending offsets, with their producer IDs. */
   pendingOf(group: string): GroupPartitions<ReadonlySet<number>> | undefined {
     return this.producers.ofGroup(group);
   }
@@ -88,7 +88,7 @@ export class OffsetStore {
     }
   }
 
-  /** A tombstone takes back what is committed and what is pending, whoever wrote it. */
+  /** A tombstone deletes the committed offset and the pending offsets of all producers. */
   private delete(group: string, topic: string, partition: number): void {
     this.table.delete(group, topic, partition);
     for (const producerId of this.producers.get(group, topic, partition) ?? []) {
@@ -115,7 +115,7 @@ export class OffsetStore {
     }
   }
 
-  /** The producer's transaction has ended: its offsets are committed, or forgotten. */
+  /** Applies the producer's pending offsets on commit, or discards them on abort. */
   replayEndTransaction(producerId: number, committed: boolean): void {
     const offsets = this.pending.get(producerId);
     if (offsets === undefined) return;
@@ -142,12 +142,12 @@ export class OffsetStore {
   }
 
   /**
-   * The record that stands later in the log wins, not the one whose transaction ends later:
-   * compaction keeps the later one too.
+   * The record with the higher log offset wins, regardless of which transaction ends last. This
+   * matches the record that compaction retains.
    */
   private settle(group: string, topic: string, partition: number, offset: CommittedOffset): void {
-    const known = this.table.get(group, topic, partition);
-    if (known === undefined || offset.recordOffset > known.recordOffset) {
+    const current = this.table.get(group, topic, partition);
+    if (current === undefined || offset.recordOffset > current.recordOffset) {
       this.table.set(group, topic, partition, offset);
     }
   }

@@ -12,7 +12,7 @@ const TWO = 102;
 
 const stable = (test: TestOffsets) => lines(test.fetch({ a: [0, 1] }, { stable: true }));
 
-/** The state after one record, as it is read. */
+/** Returns a store that has replayed one record after an encode/decode round trip. */
 function stored(record: OffsetRecord): OffsetStore {
   const { key, value } = groupRecords.encode(record);
   const store = new OffsetStore();
@@ -22,7 +22,7 @@ function stored(record: OffsetRecord): OffsetStore {
 
 const KEY = { group: GROUP, topic: "a", partition: 0 };
 
-Deno.test("offset records: all versions are understood", () => {
+Deno.test("offset records: all value versions are replayed", () => {
   const value = {
     offset: 5,
     leaderEpoch: 3,
@@ -50,7 +50,7 @@ Deno.test("offset records: all versions are understood", () => {
   assertEquals(found(4), { ...oldest, leaderEpoch: 3, topicId: value.topicId });
 });
 
-Deno.test("offset records: those of the first type are understood, and taken back", () => {
+Deno.test("offset records: legacy records and their tombstones are replayed", () => {
   const value = { offset: 5, metadata: "m", commitTimestamp: 1000 };
   const record = groupRecords.record("LegacyOffsetCommit", KEY, value) as OffsetRecord;
   const store = stored(record);
@@ -67,25 +67,25 @@ Deno.test("offset records: those of the first type are understood, and taken bac
   assertEquals(store.size, 0);
 });
 
-Deno.test("offset records: a tombstone takes the offset back; one of nothing is passed over", () => {
+Deno.test("offset records: a tombstone deletes the offset, and is ignored if there is none", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5, 1: 6 } } });
   test.tombstone("a", 0);
   test.tombstone("b", 0);
-  test.tombstone("a", 0, "unheard of");
+  test.tombstone("a", 0, "unknown-group");
   assertEquals(test.committed(), ["a-1: 6"]);
   assertEquals(test.groupIds, [GROUP]);
   assertEquals([test.offsets.size, test.offsets.offsetCount(GROUP)], [1, 1]);
 });
 
-Deno.test("offset records: an offset makes its group where the log tells of none", () => {
+Deno.test("offset records: replay creates the group if it has no record", () => {
   const test = new TestOffsets();
-  test.commitInTransaction(ONE, "a", 0, 5, { groupId: "of a transaction" });
+  test.commitInTransaction(ONE, "a", 0, 5, { groupId: "transactional" });
   test.commit({ groupId: "simple", topics: { a: { 0: 5 } } });
-  assertEquals(test.groupIds, ["of a transaction", "simple"]);
+  assertEquals(test.groupIds, ["transactional", "simple"]);
 });
 
-Deno.test("transactions: offsets count once the transaction is committed", () => {
+Deno.test("transactions: offsets take effect when the transaction commits", () => {
   const test = new TestOffsets();
   test.commitInTransaction(ONE, "a", 0, 5);
   test.commitInTransaction(ONE, "a", 0, 6);
@@ -97,7 +97,7 @@ Deno.test("transactions: offsets count once the transaction is committed", () =>
   assertEquals(test.offsets.size, 1);
 });
 
-Deno.test("transactions: offsets are forgotten when the transaction is aborted", () => {
+Deno.test("transactions: offsets are discarded when the transaction aborts", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 1 } } });
   test.commitInTransaction(ONE, "a", 0, 5);
@@ -107,14 +107,14 @@ Deno.test("transactions: offsets are forgotten when the transaction is aborted",
   assertEquals(test.committed(), ["a-0: 1"]);
 });
 
-Deno.test("transactions: the end of one without offsets is passed over", () => {
+Deno.test("transactions: a marker without pending offsets is ignored", () => {
   const test = new TestOffsets();
   test.end(ONE, true);
   test.end(TWO, false);
   assertEquals([test.groupIds, test.offsets.size], [[], 0]);
 });
 
-Deno.test("transactions: two producers have offsets of one partition apart", () => {
+Deno.test("transactions: pending offsets of one partition are tracked per producer", () => {
   const test = new TestOffsets();
   test.commitInTransaction(ONE, "a", 0, 5);
   test.commitInTransaction(TWO, "a", 0, 6);
@@ -125,7 +125,7 @@ Deno.test("transactions: two producers have offsets of one partition apart", () 
   assertEquals(stable(test), ["a-0: 5", "a-1: -1"]);
 });
 
-Deno.test("transactions: of two offsets the later record counts, whichever transaction ends later", () => {
+Deno.test("transactions: the later record wins, regardless of which transaction ends last", () => {
   const test = new TestOffsets();
   test.commitInTransaction(ONE, "a", 0, 5);
   test.commitInTransaction(TWO, "a", 0, 6);
@@ -134,7 +134,7 @@ Deno.test("transactions: of two offsets the later record counts, whichever trans
   assertEquals(test.committed(), ["a-0: 6"]);
 });
 
-Deno.test("transactions: an offset that was committed meanwhile outside of them counts", () => {
+Deno.test("transactions: a later non-transactional commit wins", () => {
   const test = new TestOffsets();
   test.commitInTransaction(ONE, "a", 0, 5);
   test.commit({ topics: { a: { 0: 1 } } });
@@ -143,7 +143,7 @@ Deno.test("transactions: an offset that was committed meanwhile outside of them 
   assertEquals(test.committed(), ["a-0: 1", "a-1: 5"]);
 });
 
-Deno.test("transactions: a tombstone takes back what is pending, of all producers", () => {
+Deno.test("transactions: a tombstone deletes the pending offsets of all producers", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 1 } } });
   test.commitInTransaction(ONE, "a", 0, 5);

@@ -1,13 +1,13 @@
 /**
- * Committed offsets by group, topic and partition, as rows of numbers: a shard may hold a million,
- * which as objects in maps take several times the memory and as long to load again for the garbage
- * collector alone.
+ * Stores committed offsets by group, topic and partition as rows in typed arrays. A shard may hold
+ * a million offsets. As objects in maps they would take several times the memory, and garbage
+ * collection alone would double the load time.
  */
 import type { CommittedOffset } from "./committed_offset.ts";
 import { NumberedNames } from "./numbered_names.ts";
 import { RowIndex } from "./row_index.ts";
 
-/** A committed offset and whose it is. */
+/** A committed offset with its key. */
 export interface OffsetEntry {
   readonly group: string;
   readonly topic: string;
@@ -19,17 +19,20 @@ export type VisitOffset = (topic: string, partition: number, offset: number) => 
 
 const CAPACITY_MIN = 16;
 
-/** How many rows are looked at before something else may come in between. */
-const ROWS_AT_ONCE = 256;
+/** The number of rows to scan before yielding. */
+const CHUNK_ROWS = 256;
 
-/** What a row has in `numbers`. */
+/** The columns of a row in `numbers`. */
 const OFFSET = 0;
 const COMMIT_TIME = 1;
 const EXPIRE_TIME = 2;
 const RECORD_OFFSET = 3;
 const NUMBERS = 4;
 
-/** What a row has in `integers`; the rows of a group form a ring, in the order they came. */
+/**
+ * The columns of a row in `integers`. A group's rows form a circular linked list in insertion
+ * order.
+ */
 const LEADER_EPOCH = 0;
 const TOPIC_ID = 1;
 const NEXT = 2;
@@ -46,10 +49,10 @@ export class OffsetTable {
   private numbers = new Float64Array(0);
   private integers = new Int32Array(0);
   private readonly metadata: string[] = [];
-  /** The first row of each group, by its number. */
+  /** The first row of each group, indexed by group number. */
   private readonly first: number[] = [];
   private capacity = 0;
-  /** Rows from here on were never in use. */
+  /** The first row that has never been used. */
   private end = 0;
   private readonly free: number[] = [];
 
@@ -57,7 +60,7 @@ export class OffsetTable {
     return this.end - this.free.length;
   }
 
-  /** How many names of groups, topics and topic ids are held. */
+  /** The number of interned group names, topic names and topic IDs. */
   get nameCount(): number {
     return this.groups.size + this.topics.size + this.topicIds.size;
   }
@@ -125,7 +128,7 @@ export class OffsetTable {
     this.capacity = capacity;
   }
 
-  /** Puts a row at the end of its group's. */
+  /** Appends a row to its group's list. */
   private link(row: number, group: number): void {
     const first = this.first[group] ?? NO_ROW;
     if (first === NO_ROW) {
@@ -165,7 +168,7 @@ export class OffsetTable {
     this.free.push(row);
   }
 
-  /** The offsets of a group, in the order in which their partitions were first committed. */
+  /** Yields a group's offsets in the order in which their partitions were first committed. */
   *ofGroup(group: string): Generator<OffsetEntry, void> {
     const number = this.groups.find(group);
     if (number < 0) return;
@@ -177,7 +180,7 @@ export class OffsetTable {
     } while (row !== first);
   }
 
-  /** Calls `visit` for each offset of a group, in that order, without making an object of it. */
+  /** Like `ofGroup`, but calls `visit` for each offset without allocating. */
   visitGroup(group: string, visit: VisitOffset): void {
     const number = this.groups.find(group);
     if (number < 0) return;
@@ -191,21 +194,21 @@ export class OffsetTable {
   }
 
   /**
-   * The offsets of topics in all groups, part by part; parts may be empty. What is changed between two
-   * of them is seen if it lies ahead.
+   * Yields the offsets of these topics in all groups, in chunks that may be empty. Changes made
+   * between chunks are visible only in rows that have not been scanned yet.
    */
   *ofTopics(names: ReadonlySet<string>): Generator<OffsetEntry[], void> {
     const numbers = new Set(Array.from(names, (name) => this.topics.find(name)));
     numbers.delete(-1);
     if (numbers.size === 0) return;
-    for (let from = 0; from < this.end; from += ROWS_AT_ONCE) {
-      const part: OffsetEntry[] = [];
-      for (let row = from; row < Math.min(this.end, from + ROWS_AT_ONCE); row++) {
+    for (let from = 0; from < this.end; from += CHUNK_ROWS) {
+      const chunk: OffsetEntry[] = [];
+      for (let row = from; row < Math.min(this.end, from + CHUNK_ROWS); row++) {
         if (!numbers.has(this.index.topicOf(row)) || !this.index.isUsed(row)) continue;
         const entry = this.entryAt(row);
-        if (names.has(entry.topic)) part.push(entry); // The number may have a new name by now.
+        if (names.has(entry.topic)) chunk.push(entry); // The number may have been reused.
       }
-      yield part;
+      yield chunk;
     }
   }
 

@@ -31,7 +31,7 @@ const keyOf = ({ group, topic, partition }: Omit<OffsetEntry, "offset">) =>
 const byKey = (list: Iterable<OffsetEntry>) =>
   [...list].map((entry) => [keyOf(entry), entry.offset] as const).sort();
 
-Deno.test("offset table: does what a map of all keys does", () => {
+Deno.test("OffsetTable: behaves like a map under random operations", () => {
   fc.assert(fc.property(fc.array(entries, { maxLength: 300, size: "max" }), (steps) => {
     const table = new OffsetTable();
     const model = new Map<string, OffsetEntry>();
@@ -45,30 +45,30 @@ Deno.test("offset table: does what a map of all keys does", () => {
         model.set(keyOf(entry), entry);
       }
     }
-    const left = [...model.values()];
-    assertEquals(table.size, left.length);
+    const remaining = [...model.values()];
+    assertEquals(table.size, remaining.length);
     const names = new Set(
-      left.flatMap(({ group, topic, offset }) => [group, topic, offset.topicId]),
+      remaining.flatMap(({ group, topic, offset }) => [group, topic, offset.topicId]),
     );
-    assertEquals(table.nameCount, names.size, "no names are left behind");
+    assertEquals(table.nameCount, names.size, "unused names are released");
     for (const { group, topic, partition } of steps) {
       const expected = model.get(keyOf({ group, topic, partition }))?.offset;
       assertEquals(table.get(group, topic, partition), expected);
       assertEquals(table.has(group, topic, partition), expected !== undefined);
     }
     for (const group of ["g", "h", "i", "j"]) {
-      const expected = left.filter((entry) => entry.group === group);
+      const expected = remaining.filter((entry) => entry.group === group);
       assertEquals(byKey(table.ofGroup(group)), byKey(expected));
       assertEquals(table.hasGroup(group), expected.length > 0);
     }
     for (const topics of [["a"], ["b", "d"], ["e"], []]) {
-      const expected = left.filter((entry) => topics.includes(entry.topic));
+      const expected = remaining.filter((entry) => topics.includes(entry.topic));
       assertEquals(byKey([...table.ofTopics(new Set(topics))].flat()), byKey(expected));
     }
   }));
 });
 
-Deno.test("offset table: a group's offsets come in the order of their first commits", () => {
+Deno.test("OffsetTable: lists a group's offsets in order of first commit", () => {
   const table = new OffsetTable();
   for (const partition of [3, 1, 2]) table.set("g", "a", partition, offsetOf(1));
   table.set("h", "a", 0, offsetOf(1));
@@ -79,7 +79,7 @@ Deno.test("offset table: a group's offsets come in the order of their first comm
   assertEquals(Array.from(table.ofGroup("g"), ({ partition }) => partition), [1, 2, 3]);
 });
 
-Deno.test("numbered names: a number is given anew once the name is released by all", () => {
+Deno.test("NameInterner: reuses a number after its last reference is released", () => {
   const names = new NumberedNames();
   const [a, b] = [names.numberOf("a"), names.numberOf("b")];
   names.retain(a);
@@ -93,7 +93,7 @@ Deno.test("numbered names: a number is given anew once the name is released by a
   assertEquals([names.numberOf("c"), names.nameOf(a), names.nameOf(b)], [a, "c", "b"]);
 });
 
-Deno.test("row index: rows are found among all others, also when some are taken away", () => {
+Deno.test("RowIndex: finds every row after growth and removals", () => {
   const key = fc.tuple(fc.nat(40), fc.nat(40), fc.integer());
   const keys = fc.uniqueArray(key, { maxLength: 256, size: "max", selector: String });
   fc.assert(fc.property(keys, fc.nat(), (keys, seed) => {
@@ -103,16 +103,16 @@ Deno.test("row index: rows are found among all others, also when some are taken 
       if (row === 64) index.grow(256);
       index.add(row, a, b, c);
     });
-    const isGone = (row: number) => (row * 7 + seed) % 3 === 0;
-    keys.forEach((_, row) => isGone(row) && index.remove(row));
+    const isRemoved = (row: number) => (row * 7 + seed) % 3 === 0;
+    keys.forEach((_, row) => isRemoved(row) && index.remove(row));
     keys.forEach(([a, b, c], row) => {
-      assertEquals(index.find(a, b, c), isGone(row) ? -1 : row);
-      assertEquals(index.isUsed(row), !isGone(row));
+      assertEquals(index.find(a, b, c), isRemoved(row) ? -1 : row);
+      assertEquals(index.isUsed(row), !isRemoved(row));
     });
   }));
 });
 
-Deno.test("row index: nothing is found where there is no row", () => {
+Deno.test("RowIndex: finds nothing in an empty index", () => {
   const index = new RowIndex();
   assertEquals(index.find(0, 0, 0), -1);
   index.grow(16);

@@ -1,13 +1,17 @@
-/** Values by group, topic and partition: a map of each, so that a group's are found together. */
+/**
+ * Nested maps keyed by group, topic and partition, so that a group's values are stored together.
+ */
 
-/** The values of one group, by topic and partition; never empty, nor is any of its topics. */
+/**
+ * One group's values, keyed by topic and partition. Neither the outer nor any inner map is empty.
+ */
 export type GroupPartitions<V> = ReadonlyMap<string, ReadonlyMap<number, V>>;
 
 export class PartitionTable<V> {
   private readonly groups = new Map<string, Map<string, Map<number, V>>>();
   private count = 0;
 
-  /** How many values there are in all groups. */
+  /** The number of values in all groups. */
   get size(): number {
     return this.count;
   }
@@ -16,7 +20,7 @@ export class PartitionTable<V> {
     return this.groups.has(group);
   }
 
-  /** The values of a group; undefined where it has none. */
+  /** Returns a group's values, or undefined if it has none. */
   ofGroup(group: string): GroupPartitions<V> | undefined {
     return this.groups.get(group);
   }

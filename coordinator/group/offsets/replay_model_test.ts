@@ -1,4 +1,4 @@
-/** Offsets at random work: what is replayed from the log is what was there before. */
+/** Property tests: after random offset operations, replaying the log reproduces the live state. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { type LogEntry, replayed, RETENTION_MS, TestOffsets } from "./testing/test_offsets.ts";
@@ -27,7 +27,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
       leaderEpoch: fc.integer({ min: -1, max: 3 }),
       metadata: fc.constantFrom("", "m", null, "far too long"),
       retentionTimeMs: fc.constantFrom(-1, -1, 0, 10_000, Infinity),
-    }).map((draft): Step => (test) => void test.commit(draft)),
+    }).map((options): Step => (test) => void test.commit(options)),
   },
   {
     weight: 6,
@@ -76,7 +76,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
 
 type Positioned = readonly [offset: number, entry: LogEntry];
 
-/** Where the first transaction begins that is still open. */
+/** Returns the offset of the first record of the oldest open transaction. */
 function firstUnstable(log: readonly LogEntry[]): number {
   const open = new Map<number, number>();
   log.forEach((entry, i) => {
@@ -86,7 +86,7 @@ function firstUnstable(log: readonly LogEntry[]): number {
   return Math.min(log.length, ...open.values());
 }
 
-/** The records of transactions that were aborted. */
+/** Returns the records of aborted transactions. */
 function aborted(log: readonly LogEntry[]): ReadonlySet<LogEntry> {
   const result = new Set<LogEntry>();
   const open = new Map<number, LogEntry[]>();
@@ -101,7 +101,9 @@ function aborted(log: readonly LogEntry[]): ReadonlySet<LogEntry> {
   return result;
 }
 
-/** The log as a cleaner leaves it: the last record of each key, up to the first open transaction. */
+/**
+ * Simulates compaction: keeps only the last record of each key, up to the first open transaction.
+ */
 function compacted(log: readonly LogEntry[]): Positioned[] {
   const clean = firstUnstable(log);
   const dropped = aborted(log);
@@ -116,8 +118,8 @@ function compacted(log: readonly LogEntry[]): Positioned[] {
   });
 }
 
-/** What clients see, now and after all open transactions were committed. */
-function seen(test: TestOffsets): unknown {
+/** Returns the state that clients see, both now and after committing all open transactions. */
+function visibleState(test: TestOffsets): unknown {
   for (const groupId of ["g", "h"]) test.group(groupId);
   const before = [test.state(), test.offsets.size];
   for (const producerId of [7, 8, 9]) test.offsets.replayEndTransaction(producerId, true);
@@ -135,21 +137,21 @@ function logOf(run: readonly Step[]): { test: TestOffsets; log: LogEntry[] } {
   return { test, log: [...test.log] };
 }
 
-Deno.test("offsets: state after replay is the state before", () => {
+Deno.test("offsets: replaying the log reproduces the state", () => {
   fc.assert(
     fc.property(runs, (run) => {
       const { test, log } = logOf(run);
-      assertEquals(seen(replayed(log.entries())), seen(test));
+      assertEquals(visibleState(replayed(log.entries())), visibleState(test));
     }),
     { numRuns: 300 },
   );
 });
 
-Deno.test("offsets: state after replay of a compacted log is the state before", () => {
+Deno.test("offsets: replaying a compacted log reproduces the state", () => {
   fc.assert(
     fc.property(runs, (run) => {
       const { test, log } = logOf(run);
-      assertEquals(seen(replayed(compacted(log))), seen(test));
+      assertEquals(visibleState(replayed(compacted(log))), visibleState(test));
     }),
     { numRuns: 300 },
   );

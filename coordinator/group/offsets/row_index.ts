@@ -1,6 +1,6 @@
 /**
- * Finds rows by three whole numbers (group, topic, partition): a hash table over typed arrays with
- * linear probing. A million rows take 20 MB and leave nothing for the garbage collector to look at.
+ * Maps three integers (group, topic, partition) to a row, using a linear-probing hash table in
+ * typed arrays. A million rows take 20 MB and add nothing for the garbage collector to trace.
  */
 
 /** Keys per row: group, topic, partition. */
@@ -9,12 +9,14 @@ const GROUP = 0;
 const TOPIC = 1;
 const PARTITION = 2;
 
-/** In place of the group's number: the row is not in use. */
+/** The group number that marks an unused row. */
 const UNUSED = -1;
 
 export class RowIndex {
   private keys = new Int32Array(0);
-  /** One more than the row, 0 where there is none; at least twice as many slots as rows. */
+  /**
+   * Each slot holds a row plus one, or 0 if empty. There are at least twice as many slots as rows.
+   */
   private slots = new Int32Array(0);
 
   groupOf(row: number): number {
@@ -33,7 +35,7 @@ export class RowIndex {
     return this.groupOf(row) !== UNUSED;
   }
 
-  /** The row with this key, or -1. */
+  /** Returns the row with this key, or -1. */
   find(group: number, topic: number, partition: number): number {
     const { slots } = this;
     const mask = slots.length - 1;
@@ -49,7 +51,7 @@ export class RowIndex {
     return -1;
   }
 
-  /** Gives an unused row a key that no other has. There has to be room for the row (`grow`). */
+  /** Assigns a unique key to an unused row. The row must be within the capacity (see `grow`). */
   add(row: number, group: number, topic: number, partition: number): void {
     const at = row * WIDTH;
     this.keys[at + GROUP] = group;
@@ -66,19 +68,20 @@ export class RowIndex {
     slots[slot] = row + 1;
   }
 
-  /** The slot in which the search for a row begins. */
+  /** Returns the slot where probing for a row starts. */
   private homeOf(row: number): number {
     const key = hash(this.groupOf(row), this.topicOf(row), this.partitionOf(row));
     return key & (this.slots.length - 1);
   }
 
-  /** Takes a row's key away. */
+  /** Removes a row from the index. */
   remove(row: number): void {
     const { slots } = this;
     const mask = slots.length - 1;
     let hole = this.homeOf(row);
     while (slots[hole] !== row + 1) hole = (hole + 1) & mask;
-    // What follows moves up where its search would end at the hole otherwise.
+    // Backward-shift deletion: move up entries whose probe sequence would otherwise stop at the
+    // hole.
     for (let slot = (hole + 1) & mask; slots[slot] !== 0; slot = (slot + 1) & mask) {
       const fromHome = (slot - this.homeOf(slots[slot] - 1)) & mask;
       if (fromHome < ((slot - hole) & mask)) continue;
@@ -89,7 +92,7 @@ export class RowIndex {
     this.keys[row * WIDTH + GROUP] = UNUSED;
   }
 
-  /** Makes room for rows up to `capacity`, a power of two. */
+  /** Grows the index to `capacity` rows, which must be a power of two. */
   grow(capacity: number): void {
     const rows = this.keys.length / WIDTH;
     const keys = new Int32Array(capacity * WIDTH);
@@ -103,7 +106,7 @@ export class RowIndex {
   }
 }
 
-/** Spreads keys whose numbers are small and dense; the multipliers are odd and otherwise arbitrary. */
+/** Mixes small, dense keys. The multipliers are arbitrary odd numbers. */
 function hash(group: number, topic: number, partition: number): number {
   let mixed = Math.imul(group, 0x9e3779b1) ^ Math.imul(topic, 0x85ebca6b) ^
     Math.imul(partition, 0xc2b2ae35);

@@ -1,7 +1,7 @@
 /**
- * What the cluster's metadata says of a request about offsets, before the coordinator sees it: names
- * for topic ids (KIP-848) and ids for names, and the errors of topics and partitions that do not
- * exist. The answers to these and the coordinator's are put together here as well.
+ * Resolves the topics of offset requests against the cluster metadata before they reach the
+ * coordinator. Maps between topic IDs (KIP-848) and names, fails unknown topics and partitions, and
+ * merges those errors into the coordinator's response.
  */
 import { type MetadataImage, topicNameOf } from "../../../cluster/image/metadata_image.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
@@ -20,55 +20,55 @@ import type {
 } from "../../../protocol/messages/28_txn_offset_commit.ts";
 import { type FetchedGroup, noOffset, type RequestedGroup } from "./answers.ts";
 
-/** From these versions on topics are named by their ids. */
+/** The first versions that identify topics by ID. */
 const COMMIT_TOPIC_ID_VERSION = 10;
 const FETCH_TOPIC_ID_VERSION = 10;
 
-/** A request of which everything that cannot be is taken out and answered. */
+/** A request with its unknown topics and partitions removed. */
 export interface Resolved<Q, S> {
-  /** What is left for the coordinator. */
+  /** The remaining request for the coordinator. */
   readonly request: Q;
-  /** The whole answer, given the coordinator's to `request`. */
-  readonly complete: (answer: S) => S;
+  /** Builds the full response from the coordinator's response to `request`. */
+  readonly complete: (response: S) => S;
 }
 
-interface PartitionAnswer {
+interface PartitionResponse {
   readonly partitionIndex?: number;
   readonly errorCode?: number;
 }
 
-interface TopicAnswer {
+interface TopicResponse {
   readonly name?: string;
   readonly topicId?: string;
-  readonly partitions?: readonly PartitionAnswer[];
+  readonly partitions?: readonly PartitionResponse[];
 }
 
-/** Answers by topic, each topic once, in the order in which they come. */
-class TopicAnswers {
+/** Collects partition responses, with one entry per topic in insertion order. */
+class TopicResponses {
   private readonly byKey = new Map<
     string | undefined,
-    TopicAnswer & { readonly partitions: PartitionAnswer[] }
+    TopicResponse & { readonly partitions: PartitionResponse[] }
   >();
 
-  /** `key` is what topics are told apart by. */
+  /** `key` is the field that identifies a topic. */
   constructor(private readonly key: "name" | "topicId") {}
 
-  add(topic: TopicAnswer): void {
+  add(topic: TopicResponse): void {
     const key = topic[this.key];
     let known = this.byKey.get(key);
     if (known === undefined) this.byKey.set(key, known = { ...topic, partitions: [] });
     for (const partition of topic.partitions ?? []) known.partitions.push(partition);
   }
 
-  /** With those of the coordinator after them; alone these stay as they are. */
-  with(topics: readonly TopicAnswer[] = []): readonly TopicAnswer[] {
+  /** Appends the coordinator's responses, or returns them unchanged if nothing was collected. */
+  with(topics: readonly TopicResponse[] = []): readonly TopicResponse[] {
     if (this.byKey.size === 0) return topics;
     for (const topic of topics) this.add(topic);
     return [...this.byKey.values()];
   }
 }
 
-/** Whether there is an error that is about the whole answer. */
+/** Whether the response has a top-level error. */
 function hasFailed({ errorCode = ErrorCode.NONE }: { readonly errorCode?: number }): boolean {
   return errorCode !== ErrorCode.NONE;
 }
@@ -76,16 +76,16 @@ function hasFailed({ errorCode = ErrorCode.NONE }: { readonly errorCode?: number
 function failed(
   partitions: readonly { readonly partitionIndex: number }[],
   errorCode: number,
-): PartitionAnswer[] {
+): PartitionResponse[] {
   return partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode }));
 }
 
-/** Splits partitions of a topic into those that exist and answers for the others. */
+/** Splits a topic's partitions into those that exist and error responses for the rest. */
 function existing<P extends { readonly partitionIndex: number }>(
   image: MetadataImage,
   topic: string,
   partitions: readonly P[],
-): { found: P[]; missing: PartitionAnswer[] } {
+): { found: P[]; missing: PartitionResponse[] } {
   const known = image.topicsByName.get(topic)?.partitions;
   const found: P[] = [];
   const missing: P[] = [];
@@ -95,27 +95,30 @@ function existing<P extends { readonly partitionIndex: number }>(
   return { found, missing: failed(missing, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) };
 }
 
-/** The topics and partitions that exist of those that a request names, and answers for the others. */
+/**
+ * Splits the requested topics and partitions into those that exist and error responses for the
+ * rest.
+ */
 function existingByName<P extends { readonly partitionIndex: number }>(
   image: MetadataImage,
   requested: readonly { readonly name: string; readonly partitions: readonly P[] }[],
-): { topics: { name: string; partitions: P[] }[]; answers: TopicAnswers } {
-  const answers = new TopicAnswers("name");
+): { topics: { name: string; partitions: P[] }[]; answers: TopicResponses } {
+  const responses = new TopicResponses("name");
   const topics: { name: string; partitions: P[] }[] = [];
   for (const { name, partitions } of requested) {
     const { found, missing } = existing(image, name, partitions);
     if (missing.length > 0 || !image.topicsByName.has(name)) {
-      answers.add({ name, partitions: missing });
+      responses.add({ name, partitions: missing });
     }
     if (found.length > 0) topics.push({ name, partitions: found });
   }
-  return { topics, answers };
+  return { topics, answers: responses };
 }
 
 /**
- * Resolves the topics of an OffsetCommit; what is left has names and ids. Where no topics are left,
- * the coordinator need not be asked, and says nothing of the group: the answer is that of `complete`
- * without topics.
+ * Resolves the topics of an OffsetCommit, so that the remaining ones have both names and IDs. If
+ * none remain, the caller can skip the coordinator, and thus group validation, and call `complete`
+ * with an empty response.
  */
 export function resolveCommit(
   image: MetadataImage,
@@ -123,66 +126,69 @@ export function resolveCommit(
   version: number,
 ): Resolved<OffsetCommitRequest, OffsetCommitResponse> {
   const usesIds = version >= COMMIT_TOPIC_ID_VERSION;
-  const answers = new TopicAnswers(usesIds ? "topicId" : "name");
+  const responses = new TopicResponses(usesIds ? "topicId" : "name");
   const topics: OffsetCommitRequest["topics"] = [];
   for (const topic of request.topics) {
     const name = usesIds ? topicNameOf(image, topic.topicId) ?? "" : topic.name;
     const topicId = usesIds ? topic.topicId : image.topicsByName.get(name)?.id ?? ZERO_UUID;
     if (usesIds && name === "") {
       const partitions = failed(topic.partitions, ErrorCode.UNKNOWN_TOPIC_ID);
-      answers.add({ name, topicId, partitions });
+      responses.add({ name, topicId, partitions });
       continue;
     }
     const { found, missing } = existing(image, name, topic.partitions);
     if (missing.length > 0 || topicId === ZERO_UUID) {
-      answers.add({ name, topicId, partitions: missing });
+      responses.add({ name, topicId, partitions: missing });
     }
     if (found.length > 0) topics.push({ name, topicId, partitions: found });
   }
   return {
     request: { ...request, topics },
-    complete: (answer) => ({ ...answer, topics: answers.with(answer.topics) }),
+    complete: (response) => ({ ...response, topics: responses.with(response.topics) }),
   };
 }
 
-/** Takes topics and partitions that there are not out of a TxnOffsetCommit. */
+/** Removes unknown topics and partitions from a TxnOffsetCommit. */
 export function resolveTransactionalCommit(
   image: MetadataImage,
   request: TxnOffsetCommitRequest,
 ): Resolved<TxnOffsetCommitRequest, TxnOffsetCommitResponse> {
-  const { topics, answers } = existingByName(image, request.topics);
+  const { topics, answers: responses } = existingByName(image, request.topics);
   return {
     request: { ...request, topics },
-    complete: (answer) => ({ ...answer, topics: answers.with(answer.topics) }),
+    complete: (response) => ({ ...response, topics: responses.with(response.topics) }),
   };
 }
 
-/** Resolves the topics of an OffsetDelete. The coordinator is asked even where none are left. */
+/** Resolves the topics of an OffsetDelete. The coordinator is called even if none remain. */
 export function resolveDelete(
   image: MetadataImage,
   request: OffsetDeleteRequest,
 ): Resolved<OffsetDeleteRequest, OffsetDeleteResponse> {
-  const { topics, answers } = existingByName(image, request.topics);
+  const { topics, answers: responses } = existingByName(image, request.topics);
   return {
     request: { ...request, topics },
-    complete: (answer) =>
-      hasFailed(answer) ? answer : { ...answer, topics: answers.with(answer.topics) },
+    complete: (response) =>
+      hasFailed(response) ? response : { ...response, topics: responses.with(response.topics) },
   };
 }
 
-/** Resolves one group of an OffsetFetch. The coordinator is asked even where no topics are left. */
+/** Resolves one group of an OffsetFetch. The coordinator is called even if no topics remain. */
 export function resolveFetch(
   image: MetadataImage,
   group: RequestedGroup,
   version: number,
 ): Resolved<RequestedGroup, FetchedGroup> {
-  if (version < FETCH_TOPIC_ID_VERSION) return { request: group, complete: (answer) => answer };
+  if (version < FETCH_TOPIC_ID_VERSION) return { request: group, complete: (response) => response };
   return group.topics === null
     ? resolveFetchAll(image, group)
     : resolveIds(image, group, group.topics);
 }
 
-/** Adds the ids to an answer about all offsets. Topics without one cannot be told to the client. */
+/**
+ * Adds topic IDs to a response for all offsets. Topics without an ID cannot be represented and are
+ * dropped.
+ */
 function resolveFetchAll(
   image: MetadataImage,
   request: RequestedGroup,
@@ -194,8 +200,8 @@ function resolveFetchAll(
     });
   return {
     request,
-    complete: (answer) =>
-      hasFailed(answer) ? answer : { ...answer, topics: withIds(answer.topics) },
+    complete: (response) =>
+      hasFailed(response) ? response : { ...response, topics: withIds(response.topics) },
   };
 }
 
@@ -216,7 +222,9 @@ function resolveIds(
   }
   return {
     request: { ...group, topics: known },
-    complete: (answer) =>
-      hasFailed(answer) ? answer : { ...answer, topics: [...answer.topics ?? [], ...unknown] },
+    complete: (response) =>
+      hasFailed(response)
+        ? response
+        : { ...response, topics: [...response.topics ?? [], ...unknown] },
   };
 }

@@ -12,7 +12,7 @@ const B_ID = "AAAAAAAAQACAAAAAAAAAAg";
 const UNKNOWN_ID = "AAAAAAAAQACAAAAAAAAAAw";
 const { NONE, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION } = ErrorCode;
 
-/** Topic a has the partitions 0 and 1, b has 0. */
+/** Topic `a` has partitions 0 and 1, and topic `b` has partition 0. */
 const image = imageOf([topicImage("a", A_ID, [[1], [1]]), topicImage("b", B_ID, [[1]])]);
 
 const partitionsOf = (partitions: readonly number[]) =>
@@ -22,9 +22,9 @@ const partitionsOf = (partitions: readonly number[]) =>
     committedMetadata: "",
   }));
 
-type Wanted = readonly (readonly [topic: string, ...partitions: number[]])[];
+type RequestedTopics = readonly (readonly [topic: string, ...partitions: number[]])[];
 
-function commitByName(topics: Wanted) {
+function commitByName(topics: RequestedTopics) {
   const request = requestOf(OffsetCommitRequest, {
     groupId: "g",
     memberId: "m",
@@ -33,7 +33,7 @@ function commitByName(topics: Wanted) {
   return resolveCommit(image, request, 9);
 }
 
-function commitById(topics: Wanted) {
+function commitById(topics: RequestedTopics) {
   const request = requestOf(OffsetCommitRequest, {
     groupId: "g",
     topics: topics.map(([topicId, ...indexes]) => ({ topicId, partitions: partitionsOf(indexes) })),
@@ -41,7 +41,7 @@ function commitById(topics: Wanted) {
   return resolveCommit(image, request, 10);
 }
 
-interface Told {
+interface TopicResponse {
   readonly name?: string;
   readonly topicId?: string;
   readonly partitions?: readonly {
@@ -50,18 +50,18 @@ interface Told {
   }[];
 }
 
-/** Topics in lines: `name id: partition partition=error`. */
-function lines(topics: readonly Told[] | null | undefined): string[] {
+/** Formats topics as `name id: partition partition=error` lines. */
+function lines(topics: readonly TopicResponse[] | null | undefined): string[] {
   return (topics ?? []).map(({ name = "", topicId = "", partitions = [] }) => {
-    const told = partitions.map(({ partitionIndex, errorCode = 0 }) =>
+    const formatted = partitions.map(({ partitionIndex, errorCode = 0 }) =>
       `${partitionIndex}${errorCode === 0 ? "" : `=${errorCode}`}`
     );
-    return `${name} ${topicId}: ${told.join(" ")}`;
+    return `${name} ${topicId}: ${formatted.join(" ")}`;
   });
 }
 
-/** An answer of the coordinator that takes everything. */
-function taken(topics: readonly Told[]) {
+/** Builds a coordinator response in which every partition succeeds. */
+function successResponse(topics: readonly TopicResponse[]) {
   return {
     topics: topics.map(({ name, topicId, partitions = [] }) => ({
       name,
@@ -71,40 +71,40 @@ function taken(topics: readonly Told[]) {
   };
 }
 
-Deno.test("resolve commit: topics that are named get their ids", () => {
+Deno.test("resolveCommit: adds IDs to topics given by name", () => {
   const { request, complete } = commitByName([["a", 0, 1], ["b", 0]]);
   assertEquals([request.groupId, request.memberId], ["g", "m"]);
   assertEquals(lines(request.topics), [`a ${A_ID}: 0 1`, `b ${B_ID}: 0`]);
-  assertEquals(complete(taken(request.topics)), taken(request.topics));
+  assertEquals(complete(successResponse(request.topics)), successResponse(request.topics));
 });
 
-Deno.test("resolve commit: topics that are given by id get their names", () => {
+Deno.test("resolveCommit: adds names to topics given by ID", () => {
   const { request } = commitById([[A_ID, 0, 1], [B_ID, 0]]);
   assertEquals(lines(request.topics), [`a ${A_ID}: 0 1`, `b ${B_ID}: 0`]);
 });
 
-Deno.test("resolve commit: what does not exist is answered before what the coordinator takes", () => {
+Deno.test("resolveCommit: lists unknown topics and partitions before the coordinator's results", () => {
   const { request, complete } = commitByName([["a", 0, 7], ["x", 0, 1], ["b", 0]]);
   assertEquals(lines(request.topics), [`a ${A_ID}: 0`, `b ${B_ID}: 0`]);
   const code = UNKNOWN_TOPIC_OR_PARTITION;
-  assertEquals(lines(complete(taken(request.topics)).topics), [
+  assertEquals(lines(complete(successResponse(request.topics)).topics), [
     `a ${A_ID}: 7=${code} 0`,
     `x ${ZERO_UUID}: 0=${code} 1=${code}`,
     `b ${B_ID}: 0`,
   ]);
 });
 
-Deno.test("resolve commit: ids that nobody knows have an error of their own", () => {
+Deno.test("resolveCommit: fails unknown topic IDs with UNKNOWN_TOPIC_ID", () => {
   const { request, complete } = commitById([[UNKNOWN_ID, 0], [A_ID, 0, 7], [ZERO_UUID, 1]]);
   assertEquals(lines(request.topics), [`a ${A_ID}: 0`]);
-  assertEquals(lines(complete(taken(request.topics)).topics), [
+  assertEquals(lines(complete(successResponse(request.topics)).topics), [
     ` ${UNKNOWN_ID}: 0=${UNKNOWN_TOPIC_ID}`,
     `a ${A_ID}: 7=${UNKNOWN_TOPIC_OR_PARTITION} 0`,
     ` ${ZERO_UUID}: 1=${UNKNOWN_TOPIC_ID}`,
   ]);
 });
 
-Deno.test("resolve commit: where nothing exists, nothing is left to ask", () => {
+Deno.test("resolveCommit: leaves an empty request if no partition exists", () => {
   const { request, complete } = commitByName([["x", 0], ["a", 9]]);
   assertEquals(request.topics, []);
   assertEquals(lines(complete({}).topics), [
@@ -113,27 +113,27 @@ Deno.test("resolve commit: where nothing exists, nothing is left to ask", () => 
   ]);
 });
 
-Deno.test("resolve commit: a topic named twice is answered once where anything is missing, else as asked", () => {
+Deno.test("resolveCommit: merges a duplicated topic only if the response has errors", () => {
   const both = commitByName([["a", 0], ["a", 1]]);
-  assertEquals(lines(both.complete(taken(both.request.topics)).topics), [
+  assertEquals(lines(both.complete(successResponse(both.request.topics)).topics), [
     `a ${A_ID}: 0`,
     `a ${A_ID}: 1`,
   ]);
   const missing = commitByName([["a", 0], ["x", 0], ["a", 1], ["x", 1]]);
   const code = UNKNOWN_TOPIC_OR_PARTITION;
-  assertEquals(lines(missing.complete(taken(missing.request.topics)).topics), [
+  assertEquals(lines(missing.complete(successResponse(missing.request.topics)).topics), [
     `x ${ZERO_UUID}: 0=${code} 1=${code}`,
     `a ${A_ID}: 0 1`,
   ]);
 });
 
-Deno.test("resolve commit: topics without partitions are left out, unless they are unknown", () => {
+Deno.test("resolveCommit: omits topics without partitions unless they are unknown", () => {
   const { request, complete } = commitByName([["a"], ["x"]]);
   assertEquals(request.topics, []);
   assertEquals(lines(complete({}).topics), [`x ${ZERO_UUID}: `]);
 });
 
-function remove(topics: Wanted) {
+function remove(topics: RequestedTopics) {
   const request = requestOf(OffsetDeleteRequest, {
     groupId: "g",
     topics: topics.map(([name, ...partitions]) => ({
@@ -144,23 +144,23 @@ function remove(topics: Wanted) {
   return resolveDelete(image, request);
 }
 
-Deno.test("resolve delete: what does not exist is answered before what the coordinator deletes", () => {
+Deno.test("resolveDelete: lists unknown topics and partitions before the coordinator's results", () => {
   const { request, complete } = remove([["a", 0, 7], ["x", 0], ["b", 0]]);
   assertEquals(lines(request.topics), ["a : 0", "b : 0"]);
-  assertEquals(lines(complete(taken(request.topics)).topics), [
+  assertEquals(lines(complete(successResponse(request.topics)).topics), [
     `a : 7=${UNKNOWN_TOPIC_OR_PARTITION} 0`,
     `x : 0=${UNKNOWN_TOPIC_OR_PARTITION}`,
     "b : 0",
   ]);
 });
 
-Deno.test("resolve delete: an error of the group is the whole answer", () => {
+Deno.test("resolveDelete: returns a group-level error unchanged", () => {
   const { complete } = remove([["x", 0]]);
-  const answer = { errorCode: ErrorCode.GROUP_ID_NOT_FOUND };
-  assertEquals(complete(answer), answer);
+  const response = { errorCode: ErrorCode.GROUP_ID_NOT_FOUND };
+  assertEquals(complete(response), response);
 });
 
-const wanted = (topics: Wanted | null, by: "name" | "topicId") => ({
+const requestedGroup = (topics: RequestedTopics | null, by: "name" | "topicId") => ({
   groupId: "g",
   memberId: "m",
   memberEpoch: 3,
@@ -171,26 +171,26 @@ const wanted = (topics: Wanted | null, by: "name" | "topicId") => ({
   })) ?? null,
 });
 
-Deno.test("resolve fetch: topics that are named are asked about whether they exist or not", () => {
-  const group = wanted([["a", 0, 9], ["x", 0]], "name");
+Deno.test("resolveFetch: passes topic names through even if they do not exist", () => {
+  const group = requestedGroup([["a", 0, 9], ["x", 0]], "name");
   const { request, complete } = resolveFetch(image, group, 9);
   assertEquals(request, group);
-  const answer = { groupId: "g", topics: [{ name: "x", partitions: [] }] };
-  assertEquals(complete(answer), answer);
+  const response = { groupId: "g", topics: [{ name: "x", partitions: [] }] };
+  assertEquals(complete(response), response);
 });
 
-Deno.test("resolve fetch: ids get names; those that nobody knows are answered after the others", () => {
-  const group = wanted([[UNKNOWN_ID, 4], [A_ID, 0, 9], [ZERO_UUID, 5]], "topicId");
+Deno.test("resolveFetch: adds names to topic IDs and lists unknown IDs last", () => {
+  const group = requestedGroup([[UNKNOWN_ID, 4], [A_ID, 0, 9], [ZERO_UUID, 5]], "topicId");
   const { request, complete } = resolveFetch(image, group, 10);
   assertEquals({ ...request, topics: null }, { ...group, topics: null });
   assertEquals(request.topics, [{ name: "a", topicId: A_ID, partitionIndexes: [0, 9] }]);
-  const answer = complete({ groupId: "g", ...taken([{ name: "a", topicId: A_ID }]) });
-  assertEquals(lines(answer.topics), [
+  const response = complete({ groupId: "g", ...successResponse([{ name: "a", topicId: A_ID }]) });
+  assertEquals(lines(response.topics), [
     `a ${A_ID}: `,
     ` ${UNKNOWN_ID}: 4=${UNKNOWN_TOPIC_ID}`,
     ` ${ZERO_UUID}: 5=${UNKNOWN_TOPIC_ID}`,
   ]);
-  assertEquals(answer.topics![1].partitions, [{
+  assertEquals(response.topics![1].partitions, [{
     partitionIndex: 4,
     committedOffset: -1,
     committedLeaderEpoch: -1,
@@ -199,16 +199,19 @@ Deno.test("resolve fetch: ids get names; those that nobody knows are answered af
   }]);
 });
 
-Deno.test("resolve fetch: everything is told with ids, topics that are gone are not told", () => {
-  const { request, complete } = resolveFetch(image, wanted(null, "name"), 10);
+Deno.test("resolveFetch: fetching all offsets adds topic IDs and omits deleted topics", () => {
+  const { request, complete } = resolveFetch(image, requestedGroup(null, "name"), 10);
   assertEquals(request.topics, null);
-  const answer = complete({ groupId: "g", ...taken([{ name: "a" }, { name: "x" }]) });
-  assertEquals(lines(answer.topics), [`a ${A_ID}: `]);
+  const response = complete({ groupId: "g", ...successResponse([{ name: "a" }, { name: "x" }]) });
+  assertEquals(lines(response.topics), [`a ${A_ID}: `]);
 });
 
-Deno.test("resolve fetch: an error of the group is the whole answer", () => {
-  const answer = { groupId: "g", topics: [], errorCode: ErrorCode.UNKNOWN_MEMBER_ID };
+Deno.test("resolveFetch: returns a group-level error unchanged", () => {
+  const response = { groupId: "g", topics: [], errorCode: ErrorCode.UNKNOWN_MEMBER_ID };
   for (const topics of [null, [[UNKNOWN_ID, 0]] as const]) {
-    assertEquals(resolveFetch(image, wanted(topics, "topicId"), 10).complete(answer), answer);
+    assertEquals(
+      resolveFetch(image, requestedGroup(topics, "topicId"), 10).complete(response),
+      response,
+    );
   }
 });

@@ -1,6 +1,6 @@
 /**
- * TxnOffsetCommit (28, KIP-98, KIP-447): offsets that count once the producer's transaction is
- * committed.
+ * Handles TxnOffsetCommit (28, KIP-98, KIP-447). The offsets take effect when the producer's
+ * transaction commits.
  */
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -15,15 +15,18 @@ import type { GroupEnvironment } from "../group_store.ts";
 import { isMetadataTooLong } from "./commit.ts";
 import { NO_EXPIRY, offsetRecord } from "./committed_offset.ts";
 
-const admitAll: CommitPartitionCheck = () => {};
+const ALLOW_ALL_PARTITIONS: CommitPartitionCheck = () => {};
 
-/** Clients of this API know no epochs of members (KIP-848). */
-function told(error: unknown): unknown {
+/**
+ * Maps STALE_MEMBER_EPOCH (KIP-848), which clients of this API do not understand, to
+ * ILLEGAL_GENERATION.
+ */
+function translateError(error: unknown): unknown {
   const isStale = error instanceof KafkaError && error.errorName === "STALE_MEMBER_EPOCH";
   return isStale ? new KafkaError("ILLEGAL_GENERATION") : error;
 }
 
-function admit(
+function validateCommit(
   { groups }: GroupEnvironment,
   { version }: RequestOrigin,
   { groupId, memberId, groupInstanceId, generationId }: TxnOffsetCommitRequest,
@@ -38,13 +41,13 @@ function admit(
       version,
     });
   }
-  if (generationId < 0) return admitAll;
-  throw new KafkaError("ILLEGAL_GENERATION", `Group ${groupId} does not exist`);
+  if (generationId < 0) return ALLOW_ALL_PARTITIONS;
+  throw new KafkaError("ILLEGAL_GENERATION", `Group ${groupId} not found.`);
 }
 
 /**
- * Commits what the request says, within the transaction; topics exist. Throws what the group says of
- * whoever commits, or ILLEGAL_GENERATION.
+ * Builds the offset records of a request whose topics all exist. Throws the group's validation
+ * error or ILLEGAL_GENERATION.
  */
 export function commitTransactionalOffsets(
   environment: GroupEnvironment,
@@ -52,9 +55,9 @@ export function commitTransactionalOffsets(
   request: TxnOffsetCommitRequest,
 ): CoordinatorResult<GroupRecord, TxnOffsetCommitResponse> {
   try {
-    return commit(environment, admit(environment, origin, request), request);
+    return commit(environment, validateCommit(environment, origin, request), request);
   } catch (error) {
-    throw told(error);
+    throw translateError(error);
   }
 }
 
@@ -66,7 +69,7 @@ function commit(
   const commitTimeMs = environment.context.now();
   const image = environment.context.image();
   const records: GroupRecord[] = [];
-  const answers = topics.map(({ name, partitions }) => ({
+  const topicResponses = topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map((each) => {
       const { partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata } = each;
@@ -86,5 +89,5 @@ function commit(
       return { partitionIndex, errorCode: ErrorCode.NONE };
     }),
   }));
-  return { records, response: { topics: answers } };
+  return { records, response: { topics: topicResponses } };
 }

@@ -14,17 +14,17 @@ import { uniformAssignor } from "./uniform.ts";
 
 const assign = (spec: AssignmentSpec) => namesOf(uniformAssignor.assign(spec));
 
-/** Numbers of partitions, in descending order. */
+/** Returns the members' partition counts in descending order. */
 const sizesOf = (spec: AssignmentSpec) =>
   [...uniformAssignor.assign(spec).values()].map(sizeOf).sort((a, b) => b - a);
 
-Deno.test("uniform: the first member gets all partitions of all its topics", () => {
+Deno.test("uniform: a single member gets all partitions of its topics", () => {
   assertEquals(assign(groupOf({ a: 2, b: 3, c: 1 }, { m: { topics: ["a", "b"] } })), {
     m: { a: [0, 1], b: [0, 1, 2] },
   });
 });
 
-Deno.test("uniform: a new member gets its share, and nobody else gets anything", () => {
+Deno.test("uniform: partitions move only to a new member", () => {
   const result = assign(groupOf({ a: 8 }, {
     m1: { topics: ["a"], assigned: { a: [0, 1, 2, 3] } },
     m2: { topics: ["a"], assigned: { a: [4, 5, 6, 7] } },
@@ -33,7 +33,7 @@ Deno.test("uniform: a new member gets its share, and nobody else gets anything",
   assertEquals(result, { m1: { a: [0, 1, 2] }, m2: { a: [4, 5, 6] }, m3: { a: [3, 7] } });
 });
 
-Deno.test("uniform: what a member leaves behind is shared, and nothing else moves", () => {
+Deno.test("uniform: only the partitions of a departed member move", () => {
   const result = assign(groupOf({ a: 4, b: 2 }, {
     m1: { topics: ["a", "b"], assigned: { a: [0, 1] } },
     m2: { topics: ["a", "b"], assigned: { b: [0, 1] } },
@@ -41,7 +41,7 @@ Deno.test("uniform: what a member leaves behind is shared, and nothing else move
   assertEquals(result, { m1: { a: [0, 1, 2] }, m2: { a: [3], b: [0, 1] } });
 });
 
-Deno.test("uniform: added partitions go to those who have fewest", () => {
+Deno.test("uniform: new partitions go to the least loaded members", () => {
   const result = assign(groupOf({ a: 6 }, {
     m1: { topics: ["a"], assigned: { a: [0, 1] } },
     m2: { topics: ["a"], assigned: { a: [2] } },
@@ -50,7 +50,7 @@ Deno.test("uniform: added partitions go to those who have fewest", () => {
   assertEquals(result, { m1: { a: [0, 1] }, m2: { a: [2, 3] }, m3: { a: [4, 5] } });
 });
 
-Deno.test("uniform: when a topic is deleted, what is left is balanced", () => {
+Deno.test("uniform: rebalances the remaining partitions after a topic is deleted", () => {
   const result = assign(groupOf({ b: 4 }, {
     m1: { topics: ["b"], assigned: { gone: [0, 1, 2, 3] } },
     m2: { topics: ["b"], assigned: { b: [0, 1, 2, 3] } },
@@ -58,7 +58,7 @@ Deno.test("uniform: when a topic is deleted, what is left is balanced", () => {
   assertEquals(result, { m1: { b: [2, 3] }, m2: { b: [0, 1] } });
 });
 
-Deno.test("uniform: a static member that comes back under a new member id keeps its partitions", () => {
+Deno.test("uniform: a static member that rejoins with a new member ID keeps its partitions", () => {
   const result = assign(groupOf({ a: 5 }, {
     m2: { topics: ["a"], assigned: { a: [2, 3, 4] } },
     "m1-again": { topics: ["a"], instanceId: "i1", assigned: { a: [0, 1] } },
@@ -66,19 +66,19 @@ Deno.test("uniform: a static member that comes back under a new member id keeps 
   assertEquals(result, { "m1-again": { a: [0, 1] }, m2: { a: [2, 3, 4] } });
 });
 
-Deno.test("uniform: with more members than partitions, some have none", () => {
+Deno.test("uniform: some members get nothing if there are more members than partitions", () => {
   const topics = ["a"];
   const members = { m1: { topics }, m2: { topics }, m3: { topics }, m4: { topics } };
   assertEquals(sizesOf(groupOf({ a: 3 }, members)), [1, 1, 1, 0]);
   assertEquals(sizesOf(groupOf({ a: 0 }, members)), [0, 0, 0, 0]);
 });
 
-Deno.test("uniform: members that subscribe to nothing lose what they have", () => {
+Deno.test("uniform: a member with an empty subscription loses its partitions", () => {
   const spec = groupOf({ a: 3 }, { m: { topics: [], assigned: { a: [0, 1, 2] } } });
   assertEquals(assign(spec), { m: {} });
 });
 
-Deno.test("uniform: partitions that two members claim, or that do not exist, are set right", () => {
+Deno.test("uniform: repairs duplicate claims and drops nonexistent partitions", () => {
   const claims = { topics: ["a"], assigned: { a: [0, 1, 9] } };
   for (const other of [["a"], ["a", "b"]]) {
     const spec = groupOf({ a: 4, b: 0 }, { m1: claims, m2: { ...claims, topics: other } });
@@ -87,7 +87,7 @@ Deno.test("uniform: partitions that two members claim, or that do not exist, are
   }
 });
 
-Deno.test("uniform: the order in which members joined makes no difference", () => {
+Deno.test("uniform: the assignment does not depend on the join order", () => {
   const topics = ["a", "b"];
   const members = { m1: { topics }, m2: { topics }, m3: { topics } };
   const reversed = Object.fromEntries(Object.entries(members).reverse());
@@ -95,7 +95,7 @@ Deno.test("uniform: the order in which members joined makes no difference", () =
   assertEquals(assign(groupOf(counts, members)), assign(groupOf(counts, reversed)));
 });
 
-Deno.test("uniform: with equal subscriptions all partitions are assigned, in shares that differ by at most one", () => {
+Deno.test("uniform (homogeneous): assigns all partitions, with counts that differ by at most one", () => {
   fc.assert(
     fc.property(anyGroup("homogeneous"), (spec) => {
       const result = uniformAssignor.assign(spec);
@@ -107,28 +107,28 @@ Deno.test("uniform: with equal subscriptions all partitions are assigned, in sha
   );
 });
 
-Deno.test("uniform: with equal subscriptions members keep all that balance lets them keep", () => {
+Deno.test("uniform (homogeneous): members keep as many partitions as balance allows", () => {
   fc.assert(
     fc.property(anyGroup("homogeneous"), (spec) => {
       const result = uniformAssignor.assign(spec);
       const total = [...result.values()].reduce((sum, member) => sum + sizeOf(member), 0);
-      const share = Math.floor(total / spec.members.size);
+      const quota = Math.floor(total / spec.members.size);
       let expected = 0;
-      let beyondShare = 0;
-      let kept = 0;
+      let overQuota = 0;
+      let retained = 0;
       for (const [memberId, { assigned, subscribedTopicIds }] of spec.members) {
         const before = new Map([...assigned].filter(([id]) => subscribedTopicIds.has(id)));
-        expected += Math.min(sizeOf(before), share);
-        if (sizeOf(before) > share) beyondShare++;
-        kept += keptOf(before, result.get(memberId)!);
+        expected += Math.min(sizeOf(before), quota);
+        if (sizeOf(before) > quota) overQuota++;
+        retained += keptOf(before, result.get(memberId)!);
       }
-      assertEquals(kept, expected + Math.min(beyondShare, total % spec.members.size));
+      assertEquals(retained, expected + Math.min(overQuota, total % spec.members.size));
     }),
     { numRuns: 1000, seed: 2 },
   );
 });
 
-Deno.test("uniform: assigning again changes nothing", () => {
+Deno.test("uniform: is idempotent", () => {
   fc.assert(
     fc.property(fc.oneof(anyGroup("homogeneous"), anyGroup("any")), (spec) => {
       const result = uniformAssignor.assign(spec);
@@ -139,7 +139,7 @@ Deno.test("uniform: assigning again changes nothing", () => {
   );
 });
 
-Deno.test("uniform: a member that joins a balanced group takes what it gets, and no more moves", () => {
+Deno.test("uniform: adding a member to a balanced group moves only that member's quota", () => {
   fc.assert(
     fc.property(anyGroup("homogeneous"), (spec) => {
       const before = uniformAssignor.assign(spec);

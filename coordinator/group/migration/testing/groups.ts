@@ -1,4 +1,4 @@
-/** Groups of both protocols for the tests of migration. */
+/** Builds classic and mixed groups for migration tests. */
 import { assertThrows } from "../../../../lib/testing/assert.ts";
 import { type ErrorName, KafkaError } from "../../../../protocol/errors.ts";
 import {
@@ -11,7 +11,7 @@ import { TestConsumerGroups } from "../../../testing/test_consumer_groups.ts";
 
 export const errorOf = (run: () => unknown): ErrorName => assertThrows(run, KafkaError).errorName;
 
-/** A coordinator that knows `topic` with four partitions and assigns them at once. */
+/** Creates a coordinator with a four-partition `topic` and no assignment or rebalance delays. */
 export function testGroups(config: Readonly<Record<string, string>> = {}): TestConsumerGroups {
   const test = new TestConsumerGroups({
     "group.consumer.assignment.interval.ms": "0",
@@ -23,7 +23,10 @@ export function testGroups(config: Readonly<Record<string, string>> = {}): TestC
   return test;
 }
 
-/** A stable classic group; every member has a share of the topic, in order. The first one leads. */
+/**
+ * Creates a stable classic group whose members own consecutive ranges of the topic. The first is
+ * the leader.
+ */
 export function classicGroup(
   test: TestConsumerGroups,
   ...traits: ClassicTraits[]
@@ -31,7 +34,7 @@ export function classicGroup(
   const clients = traits.map((each) => new ClassicClient(test, each));
   const joins = clients.map((client) => client.join());
   test.advance(0);
-  joins.forEach((asked, i) => clients[i].take(asked.response));
+  joins.forEach((joinCall, i) => clients[i].take(joinCall.response));
   const count = 4 / clients.length;
   const shares = clients.map((_, i): Partitions => ({
     topic: Array.from({ length: count }, (_, p) => i * count + p),
@@ -44,13 +47,13 @@ export function classicGroup(
   return clients;
 }
 
-/** What a consumer has, by the coordinator's books. */
+/** Returns the partitions that the coordinator has assigned to a member. */
 export function assignedTo(test: TestConsumerGroups, memberId: string): number[] {
   const epochs = test.group().requireMember(memberId).assigned.get(test.topicId("topic"));
   return [...epochs?.keys() ?? []].sort();
 }
 
-/** A heartbeat that owns these partitions of the topic. */
+/** Sends a heartbeat that reports these partitions as owned. */
 export function acknowledge(test: TestConsumerGroups, memberId: string, partitions: number[]) {
   return test.heartbeat({
     memberId,
@@ -61,7 +64,10 @@ export function acknowledge(test: TestConsumerGroups, memberId: string, partitio
   });
 }
 
-/** A consumer group of the consumer `consumer` and a classic member with two partitions each. */
+/**
+ * Creates a consumer group in which the member `consumer` and a classic member own two partitions
+ * each.
+ */
 export function mixedGroup(
   test: TestConsumerGroups,
   traits: ClassicTraits = {},

@@ -1,4 +1,4 @@
-/** The offsets of one shard with groups that are what a test says, and the log that they come from. */
+/** A test harness for the offsets of one shard, with fake groups and an in-memory log. */
 import { BrokerConfig, checkBrokerConfigs } from "../../../../config/broker_config.ts";
 import { atOnce } from "../../../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
@@ -25,24 +25,24 @@ import { OffsetManager } from "../offset_manager.ts";
 export const GROUP = "g";
 export const RETENTION_MS = 60_000;
 export const METADATA_BYTES_MAX = 8;
-/** The version of OffsetCommit and OffsetFetch that tests ask in where it does not matter. */
+/** The default version of OffsetCommit and OffsetFetch requests. */
 const VERSION = 9;
 
-/** A group that admits everybody, and refuses what a test tells it to. At first a simple one. */
+/** A group that accepts every request unless configured to fail. It starts as a simple group. */
 export class FakeGroup implements Group {
   kind: GroupKind = "classic";
   stateName = "Empty";
   readonly members = new Set<string>();
   readonly subscriptions = new Set<string>();
-  /** Thrown where commits, fetches and deletions are checked. */
+  /** If set, thrown when validating commits, fetches and deletions. */
   refusal: ErrorName | null = null;
-  /** Thrown for this partition of a commit. */
+  /** If set, thrown when validating this partition of a commit. */
   refusedPartition: { readonly partition: number; readonly error: ErrorName } | null = null;
   expiry: OffsetExpiry | null = {
     baseMs: (commitTimeMs) => commitTimeMs,
     keeps: (topic) => this.subscriptions.has(topic),
   };
-  /** What commits came with, and which partitions they asked about. */
+  /** The commits, partitions and fetches that were validated. */
   readonly commits: CommitOrigin[] = [];
   readonly checked: (readonly [topic: string, topicId: string, partition: number])[] = [];
   readonly fetches: (readonly [memberId: string | null, memberEpoch: number])[] = [];
@@ -74,8 +74,8 @@ export class FakeGroup implements Group {
     this.admit();
     return (topic, topicId, partition) => {
       this.checked.push([topic, topicId, partition]);
-      const { refusedPartition } = this;
-      if (refusedPartition?.partition === partition) throw new KafkaError(refusedPartition.error);
+      const { refusedPartition: rejectedPartition } = this;
+      if (rejectedPartition?.partition === partition) throw new KafkaError(rejectedPartition.error);
     };
   }
 
@@ -107,7 +107,7 @@ export class FakeGroup implements Group {
   cancelTimers(): void {}
 }
 
-/** What stands in the log: a record, or the end of a transaction. */
+/** A log entry: a record or a transaction marker. */
 export type LogEntry =
   | { readonly record: OffsetRecord; readonly producerId: number }
   | { readonly producerId: number; readonly committed: boolean };
@@ -132,7 +132,7 @@ export class TestOffsets {
   readonly runtime = new TestRuntime<GroupRecord>();
   readonly groups = new GroupStore();
   readonly offsets: OffsetManager;
-  /** Members of whom it is known that they committed. */
+  /** The members for which `onCommitted` was called. */
   readonly alive: string[] = [];
   readonly log: LogEntry[] = [];
   private readonly settings = new GroupSettings(
@@ -154,10 +154,10 @@ export class TestOffsets {
     this.runtime.replay = (record) => this.append(record as OffsetRecord);
   }
 
-  /** The group, made where there is none. */
+  /** Returns the group, creating it if needed. */
   group(groupId = GROUP): FakeGroup {
-    const known = this.groups.find(groupId);
-    if (known instanceof FakeGroup) return known;
+    const existing = this.groups.find(groupId);
+    if (existing instanceof FakeGroup) return existing;
     const group = new FakeGroup(groupId);
     this.groups.set(group);
     return group;
@@ -202,34 +202,34 @@ export class TestOffsets {
     this.append(offsetTombstone(groupId, topic, partition) as OffsetRecord);
   }
 
-  /** The topic is gone; what was committed so far was for it. */
+  /** Deletes the offsets committed so far for these topics. */
   deleteTopics(...topics: readonly Omit<DeletedTopic, "endOffset">[]): void {
     const { endOffset } = this.offsets;
-    const gone = topics.map((topic) => ({ ...topic, endOffset }));
-    this.runtime.context.workOff(this.offsets.deleteOfTopics(gone));
+    const deleted = topics.map((topic) => ({ ...topic, endOffset }));
+    this.runtime.context.workOff(this.offsets.deleteOfTopics(deleted));
   }
 
-  /** Lets offsets expire, as the shard does. Returns the groups that may go. */
+  /** Expires offsets as the shard does. Returns the groups that can be deleted. */
   expire(): string[] {
-    const emptied: string[] = [];
+    const deletable: string[] = [];
     for (const { group, records, isEmptied } of this.offsets.expire()) {
       this.runtime.run({ records, response: undefined });
-      if (isEmptied) emptied.push(group.groupId);
+      if (isEmptied) deletable.push(group.groupId);
     }
-    return emptied;
+    return deletable;
   }
 
-  commit(draft: CommitDraft): OffsetCommitResponse {
-    const { metadata = "", leaderEpoch = -1, topicIds = {} } = draft;
+  commit(options: CommitDraft): OffsetCommitResponse {
+    const { metadata = "", leaderEpoch = -1, topicIds = {} } = options;
     return this.runtime.run(this.offsets.commit(
-      { clientId: "client", clientHost: "/127.0.0.1", version: draft.version ?? VERSION },
+      { clientId: "client", clientHost: "/127.0.0.1", version: options.version ?? VERSION },
       {
-        groupId: draft.groupId ?? GROUP,
-        memberId: draft.memberId ?? "",
-        groupInstanceId: draft.instanceId ?? null,
-        generationIdOrMemberEpoch: draft.generation ?? -1,
-        retentionTimeMs: draft.retentionTimeMs ?? -1,
-        topics: Object.entries(draft.topics).map(([name, partitions]) => ({
+        groupId: options.groupId ?? GROUP,
+        memberId: options.memberId ?? "",
+        groupInstanceId: options.instanceId ?? null,
+        generationIdOrMemberEpoch: options.generation ?? -1,
+        retentionTimeMs: options.retentionTimeMs ?? -1,
+        topics: Object.entries(options.topics).map(([name, partitions]) => ({
           name,
           topicId: topicIds[name] ?? ZERO_UUID,
           partitions: Object.entries(partitions).map(([partition, offset]) => ({
@@ -243,7 +243,7 @@ export class TestOffsets {
     ));
   }
 
-  /** Fetches everything, or some partitions of topics. */
+  /** Fetches the given partitions, or all offsets if null. */
   fetch(
     partitions: Readonly<Record<string, readonly number[]>> | null = null,
     { groupId = GROUP, stable = false, topicId = ZERO_UUID, version = VERSION } = {},
@@ -255,12 +255,15 @@ export class TestOffsets {
     return atOnce(this.offsets.fetch(group, stable, version));
   }
 
-  /** What a group has committed, as `topic-partition: offset`. */
+  /** Returns a group's committed offsets as `topic-partition: offset` lines. */
   committed(groupId = GROUP): string[] {
     return lines(this.fetch(null, { groupId }));
   }
 
-  /** The offsets of all groups, pending ones as such. */
+  /**
+   * Returns each group's offsets from both a normal and a stable fetch, which exposes pending
+   * offsets.
+   */
   state(): Record<string, string[]> {
     return Object.fromEntries(
       this.groupIds.toSorted().map((groupId) => [
@@ -271,7 +274,10 @@ export class TestOffsets {
   }
 }
 
-/** An answer in lines: `topic-partition: offset`, or the error. */
+/**
+ * Formats a response as `topic-partition: offset` lines, with an error in place of the offset if
+ * any.
+ */
 export function lines({ topics = [], errorCode = 0 }: FetchedGroup): string[] {
   if (errorCode !== 0) return [`error ${errorCode}`];
   return topics.flatMap(({ name, partitions = [] }) =>
@@ -281,7 +287,7 @@ export function lines({ topics = [], errorCode = 0 }: FetchedGroup): string[] {
   );
 }
 
-/** Another state, of the log as it is after it was written and read. */
+/** Builds a new state by encoding, decoding and replaying a log. */
 export function replayed(log: Iterable<readonly [offset: number, entry: LogEntry]>): TestOffsets {
   const test = new TestOffsets();
   for (const [offset, entry] of log) {
