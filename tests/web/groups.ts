@@ -1,6 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { kafkaJs } from "../support/kafkajs.ts";
-import type { ConsoleFixture } from "./stage.ts";
+import type { ConsoleFixture } from "./console_fixture.ts";
 import {
   api,
   button,

@@ -5,7 +5,7 @@
  */
 import { findBrowser, openBrowser } from "./browser.ts";
 import { type Suite, SUITES } from "./scenarios.ts";
-import { ConsoleFixture } from "./stage.ts";
+import { ConsoleFixture } from "./console_fixture.ts";
 
 /** A scenario's result. */
 export interface Outcome {

@@ -10,7 +10,7 @@ import { pause, systemClock } from "../../lib/async/clock.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { kafkaJs } from "../support/kafkajs.ts";
 import { findBrowser, openBrowser, type Page } from "./browser.ts";
-import { ConsoleFixture } from "./stage.ts";
+import { ConsoleFixture } from "./console_fixture.ts";
 import { api, expectText } from "./steps.ts";
 
 const FOLDER = new URL("../../docs/images/", import.meta.url);

@@ -3,7 +3,7 @@ import { fetchBatches } from "../../client/consumer/fetch.ts";
 import { storedBatches } from "../../services/console/records/stored_records.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { accessibilityProblems, type Locator, type Page } from "./browser.ts";
-import type { ConsoleFixture } from "./stage.ts";
+import type { ConsoleFixture } from "./console_fixture.ts";
 import {
   api,
   button,

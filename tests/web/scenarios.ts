@@ -1,9 +1,9 @@
 /** The browser test suites. Each suite gets its own node. */
 import { GROUPS } from "./groups.ts";
-import { APPEARANCE } from "./looks.ts";
-import { RECORDS } from "./messages.ts";
+import { APPEARANCE } from "./appearance.ts";
+import { RECORDS } from "./records.ts";
 import { OUTAGE } from "./outage.ts";
-import { KEYS, PROXIED, RESTART } from "./places.ts";
+import { KEYS, PROXIED, RESTART } from "./deployment.ts";
 import { PRODUCE } from "./produce.ts";
 import { SCHEMAS } from "./schemas.ts";
 import type { Scenarios } from "./steps.ts";

@@ -4,7 +4,7 @@
 import { Producer } from "../../client/producer/producer.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Locator, Page } from "./browser.ts";
-import type { ConsoleFixture } from "./stage.ts";
+import type { ConsoleFixture } from "./console_fixture.ts";
 
 /** Tests by name. */
 export type Scenarios = Readonly<Record<string, (fixture: ConsoleFixture) => Promise<void>>>;

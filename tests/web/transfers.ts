@@ -2,7 +2,7 @@
 import type { Records } from "../../services/console/api/records.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Locator, Page } from "./browser.ts";
-import type { ConsoleFixture } from "./stage.ts";
+import type { ConsoleFixture } from "./console_fixture.ts";
 import {
   api,
   button,

@@ -1,22 +1,22 @@
 /** The application shell: navigation, keyboard shortcuts and user settings. */
 import { Suspense, useEffect, useState } from "react";
-import { ConnectionBanner } from "./away_bar.tsx";
+import { ConnectionBanner } from "./connection_banner.tsx";
 import { useNeedsLogin } from "./data/me.ts";
-import { OutageBanner } from "./outage_bar.tsx";
+import { OutageBanner } from "./outage_banner.tsx";
 import { Palette } from "./palette.tsx";
-import { type Section, sectionLink, SECTIONS } from "./places.ts";
+import { type Section, sectionLink, SECTIONS } from "./sections.ts";
 import { linkTo, navigate, useRoute } from "./router.ts";
 import { MobileMenu, SidebarSettings } from "./settings_menu.tsx";
-import { LoginPage } from "./sign_in.tsx";
+import { LoginPage } from "./login_page.tsx";
 import { texts } from "./text.ts";
-import { useSectionText } from "./text/places.ts";
-import { ErrorBoundary } from "./ui/boundary.tsx";
+import { useSectionText } from "./text/sections.ts";
+import { ErrorBoundary } from "./ui/error_boundary.tsx";
 import { LinkButton } from "./ui/button.tsx";
 import { Icon } from "./ui/icon.tsx";
-import { preloadComponents } from "./ui/later.ts";
+import { preloadComponents } from "./ui/lazy_component.ts";
 import { EmptyState } from "./ui/notice.tsx";
 import { Page } from "./ui/page.tsx";
-import { ToastHost } from "./ui/said.tsx";
+import { ToastHost } from "./ui/toast.tsx";
 
 const useText = texts({
   navigation: "Navigation",

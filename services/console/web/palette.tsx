@@ -4,10 +4,10 @@ import type { Groups } from "../api/groups.ts";
 import type { Topics } from "../api/topics.ts";
 import { withQuery } from "./data/request.ts";
 import { useResource } from "./data/resource.ts";
-import { sectionLink, SECTIONS } from "./places.ts";
+import { sectionLink, SECTIONS } from "./sections.ts";
 import { linkTo, navigate } from "./router.ts";
 import { texts } from "./text.ts";
-import { useSectionText } from "./text/places.ts";
+import { useSectionText } from "./text/sections.ts";
 import { Icon, type IconName } from "./ui/icon.tsx";
 
 const useText = texts({

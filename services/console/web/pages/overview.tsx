@@ -10,9 +10,9 @@ import { Icon } from "../ui/icon.tsx";
 import { ErrorNotice, ServerNotice } from "../ui/notice.tsx";
 import { Page } from "../ui/page.tsx";
 import type { PlotData } from "../ui/plot.ts";
-import { GettingStarted } from "./overview/first_message.tsx";
+import { GettingStarted } from "./overview/getting_started.tsx";
 import { nodeName, Nodes } from "./overview/nodes.tsx";
-import { BusyTopics, LaggingGroups } from "./overview/tops.tsx";
+import { BusyTopics, LaggingGroups } from "./overview/top_lists.tsx";
 
 const useText = texts({
   overview: "Overview",

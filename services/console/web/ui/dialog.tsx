@@ -1,6 +1,6 @@
 import { type ReactNode, Suspense } from "react";
 import { texts } from "../text.ts";
-import { lazyComponent } from "./later.ts";
+import { lazyComponent } from "./lazy_component.ts";
 
 const useText = texts({ close: "Close" }, { close: "关闭" });
 

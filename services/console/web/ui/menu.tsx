@@ -1,6 +1,6 @@
 import { cloneElement, type ReactElement, type ReactNode, Suspense, useState } from "react";
 import type { IconName } from "./icon.tsx";
-import { lazyComponent } from "./later.ts";
+import { lazyComponent } from "./lazy_component.ts";
 
 export interface MenuItem {
   readonly label: ReactNode;

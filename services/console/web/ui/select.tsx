@@ -1,6 +1,6 @@
 import { type ReactNode, Suspense, useState } from "react";
 import { Icon } from "./icon.tsx";
-import { lazyComponent } from "./later.ts";
+import { lazyComponent } from "./lazy_component.ts";
 
 export interface Choice<V extends string> {
   readonly value: V;

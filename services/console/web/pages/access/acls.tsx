@@ -9,7 +9,7 @@ import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { SelectField, TextField } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
 import { EmptyState, Notice } from "../../ui/notice.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 import { plainChoices } from "../../ui/select.tsx";
 import { ListView } from "../list_view.tsx";
 

@@ -10,7 +10,7 @@ import { ChangesTable } from "../../ui/changes_table.tsx";
 import { TextField } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
 import { EmptyState } from "../../ui/notice.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 import { ListView } from "../list_view.tsx";
 
 const useText = texts({

@@ -9,7 +9,7 @@ import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
 import { EmptyState } from "../../ui/notice.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 import { ListView } from "../list_view.tsx";
 
 const useText = texts({

@@ -6,9 +6,9 @@ import { texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { ChangesTable } from "../../ui/changes_table.tsx";
 import { Checkbox, SelectField, TextField } from "../../ui/field.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 import { plainChoices } from "../../ui/select.tsx";
-import { formatConfigValue } from "./readable.ts";
+import { formatConfigValue } from "./format_value.ts";
 
 const useText = texts({
   value: "Value",

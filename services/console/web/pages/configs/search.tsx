@@ -4,7 +4,7 @@ import { pluralize, texts } from "../../text.ts";
 import type { Column } from "../../ui/grid.tsx";
 import { EmptyState } from "../../ui/notice.tsx";
 import { ListView } from "../list_view.tsx";
-import { formatConfigValue } from "./readable.ts";
+import { formatConfigValue } from "./format_value.ts";
 
 const useText = texts({
   filter: "Filter by name, value or description",

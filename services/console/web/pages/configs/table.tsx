@@ -6,7 +6,7 @@ import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { Checkbox, Filter } from "../../ui/field.tsx";
 import { EditConfig } from "./edit.tsx";
-import { formatConfigValue } from "./readable.ts";
+import { formatConfigValue } from "./format_value.ts";
 
 const useText = texts({
   filter: "Filter configs",

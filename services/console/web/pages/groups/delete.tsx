@@ -3,7 +3,7 @@ import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
 import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 
 const useText = texts({
   title: (id: string) => `Delete consumer group ${id}?`,

@@ -14,10 +14,10 @@ import { Button } from "../../ui/button.tsx";
 import { type Column, Grid } from "../../ui/grid.tsx";
 import { EmptyState, Notice as InlineNotice, PageError, ServerNotice } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
-import { Tooltip } from "../../ui/tip.tsx";
+import { Tooltip } from "../../ui/tooltip.tsx";
 import { DeleteGroup } from "./delete.tsx";
 import { LagChart } from "./lag_chart.tsx";
-import { ResetOffsets } from "./set_offsets.tsx";
+import { ResetOffsets } from "./reset_offsets.tsx";
 import { GroupState, TimeLag } from "./state.tsx";
 
 const useText = texts({

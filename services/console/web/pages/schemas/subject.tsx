@@ -10,7 +10,7 @@ import { Button } from "../../ui/button.tsx";
 import { JsonText } from "../../ui/json.tsx";
 import { ErrorNotice } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 import { plainChoices, Select } from "../../ui/select.tsx";
 import { RegisterSchema } from "./register.tsx";
 

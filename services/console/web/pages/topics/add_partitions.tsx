@@ -5,7 +5,7 @@ import { path } from "../../data/request.ts";
 import { texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 
 const useText = texts({
   title: (name: string) => `Add partitions to ${name}`,

@@ -7,7 +7,7 @@ import { linkTo, navigate } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 import { type ConfigRow, ConfigRows, configValues } from "./config_rows.tsx";
 
 const useText = texts({

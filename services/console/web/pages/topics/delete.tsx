@@ -5,8 +5,8 @@ import { bytes } from "../../format.ts";
 import { pluralize, texts } from "../../text.ts";
 import { useTotal } from "../../text/unavailable.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
-import { showToast } from "../../ui/said.tsx";
-import { UsedBy } from "./use.tsx";
+import { showToast } from "../../ui/toast.tsx";
+import { UsedBy } from "./used_by.tsx";
 
 const useText = texts({
   title: (names: readonly string[]) =>

@@ -11,7 +11,7 @@ import { useImportText } from "../../text/import.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { Field } from "../../ui/field.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 import { CommonImportOptions, MoreImportOptions } from "./import_options.tsx";
 import { ImportPreview } from "./import_preview.tsx";
 import { ImportOutcome } from "./import_report.tsx";

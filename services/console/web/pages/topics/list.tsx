@@ -14,10 +14,10 @@ import type { Column } from "../../ui/grid.tsx";
 import { EmptyState } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
 import { ListGrid } from "../list_view.tsx";
-import { EditTopicConfigs } from "./change.tsx";
+import { EditTopicConfigs } from "./edit_configs.tsx";
 import { CreateTopic } from "./create.tsx";
 import { DeleteTopics } from "./delete.tsx";
-import { PurgeTopics } from "./empty.tsx";
+import { PurgeTopics } from "./purge.tsx";
 
 /** The polling interval for the visible rows. */
 const POLL_INTERVAL_MS = 5_000;

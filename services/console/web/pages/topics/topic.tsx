@@ -13,16 +13,16 @@ import { Button } from "../../ui/button.tsx";
 import { Menu, type MenuItem } from "../../ui/menu.tsx";
 import { EmptyState, PageError } from "../../ui/notice.tsx";
 import { Page, Tabs } from "../../ui/page.tsx";
-import { useExportMenu } from "../messages/export_menu.tsx";
-import { TopicRecords } from "../messages/messages.tsx";
+import { useExportMenu } from "../records/export_menu.tsx";
+import { TopicRecords } from "../records/topic_records.tsx";
 import { AddPartitions } from "./add_partitions.tsx";
 import { DeleteTopics } from "./delete.tsx";
-import { PurgeTopics } from "./empty.tsx";
+import { PurgeTopics } from "./purge.tsx";
 import { ImportRecords } from "./import.tsx";
 import { Partitions } from "./partitions.tsx";
-import { ReplayDeadLetters } from "./resend.tsx";
+import { ReplayDeadLetters } from "./replay.tsx";
 import { TopicGroups } from "./topic_groups.tsx";
-import { TopicConfigs } from "./topic_settings.tsx";
+import { TopicConfigs } from "./topic_configs.tsx";
 
 const useText = texts({
   topics: "Topics",

@@ -1,7 +1,7 @@
 import { type ReactNode, useEffect, useState } from "react";
 import { changeQuery } from "../../router.ts";
 import { useSettings } from "../../settings.ts";
-import { useRecordsText } from "../../text/messages.ts";
+import { useRecordsText } from "../../text/records.ts";
 import { Select } from "../../ui/select.tsx";
 import { type FilterInput, filterOf, parsePartitions, type Start, STARTS } from "./filter.ts";
 

@@ -7,7 +7,7 @@ import type {
   RecordPart,
   SchemaMessages,
 } from "../../../api/records.ts";
-import { useUncached } from "../../data/fresh.ts";
+import { useUncached } from "../../data/uncached.ts";
 import { path, type RequestError, withQuery } from "../../data/request.ts";
 import { type Schema, subjectPath } from "../../data/schemas.ts";
 import {

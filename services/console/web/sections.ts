@@ -4,7 +4,7 @@ import Groups from "./pages/groups.tsx";
 import Overview from "./pages/overview.tsx";
 import Topics from "./pages/topics.tsx";
 import type { RouteProps } from "./router.ts";
-import { lazyComponent } from "./ui/later.ts";
+import { lazyComponent } from "./ui/lazy_component.ts";
 
 export type SectionId =
   | "overview"
@@ -24,8 +24,8 @@ export interface Section {
   readonly isSecondary?: boolean;
 }
 
-function secondary(id: SectionId, name: keyof typeof import("./pages/rare.ts")): Section {
-  const Page = lazyComponent(() => import("./pages/rare.ts"), (pages) => pages[name]);
+function secondary(id: SectionId, name: keyof typeof import("./pages/secondary.ts")): Section {
+  const Page = lazyComponent(() => import("./pages/secondary.ts"), (pages) => pages[name]);
   return { id, Page, isSecondary: true };
 }
 

@@ -2,7 +2,7 @@
 import type { Header } from "../../../api/records.ts";
 import { Button } from "../../ui/button.tsx";
 import type { HeaderEdit } from "./edits.ts";
-import { useProduceText } from "./write_text.ts";
+import { useProduceText } from "./produce_text.ts";
 
 interface HeadersEditorProps {
   readonly headers: readonly HeaderEdit[];

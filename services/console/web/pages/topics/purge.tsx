@@ -4,9 +4,9 @@ import { path } from "../../data/request.ts";
 import { count } from "../../format.ts";
 import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 import type { TopicsDialogProps } from "./delete.tsx";
-import { UsedBy } from "./use.tsx";
+import { UsedBy } from "./used_by.tsx";
 
 const useText = texts({
   title: (names: readonly string[]) =>

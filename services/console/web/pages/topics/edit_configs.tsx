@@ -6,7 +6,7 @@ import { path } from "../../data/request.ts";
 import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { ChangesTable } from "../../ui/changes_table.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 import { type ConfigRow, ConfigRows, configValues } from "./config_rows.tsx";
 import type { TopicsDialogProps } from "./delete.tsx";
 

@@ -7,7 +7,7 @@ import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { Select } from "../../ui/select.tsx";
 import { type Format, FORMATS, losesLineEndings, MASK, type SchemaChoice } from "./edits.ts";
 import type { PartState } from "./use_part.ts";
-import { useProduceText } from "./write_text.ts";
+import { useProduceText } from "./produce_text.ts";
 
 /** Longer originals are put into the textarea only on request, because laying them out is slow. */
 const EDITED_LENGTH_MAX = 64 * 1024;

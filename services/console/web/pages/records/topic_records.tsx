@@ -12,7 +12,7 @@ import { followedPartitions, followingOffsets, type Tail, useTail } from "../../
 import { count } from "../../format.ts";
 import { changeQuery, useRoute } from "../../router.ts";
 import { useSettings } from "../../settings.ts";
-import { useRecordsText } from "../../text/messages.ts";
+import { useRecordsText } from "../../text/records.ts";
 import { useUnavailableText } from "../../text/unavailable.ts";
 import { formatTime, zoneLabel } from "../../time.ts";
 import { Button } from "../../ui/button.tsx";
@@ -21,10 +21,10 @@ import { EmptyState, ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { ContentLine } from "./content.tsx";
 import { filterInputOf, filterOf, recordKey } from "./filter.ts";
 import { FilterBar } from "./filter_bar.tsx";
-import { parseSearchQuery } from "./find.ts";
-import { Progress, SearchField } from "./find_bar.tsx";
+import { parseSearchQuery } from "./search_query.ts";
+import { Progress, SearchField } from "./search_bar.tsx";
 import { RecordPane } from "./record_pane.tsx";
-import { type Draft, EMPTY_DRAFT, ProduceDialog } from "./write.tsx";
+import { type Draft, EMPTY_DRAFT, ProduceDialog } from "./produce_dialog.tsx";
 
 type Text = ReturnType<typeof useRecordsText>;
 

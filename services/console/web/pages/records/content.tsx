@@ -1,7 +1,7 @@
 /** Renders keys and values according to their encoding. */
 import { memo } from "react";
 import type { Content } from "../../../api/records.ts";
-import { useRecordsText } from "../../text/messages.ts";
+import { useRecordsText } from "../../text/records.ts";
 import { JsonLine, JsonText } from "../../ui/json.tsx";
 import { LongText } from "../../ui/long_text.tsx";
 

@@ -13,8 +13,8 @@ import { parseTime, zoneLabel } from "../../time.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { SelectField, TextField } from "../../ui/field.tsx";
 import { Notice } from "../../ui/notice.tsx";
-import { showToast } from "../../ui/said.tsx";
-import { parsePartitions } from "../messages/filter.ts";
+import { showToast } from "../../ui/toast.tsx";
+import { parsePartitions } from "../records/filter.ts";
 
 const useText = texts({
   title: (id: string) => `Reset offsets for ${id}`,

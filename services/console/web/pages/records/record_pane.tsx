@@ -2,7 +2,7 @@
 import { type ReactNode, useState } from "react";
 import type { Header, Record, Records } from "../../../api/records.ts";
 import { path, withQuery } from "../../data/request.ts";
-import { useUncached } from "../../data/fresh.ts";
+import { useUncached } from "../../data/uncached.ts";
 import { useResource } from "../../data/resource.ts";
 import { bytes, count } from "../../format.ts";
 import { linkTo } from "../../router.ts";
@@ -12,10 +12,10 @@ import { Button } from "../../ui/button.tsx";
 import { copyText } from "../../ui/copy.ts";
 import { LongText } from "../../ui/long_text.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 import { Select } from "../../ui/select.tsx";
 import { Part } from "./record_part.tsx";
-import type { Draft } from "./write.tsx";
+import type { Draft } from "./produce_dialog.tsx";
 
 const useText = texts({
   title: (partition: string, offset: string) => `Partition ${partition}, offset ${offset}`,

@@ -8,7 +8,7 @@ import type {
   RecordPreview,
 } from "../../../api/records.ts";
 import { type Change, sendAll, usePlan } from "../../data/change.ts";
-import { useUncached } from "../../data/fresh.ts";
+import { useUncached } from "../../data/uncached.ts";
 import { path, type RequestError } from "../../data/request.ts";
 import { SUBJECTS } from "../../data/schemas.ts";
 import { bytes } from "../../format.ts";
@@ -17,13 +17,13 @@ import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
-import { showToast } from "../../ui/said.tsx";
+import { showToast } from "../../ui/toast.tsx";
 import { type HeaderEdit, initialHeaders, isBlank, newHeaders, schemaHeaderOf } from "./edits.ts";
 import { recordKey } from "./filter.ts";
 import { HeadersEditor } from "./headers_editor.tsx";
 import { PartEditor } from "./part_editor.tsx";
 import { usePart } from "./use_part.ts";
-import { useProduceText } from "./write_text.ts";
+import { useProduceText } from "./produce_text.ts";
 
 export interface Draft {
   /**

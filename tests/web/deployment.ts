@@ -1,7 +1,7 @@
 /** The console behind a proxy, with authentication, and across a broker restart. */
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { runProgram } from "../support/program.ts";
-import type { ConsoleFixture } from "./stage.ts";
+import type { ConsoleFixture } from "./console_fixture.ts";
 import {
   api,
   button,

@@ -1,5 +1,5 @@
 import { Suspense } from "react";
-import { lazyComponent } from "./later.ts";
+import { lazyComponent } from "./lazy_component.ts";
 import type { TooltipProps } from "./overlays.tsx";
 
 const DelayedTooltip = lazyComponent(
