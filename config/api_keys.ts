@@ -1,30 +1,33 @@
 /**
- * API keys as the metadata has them: each is a config of all brokers, so every node knows it at once. The
- * config's name ends with the key's; its value says what the key may do, and how to recognise it.
+ * API keys are stored in the metadata as cluster-wide broker configs, so they reach every node
+ * immediately. The config name ends with the key's name, and the value holds its role and the hash
+ * of its secret.
  */
 import { type ConfigKey, password } from "./define.ts";
 
-/** What somebody may do at most, each with all before it; rights of the cluster may allow less. */
+/** Roles in ascending order; each includes the previous ones. ACLs can restrict a role further. */
 export const ROLES = ["view", "read", "write", "admin"] as const;
 export type Role = typeof ROLES[number];
 
 const PREFIX = "takhin.api.key.";
 
-/** What a key may be called: it is part of the key itself, which goes into headers and cookies. */
+/**
+ * Valid key names. The name is part of the key itself, so it must be safe in headers and cookies.
+ */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9.-]{0,63}$/;
 export const API_KEY_NAME_RULE = "up to 64 letters, digits, dots and hyphens";
 
-/** What may be told of a key. Times are ISO 8601. */
+/** The non-secret attributes of a key. Times are in ISO 8601 format. */
 export interface ApiKeyFacts {
   readonly role: Role;
-  /** Whose rights it has, such as `User:alice`; its own, `ApiKey:NAME`, where absent. */
+  /** The principal whose ACLs apply, such as `User:alice`. Defaults to `ApiKey:NAME`. */
   readonly principal?: string;
   readonly created: string;
-  /** Absent: never. */
+  /** Absent if the key never expires. */
   readonly expires?: string;
 }
 
-/** The salted hash of a key's secret, both in base64. */
+/** Adds the salt and the hash of the key's secret, both in base64. */
 export interface ApiKeyValue extends ApiKeyFacts {
   readonly salt: string;
   readonly hash: string;
@@ -32,10 +35,10 @@ export interface ApiKeyValue extends ApiKeyFacts {
 
 export const isApiKeyName = (name: string) => NAME.test(name);
 
-/** The config that holds a key. */
+/** Returns the name of the config that stores a key. */
 export const apiKeyConfig = (name: string) => PREFIX + name;
 
-/** The name of the key that a config holds, or null where it holds none. */
+/** Returns the name of the key that a config stores, or null if it is not an API key config. */
 export function apiKeyNameOf(config: string): string | null {
   const name = config.startsWith(PREFIX) ? config.slice(PREFIX.length) : "";
   return isApiKeyName(name) ? name : null;
@@ -44,37 +47,37 @@ export function apiKeyNameOf(config: string): string | null {
 const isTime = (value: unknown) => typeof value === "string" && !Number.isNaN(Date.parse(value));
 const isPrincipal = (value: unknown) => typeof value === "string" && /^[^:]+:./.test(value);
 
-/** Reads a config's value. Throws `SyntaxError` for what is none. */
+/** Parses the value of an API key config. Throws `SyntaxError` if it is invalid. */
 export function parseApiKeyValue(text: string): ApiKeyValue {
   const value = JSON.parse(text);
-  const isValue = typeof value === "object" && value !== null && ROLES.includes(value.role) &&
+  const isValid = typeof value === "object" && value !== null && ROLES.includes(value.role) &&
     (value.principal === undefined || isPrincipal(value.principal)) && isTime(value.created) &&
     (value.expires === undefined || isTime(value.expires)) &&
     [value.salt, value.hash].every((each) => typeof each === "string");
-  if (!isValue) throw new SyntaxError("it is no API key");
+  if (!isValid) throw new SyntaxError("invalid API key");
   for (const each of [value.salt, value.hash]) Uint8Array.fromBase64(each);
   return value;
 }
 
-function problemOf(text: string): string | null {
+function apiKeyProblem(text: string): string | null {
   try {
     parseApiKeyValue(text);
     return null;
   } catch {
-    return "API keys are made by `takhin api-key create`";
+    return "create API keys with `takhin api-key create`";
   }
 }
 
-/** The value without what recognises the key. */
-function factsOf(text: string): string {
-  const { salt: _, hash: __, ...facts } = parseApiKeyValue(text);
-  return JSON.stringify(facts);
+/** Returns the value without its salt and hash. */
+function redact(text: string): string {
+  const { salt: _, hash: __, ...info } = parseApiKeyValue(text);
+  return JSON.stringify(info);
 }
 
-/** The declaration that the configs of all API keys share. */
+/** The declaration shared by all API key configs. */
 export const API_KEY_CONFIG: ConfigKey = password(null, {
-  doc: "An API key: what it may do, and the salted hash by which it is recognised.",
+  doc: "An API key: its role, principal and expiry time, and the salted hash of its secret.",
   update: "cluster-wide",
-  check: problemOf,
-  shown: factsOf,
+  check: apiKeyProblem,
+  shown: redact,
 });

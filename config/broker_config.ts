@@ -1,6 +1,6 @@
 /**
- * A broker's configuration. What was altered at run time for this broker wins over what was altered for
- * all brokers, then comes what was given at start, then the default.
+ * A broker's configuration. In order of precedence: dynamic per-broker configs, dynamic
+ * cluster-wide defaults, static configs, and built-in defaults.
  */
 import { API_KEY_CONFIG, apiKeyNameOf } from "./api_keys.ts";
 import {
@@ -16,7 +16,7 @@ import {
 import { type ConfigKey, declaredKey } from "./define.ts";
 import { canonicalValue, ConfigError, listOf, numberOf } from "./parse.ts";
 
-/** Where a value comes from, by Kafka's ids (`DescribeConfigsResponse.ConfigSource`). */
+/** The source of a value, with Kafka's IDs (`DescribeConfigsResponse.ConfigSource`). */
 export const ConfigSource = {
   TOPIC_CONFIG: 1,
   DYNAMIC_BROKER_CONFIG: 2,
@@ -34,7 +34,7 @@ export interface ConfigSynonym {
   readonly source: number;
 }
 
-/** Keys for the same thing in several units, the most exact first. */
+/** Keys for the same setting in different units, most precise first. */
 const SYNONYMS: readonly (readonly BrokerConfigName[])[] = [
   ["log.roll.ms", "log.roll.hours"],
   ["log.roll.jitter.ms", "log.roll.jitter.hours"],
@@ -44,13 +44,13 @@ const SYNONYMS: readonly (readonly BrokerConfigName[])[] = [
 const FLUSH_INTERVAL: BrokerConfigName = "log.flush.interval.ms";
 const FLUSH_SCHEDULER: BrokerConfigName = "log.flush.scheduler.interval.ms";
 
-/** Where they name several nodes, this one is not alone. */
+/** If one of these lists several nodes, the cluster defaults apply. */
 const QUORUM_KEYS: readonly BrokerConfigName[] = [
   "controller.quorum.voters",
   "controller.quorum.bootstrap.servers",
 ];
 
-/** By key, the others that replace it once they are altered at run time. */
+/** For each key, the synonyms that override it if they are set dynamically. */
 const OVERRIDDEN_BY: ReadonlyMap<string, readonly string[]> = new Map([
   ...SYNONYMS.flatMap((names) =>
     names.map((name) => [name, names.filter((other) => other !== name)] as const)
@@ -58,19 +58,19 @@ const OVERRIDDEN_BY: ReadonlyMap<string, readonly string[]> = new Map([
   [FLUSH_SCHEDULER, [FLUSH_INTERVAL]] as const,
 ]);
 
-/** Whether a `broker.id` means that there is none. */
-function isNoNodeId(text: string | undefined): boolean {
+/** Whether a `broker.id` value means "unset". */
+function isUnsetNodeId(text: string | undefined): boolean {
   return text === undefined || Number(text) === -1;
 }
 
-/** Values by key. */
+/** Config values by key. */
 export type ConfigValues = ReadonlyMap<string, string>;
 
 const NONE: ConfigValues = new Map();
 
 /**
- * The key that one with a listener's prefix stands for: `listener.name.LISTENER.KEY`, or with a SASL
- * mechanism `listener.name.LISTENER.MECHANISM.KEY`. Undefined for other names.
+ * Returns the base key of `listener.name.LISTENER.KEY` or `listener.name.LISTENER.MECHANISM.KEY`,
+ * or undefined for any other name.
  */
 function listenerBase(name: string): BrokerConfigName | undefined {
   const rest = /^listener\.name\.[^.]+\.(.+)$/.exec(name)?.[1];
@@ -80,7 +80,10 @@ function listenerBase(name: string): BrokerConfigName | undefined {
   return base as BrokerConfigName | undefined;
 }
 
-/** The declaration of a broker key, or undefined. Listener-prefixed keys stand for their base. */
+/**
+ * Returns the declaration of a broker key, or undefined. A listener-prefixed key resolves to its
+ * base key.
+ */
 export function brokerConfigKey(name: string): ConfigKey | undefined {
   if (apiKeyNameOf(name) !== null) return API_KEY_CONFIG;
   return declaredKey(BROKER_CONFIGS, listenerBase(name) ?? name);
@@ -97,20 +100,20 @@ export class BrokerConfig {
   private dynamicDefault: ConfigValues = NONE;
   private readonly listeners = new Set<() => void>();
   private readonly validators: ConfigValidator[] = [];
-  /** By key, the text that was last read and its canonical form. */
+  /** For each key, the raw value that was last read and its canonical form. */
   private readonly canonical = new Map<string, { text: string; value: string }>();
-  /** Numbers that were read since the last change: some are needed for every request. */
+  /** Numbers parsed since the last change, cached because some are read on every request. */
   private readonly numbers = new Map<string, number>();
 
   private readonly defaults: ConfigValues;
 
-  /** `given` are the values of the start as they were written, checked by `checkBrokerConfigs`. */
+  /** Takes the static configs verbatim. They must have passed `checkBrokerConfigs`. */
   constructor(readonly given: ConfigValues) {
-    const hasOthers = QUORUM_KEYS.some((name) => listOf(given.get(name) ?? "").length > 1);
-    this.defaults = hasOthers ? CLUSTER_DEFAULTS : DEFAULTS;
+    const isMultiNode = QUORUM_KEYS.some((name) => listOf(given.get(name) ?? "").length > 1);
+    this.defaults = isMultiNode ? CLUSTER_DEFAULTS : DEFAULTS;
   }
 
-  /** Takes over checked values that were altered at run time, and calls the listeners. */
+  /** Replaces the dynamic configs, which must be valid, and notifies the listeners. */
   setDynamic(dynamicDefault: ConfigValues, dynamicBroker: ConfigValues): void {
     this.dynamicDefault = dynamicDefault;
     this.dynamicBroker = dynamicBroker;
@@ -118,7 +121,7 @@ export class BrokerConfig {
     for (const listener of this.listeners) listener();
   }
 
-  /** Calls `listener` after every change at run time. */
+  /** Calls `listener` after every dynamic change. */
   onChange(listener: () => void): void {
     this.listeners.add(listener);
   }
@@ -136,12 +139,12 @@ export class BrokerConfig {
     return this.dynamicDefault;
   }
 
-  /** What was altered at run time for this broker alone. */
+  /** The dynamic per-broker configs. */
   get dynamicOwn(): ConfigValues {
     return this.dynamicBroker;
   }
 
-  /** The value in force of a key of any type, in canonical form; null where the key is unset. */
+  /** Returns the effective value of a key of any type in canonical form, or null if it is unset. */
   canonicalText(name: BrokerConfigName): string | null {
     const text = this.written(name);
     const key = BROKER_CONFIGS[name];
@@ -150,8 +153,8 @@ export class BrokerConfig {
   }
 
   /**
-   * The value in force as somebody wrote it; undefined where nobody did, or where one of its synonyms
-   * was altered at run time instead (`DynamicBrokerConfig.overrideProps`).
+   * Returns the effective value verbatim, or undefined if the key is not set or a dynamic synonym
+   * overrides it (`DynamicBrokerConfig.overrideProps`).
    */
   private written(name: string): string | undefined {
     for (const layer of [this.dynamicBroker, this.dynamicDefault]) {
@@ -163,14 +166,14 @@ export class BrokerConfig {
   }
 
   private canonicalOf(name: string, key: ConfigKey, text: string): string {
-    const known = this.canonical.get(name);
-    if (known?.text === text) return known.value;
+    const cached = this.canonical.get(name);
+    if (cached?.text === text) return cached.value;
     const value = canonicalValue(name, key, text);
     this.canonical.set(name, { text, value });
     return value;
   }
 
-  /** The value in force of any key, even one with a listener's prefix or an unknown one. */
+  /** Returns the effective value of any key, including listener-prefixed and unknown ones. */
   value(name: string): string | null {
     if (declaredKey(BROKER_CONFIGS, name) !== undefined) {
       return this.canonicalText(name as BrokerConfigName);
@@ -181,25 +184,25 @@ export class BrokerConfig {
     return key === undefined ? text : this.canonicalOf(name, key, text);
   }
 
-  /** The keys that were set, at start or at run time. */
+  /** The keys that are set statically or dynamically. */
   get setKeys(): string[] {
     return [...this.given.keys(), ...this.dynamicDefault.keys(), ...this.dynamicBroker.keys()];
   }
 
-  /** A text, or null where the key is unset. */
+  /** Returns a string value, or null if the key is unset. */
   text(name: BrokerTextName): string | null {
     return this.canonicalText(name);
   }
 
-  /** A text, empty where the key is unset. */
+  /** Returns a string value, or an empty string if the key is unset. */
   string(name: BrokerTextName): string {
     return this.text(name) ?? "";
   }
 
-  /** A number; "unlimited" is Infinity. NaN where the key is unset. */
+  /** Returns a numeric value: Infinity for "unlimited", and NaN if the key is unset. */
   number(name: BrokerNumberName): number {
-    const known = this.numbers.get(name);
-    if (known !== undefined) return known;
+    const cached = this.numbers.get(name);
+    if (cached !== undefined) return cached;
     const text = this.canonicalText(name);
     const value = text === null ? NaN : numberOf(text);
     this.numbers.set(name, value);
@@ -210,18 +213,18 @@ export class BrokerConfig {
     return this.canonicalText(name) === "true";
   }
 
-  /** The elements of a list; none where the key is unset. */
+  /** Returns the elements of a list, or an empty array if the key is unset. */
   list(name: BrokerListName): string[] {
     return listOf(this.canonicalText(name) ?? "");
   }
 
-  /** The directories that hold the logs. */
+  /** The log directories: `log.dirs`, or `log.dir` if that is unset. */
   get logDirs(): string[] {
     return this.list(this.canonicalText("log.dirs") === null ? "log.dir" : "log.dirs");
   }
 
   /**
-   * Every value that a key could take, as it was written, in order of precedence
+   * Returns every candidate value of a key verbatim, in order of precedence
    * (`ConfigHelper.configSynonyms`).
    */
   synonyms(name: string): ConfigSynonym[] {
@@ -255,8 +258,8 @@ function synonymNames(name: string): readonly string[] {
 }
 
 /**
- * Checks given values; returns them as they were written.
- * Throws `ConfigError` for an unknown key or a value that is not acceptable.
+ * Validates static configs and returns them verbatim. Throws `ConfigError` for an unknown key or an
+ * invalid value.
  */
 export function checkBrokerConfigs(given: Iterable<readonly [string, string]>): ConfigValues {
   const values = new Map<string, string>();
@@ -266,11 +269,12 @@ export function checkBrokerConfigs(given: Iterable<readonly [string, string]>): 
     canonicalValue(name, key, text);
     values.set(name, text);
   }
-  // The id of a node has two names; either sets both (`KafkaConfig.populateSynonyms`).
+  // `node.id` and `broker.id` are synonyms: setting either sets both
+  // (`KafkaConfig.populateSynonyms`).
   const nodeId = values.get("node.id") ?? values.get("broker.id");
-  if (nodeId !== undefined && !isNoNodeId(nodeId)) {
+  if (nodeId !== undefined && !isUnsetNodeId(nodeId)) {
     values.set("node.id", nodeId);
-    if (isNoNodeId(values.get("broker.id"))) values.set("broker.id", nodeId);
+    if (isUnsetNodeId(values.get("broker.id"))) values.set("broker.id", nodeId);
   }
   return values;
 }

@@ -9,7 +9,7 @@ export const CLIENT_METRICS_CONFIG_NAMES = Object.keys(CLIENT_METRICS_CONFIGS);
 const INTERVAL_MS_MIN = 100;
 const INTERVAL_MS_MAX = 3_600_000;
 
-/** By what a subscription can select clients. */
+/** The attributes by which a subscription can match clients. */
 const MATCH_ATTRIBUTES = [
   "client_instance_id",
   "client_id",
@@ -19,17 +19,17 @@ const MATCH_ATTRIBUTES = [
   "client_source_port",
 ];
 
-/** The declaration of a client metrics key, or undefined. */
+/** Returns the declaration of a client metrics key, or undefined. */
 export function clientMetricsConfigKey(name: string): ConfigKey | undefined {
   return declaredKey(CLIENT_METRICS_CONFIGS, name);
 }
 
 /**
- * Checks the complete set of a subscription's values (`ClientMetricsConfigs.validate`). Throws
- * `ConfigError`; for an unknown key and an interval out of bounds `ConfigRequestError`.
+ * Validates all configs of a subscription (`ClientMetricsConfigs.validate`). Throws
+ * `ConfigRequestError` for an unknown key or an out-of-range interval, and `ConfigError` otherwise.
  */
 export function checkClientMetricsConfigs(values: ConfigValues): void {
-  // Names, then all values, then their meaning: the order decides which error is returned.
+  // Check names, then types, then semantics: the order determines which error is returned.
   for (const name of values.keys()) {
     if (clientMetricsConfigKey(name) !== undefined) continue;
     throw new ConfigRequestError(name, `Unknown client metrics configuration: ${name}`);
@@ -53,7 +53,7 @@ function checkInterval(intervalMs: number): void {
 }
 
 function checkMatch(pattern: string): void {
-  // Java's split drops empty parts at the end.
+  // Java's `split` drops trailing empty strings.
   const [attribute, regex, ...rest] = pattern.replace(/=+$/, "").split("=");
   const known = MATCH_ATTRIBUTES.includes(attribute.trim());
   if (known && regex !== undefined && rest.length === 0 && isRegex(regex.trim())) return;
@@ -65,6 +65,6 @@ function isRegex(text: string): boolean {
     new RegExp(text);
     return true;
   } catch {
-    return false; // The only question is whether it compiles; the caller says what is wrong.
+    return false; // The caller reports the invalid pattern.
   }
 }

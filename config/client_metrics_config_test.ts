@@ -8,7 +8,7 @@ import { ConfigError, ConfigRequestError } from "./parse.ts";
 
 const check = (name: string, value: string) => checkClientMetricsConfigs(new Map([[name, value]]));
 
-Deno.test("a subscription has metrics, an interval and clients that it matches", () => {
+Deno.test("checkClientMetricsConfigs: accepts metrics, interval.ms and match", () => {
   assertEquals(CLIENT_METRICS_CONFIG_NAMES, ["metrics", "interval.ms", "match"]);
   checkClientMetricsConfigs(
     new Map([
@@ -22,7 +22,7 @@ Deno.test("a subscription has metrics, an interval and clients that it matches",
   check("match", "");
 });
 
-Deno.test("an unknown key makes a bad request", () => {
+Deno.test("checkClientMetricsConfigs: an unknown key is an invalid request", () => {
   for (const name of ["no.such.key", "constructor"]) {
     assertEquals(clientMetricsConfigKey(name), undefined);
     const error = assertThrows(() => check(name, "1"), ConfigRequestError);
@@ -30,7 +30,7 @@ Deno.test("an unknown key makes a bad request", () => {
   }
 });
 
-Deno.test("an interval outside of 100 ms to an hour makes a bad request", () => {
+Deno.test("checkClientMetricsConfigs: an interval outside 100 ms to 1 hour is an invalid request", () => {
   check("interval.ms", "3600000");
   for (const interval of ["99", "3600001", "-1"]) {
     const error = assertThrows(() => check("interval.ms", interval), ConfigRequestError);
@@ -43,7 +43,7 @@ Deno.test("an interval outside of 100 ms to an hour makes a bad request", () => 
   assertEquals(notANumber instanceof ConfigRequestError, false);
 });
 
-Deno.test("clients are matched by a known attribute and a regular expression", () => {
+Deno.test("checkClientMetricsConfigs: a match pattern needs a known attribute and a valid regular expression", () => {
   for (
     const attribute of [
       "client_instance_id",

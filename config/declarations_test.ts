@@ -1,4 +1,4 @@
-/** Holds the declared keys against the facts of Kafka 4.3.1. */
+/** Compares the config declarations with those extracted from Kafka 4.3.1. */
 import { assertEquals } from "../lib/testing/assert.ts";
 import { AUTHORIZER_CONFIGS } from "./broker/authorizer.ts";
 import { BROKER_CONFIGS, KAFKA_BROKER_CONFIGS } from "./broker/mod.ts";
@@ -10,18 +10,20 @@ import { type ConfigKey, type ConfigKeys, REQUIRED } from "./define.ts";
 import { GROUP_CONFIGS } from "./group_configs.ts";
 import { KAFKA_TOPIC_CONFIGS, TOPIC_CONFIGS, TOPIC_SYNONYMS } from "./topic/topic_configs.ts";
 
-interface Fact {
+interface Declaration {
   readonly type: string;
   readonly default: string;
   readonly internal: string;
   readonly update: string;
 }
-type Facts = Record<string, Fact>;
+type Declarations = Record<string, Declaration>;
 
-const FACTS = await readFacts(new URL("./testdata/kafka_4_3_1_configs.tsv", import.meta.url));
+const KAFKA_DECLARATIONS = await readDeclarations(
+  new URL("./testdata/kafka_4_3_1_configs.tsv", import.meta.url),
+);
 
-async function readFacts(file: URL): Promise<Record<string, Facts>> {
-  const sets: Record<string, Facts> = {};
+async function readDeclarations(file: URL): Promise<Record<string, Declarations>> {
+  const sets: Record<string, Declarations> = {};
   const [, ...lines] = (await Deno.readTextFile(file)).trimEnd().split("\n");
   for (const line of lines) {
     const [set, name, type, value, internal, update] = line.split("\t");
@@ -30,8 +32,10 @@ async function readFacts(file: URL): Promise<Record<string, Facts>> {
   return sets;
 }
 
-/** The declarations in the form of the facts. `update` is what a key without an update mode has. */
-function asFacts(keys: ConfigKeys, update: string): Facts {
+/**
+ * Converts declarations to the format of the reference data. `update` is the default update mode.
+ */
+function toDeclarations(keys: ConfigKeys, update: string): Declarations {
   return Object.fromEntries(
     Object.entries(keys).map(([name, key]) => [name, {
       type: key.type.toUpperCase(),
@@ -42,39 +46,39 @@ function asFacts(keys: ConfigKeys, update: string): Facts {
   );
 }
 
-Deno.test("broker keys are declared as Kafka has them", () => {
-  assertEquals(asFacts(KAFKA_BROKER_CONFIGS, "read-only"), FACTS["broker"]);
+Deno.test("broker config declarations match Kafka's", () => {
+  assertEquals(toDeclarations(KAFKA_BROKER_CONFIGS, "read-only"), KAFKA_DECLARATIONS["broker"]);
 });
 
-Deno.test("Takhin's broker defaults differ from Kafka's only where they are listed", () => {
-  const expected = { ...FACTS["broker"] };
+Deno.test("Takhin's broker defaults differ from Kafka's only in ONE_NODE_DEFAULTS", () => {
+  const expected = { ...KAFKA_DECLARATIONS["broker"] };
   for (const [name, value] of Object.entries(ONE_NODE_DEFAULTS)) {
     expected[name] = { ...expected[name], default: value };
   }
-  const own = [
+  const takhinKeys = [
     ...Object.keys({ ...TAKHIN_CONFIGS, ...REPLICATION_THROTTLE_CONFIGS, ...AUTHORIZER_CONFIGS }),
     ...Object.keys(BROKER_CONFIGS).filter((name) => name.startsWith("takhin.")),
   ];
-  const actual = Object.entries(asFacts(BROKER_CONFIGS, "read-only"))
-    .filter(([name]) => !own.includes(name));
+  const actual = Object.entries(toDeclarations(BROKER_CONFIGS, "read-only"))
+    .filter(([name]) => !takhinKeys.includes(name));
   assertEquals(Object.fromEntries(actual), expected);
-  assertEquals(own.filter((name) => name in FACTS["broker"]), []);
+  assertEquals(takhinKeys.filter((name) => name in KAFKA_DECLARATIONS["broker"]), []);
 });
 
-Deno.test("topic keys are declared as Kafka has them", () => {
-  assertEquals(asFacts(KAFKA_TOPIC_CONFIGS, "-"), FACTS["topic"]);
-  // Whoever does not use what Kafka has not does not see it either.
+Deno.test("topic config declarations match Kafka's", () => {
+  assertEquals(toDeclarations(KAFKA_TOPIC_CONFIGS, "-"), KAFKA_DECLARATIONS["topic"]);
+  // Configs that Kafka lacks must be hidden unless they are set.
   for (const [name, { internal }] of Object.entries<ConfigKey>(TOPIC_CONFIGS)) {
     if (!(name in KAFKA_TOPIC_CONFIGS)) assertEquals(internal, true, name);
   }
 });
 
-Deno.test("group keys are declared as Kafka has them", () => {
-  assertEquals(asFacts(GROUP_CONFIGS, "-"), FACTS["group"]);
+Deno.test("group config declarations match Kafka's", () => {
+  assertEquals(toDeclarations(GROUP_CONFIGS, "-"), KAFKA_DECLARATIONS["group"]);
 });
 
-Deno.test("client metrics keys are declared as Kafka has them", () => {
-  assertEquals(asFacts(CLIENT_METRICS_CONFIGS, "-"), FACTS["client-metrics"]);
+Deno.test("client metrics config declarations match Kafka's", () => {
+  assertEquals(toDeclarations(CLIENT_METRICS_CONFIGS, "-"), KAFKA_DECLARATIONS["client-metrics"]);
 });
 
 // Spreading the files into one table would hide a key that two of them declare.
@@ -89,7 +93,7 @@ Deno.test("no broker key is declared in two files", async () => {
   assertEquals(names.sort(), expected.sort());
 });
 
-Deno.test("a topic key has the default that its broker keys give", () => {
+Deno.test("each topic config's default matches that of its broker synonyms", () => {
   for (const [name, synonyms] of Object.entries(TOPIC_SYNONYMS)) {
     const set = synonyms.find((synonym) => BROKER_CONFIGS[synonym.name].default !== null)!;
     const value = BROKER_CONFIGS[set.name].default;
@@ -98,12 +102,12 @@ Deno.test("a topic key has the default that its broker keys give", () => {
   }
 });
 
-/** What is wrong with the value by the key's own check; undefined where it has none. */
+/** Runs the key's custom check. Returns undefined if it has none. */
 function check(keys: ConfigKeys, name: string, value: string) {
   return keys[name].check?.(value);
 }
 
-Deno.test("quorum voters and bootstrap servers are checked entry by entry", () => {
+Deno.test("each entry of the quorum voters and bootstrap servers is validated", () => {
   const voters = "controller.quorum.voters";
   for (const good of ["", "1@localhost:9093", "1@a.b:1, 2@[::1]:9093"]) {
     assertEquals(check(BROKER_CONFIGS, voters, good), null, good);
@@ -116,7 +120,7 @@ Deno.test("quorum voters and bootstrap servers are checked entry by entry", () =
   assertEquals(typeof check(BROKER_CONFIGS, servers, "localhost"), "string");
 });
 
-Deno.test("throttled replicas are pairs of numbers or a star", () => {
+Deno.test("throttled replicas must be partition:broker pairs or *", () => {
   const name = "leader.replication.throttled.replicas";
   for (const good of ["", "*", "0:1", "0:1, 12:3"]) {
     assertEquals(check(TOPIC_CONFIGS, name, good), null, good);
@@ -126,14 +130,22 @@ Deno.test("throttled replicas are pairs of numbers or a star", () => {
   }
 });
 
-Deno.test("share.auto.offset.reset takes the durations that Java reads", () => {
+Deno.test("share.auto.offset.reset accepts the durations that Java parses", () => {
   const name = "share.auto.offset.reset";
-  const goods = ["PT1H30M", "P2D", "P1DT0.5S", "pt1m", "PT0S", "P1DT-1H", "-PT-1S"];
-  for (const good of ["latest", "earliest", ...goods.map((text) => `by_duration:${text}`)]) {
+  const validDurations = ["PT1H30M", "P2D", "P1DT0.5S", "pt1m", "PT0S", "P1DT-1H", "-PT-1S"];
+  for (
+    const good of [
+      "latest",
+      "earliest",
+      ...validDurations.map((text) => `by_duration:${text}`),
+    ]
+  ) {
     assertEquals(check(GROUP_CONFIGS, name, good), null, good);
   }
-  const bads = ["", "P", "PT", "1H", "P1Y", "-PT1S", "P1DT"].map((text) => `by_duration:${text}`);
-  for (const bad of ["none", "LATEST", "by_duration", ...bads]) {
+  const invalidValues = ["", "P", "PT", "1H", "P1Y", "-PT1S", "P1DT"].map((text) =>
+    `by_duration:${text}`
+  );
+  for (const bad of ["none", "LATEST", "by_duration", ...invalidValues]) {
     assertEquals(typeof check(GROUP_CONFIGS, name, bad), "string", bad);
   }
 });

@@ -1,9 +1,9 @@
 /**
- * How a config key is declared: its type, default, what it accepts, whether it can be altered at
- * run time, what it means, and, where Takhin does not act on it, why.
+ * Config key declarations: type, default, valid values, update mode, description and, if Takhin
+ * ignores the key, the reason.
  *
- * Values are kept as text, in the form in which Kafka shows them; `parse.ts` turns them into
- * numbers, lists and so on.
+ * Values are stored as strings in the form that Kafka reports; `parse.ts` converts them to numbers,
+ * lists and so on.
  */
 
 /** Kafka's config types (`ConfigDef.Type`), as DescribeConfigs names them. */
@@ -18,36 +18,42 @@ export type ConfigType =
   | "class"
   | "password";
 
-/** Where a key of a broker may be altered at run time (`ALL_DYNAMIC_CONFIGS` in Kafka). */
+/** Kafka's dynamic update mode of a broker key (`ALL_DYNAMIC_CONFIGS`). */
 export type UpdateMode = "read-only" | "per-broker" | "cluster-wide";
 
-/** Marks a key that has no default and must be given. */
+/** Marks a key that has no default and must be set. */
 export const REQUIRED: unique symbol = Symbol("required");
 
 export interface ConfigOptions {
-  /** One or two sentences: what it is, with its unit. Shown by DescribeConfigs and `config list`. */
+  /**
+   * What the key does, with its unit. Shown by DescribeConfigs, `config list` and the configuration
+   * reference.
+   */
   readonly doc: string;
-  /** Smallest and largest accepted number. */
+  /** The inclusive range of valid numbers. */
   readonly min?: number;
   readonly max?: number;
-  /** A number outside `min..max` that is accepted as well (gzip's -1). */
+  /** An additional valid number outside `min..max`, such as -1 for gzip. */
   readonly or?: number;
-  /** Accepted texts; of a list, the accepted elements. */
+  /** The valid strings, or the valid elements of a list. */
   readonly in?: readonly string[];
-  /** Compare with `in` without regard to case. */
+  /** Matches `in` case-insensitively. */
   readonly ignoreCase?: true;
   /** The value must not be empty. */
   readonly nonEmpty?: true;
-  /** Checks what the options above cannot. Returns what is wrong with the value, or null. */
+  /** A custom check. Returns the problem with the value, or null if it is valid. */
   readonly check?: (value: string) => string | null;
-  /** What may be told of a value that is secret. */
+  /** Returns the non-secret part of a secret value. */
   readonly shown?: (value: string) => string;
-  /** The value names files or folders: `~` in it is the home folder. */
+  /** The value contains paths, in which `~` expands to the home directory. */
   readonly isPath?: true;
   readonly update?: UpdateMode;
   /** Kafka hides the key from DescribeConfigs. */
   readonly internal?: true;
-  /** Why Takhin does not act on the key. Absent: it does. Set by `harmless` or `securityRelevant`. */
+  /**
+   * Why Takhin ignores the key; absent if it is implemented. Set by `harmless` or
+   * `securityRelevant`.
+   */
   readonly unused?: string;
   /**
    * Whether ignoring a value can weaken authentication, authorization or encryption. Every unused key
@@ -90,17 +96,17 @@ export function onlyBuiltIn(builtIn: readonly string[], fix: string): SecurityRu
     builtIn.includes(value) ? null : `Takhin cannot load the Java class ${value}; ${fix}`;
 }
 
-/** One declared key. */
+/** The declaration of one key. */
 export interface ConfigKey<Type extends ConfigType = ConfigType> extends ConfigOptions {
   readonly type: Type;
-  /** As text; null where the key is unset by default. */
+  /** The default as a string, or null if the key is unset by default. */
   readonly default: string | null | typeof REQUIRED;
 }
 
 /** Declared keys by name. */
 export type ConfigKeys = Readonly<Record<string, ConfigKey>>;
 
-/** The names of those keys that have one of the given types. */
+/** The names of the keys that have one of the given types. */
 export type KeysOfType<Keys extends ConfigKeys, Type extends ConfigType> = {
   [Name in keyof Keys]: Keys[Name]["type"] extends Type ? Name : never;
 }[keyof Keys];
@@ -108,15 +114,15 @@ export type KeysOfType<Keys extends ConfigKeys, Type extends ConfigType> = {
 export type NumberType = "int" | "short" | "long" | "double";
 export type TextType = "string" | "class" | "password";
 
-/** The declaration of a key, or undefined for a name that a client or a file made up. */
+/** Returns the declaration of a key, or undefined if the name is unknown. */
 export function declaredKey(keys: ConfigKeys, name: string): ConfigKey | undefined {
-  // A name from outside may be one that every object has, such as "constructor".
+  // An untrusted name may be an inherited property, such as "constructor".
   return Object.hasOwn(keys, name) ? keys[name] : undefined;
 }
 
 type Default = string | number | boolean | null | typeof REQUIRED;
 
-/** Makes the function that declares keys of a type. */
+/** Creates the function that declares keys of one type. */
 const declare =
   <Type extends ConfigType, Value extends Default>(type: Type) =>
   (value: Value, options: ConfigOptions): ConfigKey<Type> => {
@@ -128,37 +134,37 @@ export const boolean = declare<"boolean", boolean>("boolean");
 export const string = declare<"string", string | null>("string");
 export const int = declare<"int", number | null | typeof REQUIRED>("int");
 export const short = declare<"short", number>("short");
-/** The default is text if a JavaScript number cannot hold it. */
+/** Pass the default as a string if it exceeds the safe integer range. */
 export const long = declare<"long", number | string | null>("long");
-/** The default is text, since Java and JavaScript write large doubles differently. */
+/** The default is a string, because Java and JavaScript format large doubles differently. */
 export const double = declare<"double", string | null>("double");
-/** A comma-separated list; the default is its text. */
+/** A comma-separated list. The default is a string. */
 export const list = declare<"list", string | null | typeof REQUIRED>("list");
 /** The name of a Java class. */
 export const className = declare<"class", string | null>("class");
-/** A secret: never shown. */
+/** A secret, which is never displayed. */
 export const password = declare<"password", string | null>("password");
 
-/** The largest int64, which many keys take for "no limit". */
+/** The largest int64, which many keys use for "no limit". */
 export const MAX_LONG = "9223372036854775807";
 export const MAX_INT = 2147483647;
 
-/** Reasons that many unused keys share. */
+/** Common reasons why a key has no effect. */
 export const UNUSED = {
-  threads: "Takhin runs on one event loop; there is no thread pool to size.",
-  jvm: "It names a Java class or a facility of the Java runtime.",
-  shareGroups: "Share groups are not built yet.",
-  streamsGroups: "Streams groups are not built yet.",
-  assertions: "Nodes get their tokens by client id and secret, not by assertions.",
-  tickets: "The Kerberos library gets a ticket when a login needs one.",
-  tokenRenewal: "Tokens and their keys are fetched when a login needs them.",
-  scopes: "What a token's scope says has no meaning here.",
-  earlyStart: "The listeners for controllers always start first.",
-  certificates: "A certificate may be replaced by any other that belongs to its key.",
-  tiered: "Tiered storage is not built yet.",
-  metrics: "Takhin counts totals, from which Prometheus computes rates.",
-  outgoing: "A connection to another node has 2 seconds to come about.",
-  purgatory: "Takhin keeps no list of waiting requests that needs cleaning.",
-  socketBuffers: "Deno does not let a server choose the size of its socket buffers.",
+  threads: "Takhin runs on one event loop, so there is no thread pool to size.",
+  jvm: "Takhin does not run on the JVM, so Java classes and runtime settings do not apply.",
+  shareGroups: "Share groups are not implemented yet.",
+  streamsGroups: "Streams groups are not implemented yet.",
+  assertions: "Nodes obtain OAuth tokens with a client ID and secret, not with assertions.",
+  tickets: "The Kerberos library obtains a ticket when authentication needs one.",
+  tokenRenewal: "Tokens and signing keys are fetched when authentication needs them.",
+  scopes: "Takhin does not use a token's scope.",
+  earlyStart: "Controller listeners always start first.",
+  certificates: "A certificate can be replaced by any other that matches its private key.",
+  tiered: "Tiered storage is not implemented yet.",
+  metrics: "Takhin exports cumulative counters, from which Prometheus computes rates.",
+  outgoing: "Connections to other nodes have a fixed setup timeout of 2 seconds.",
+  purgatory: "Takhin has no request purgatory to purge.",
+  socketBuffers: "Deno does not let a server set its socket buffer sizes.",
   kafkaTests: "Only Kafka's own tests use it.",
 } as const;

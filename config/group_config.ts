@@ -1,6 +1,6 @@
 /**
- * The configs of a consumer, share or streams group (resource type GROUP): its own values over the
- * broker's, within the bounds that the broker sets.
+ * The configs of a consumer, share or streams group (resource type GROUP). Group overrides take
+ * precedence over broker values, and must be within the broker's bounds.
  */
 import type { BrokerConfig, ConfigSynonym, ConfigValues } from "./broker_config.ts";
 import { ConfigSource } from "./broker_config.ts";
@@ -11,7 +11,7 @@ import { canonicalValue, ConfigError, numberOf } from "./parse.ts";
 
 export const GROUP_CONFIG_NAMES = Object.keys(GROUP_CONFIGS) as GroupConfigName[];
 
-/** The declaration of a group key, or undefined. */
+/** Returns the declaration of a group key, or undefined. */
 export function groupConfigKey(name: string): ConfigKey | undefined {
   return declaredKey(GROUP_CONFIGS, name);
 }
@@ -20,33 +20,38 @@ function brokerName(name: string): BrokerConfigName | undefined {
   return name in BROKER_CONFIGS ? name as BrokerConfigName : undefined;
 }
 
-/** The broker key that gives a group key its default: `group.` and the key. */
+/**
+ * Returns the broker key that provides a group key's default: the same name with the prefix
+ * `group.`.
+ */
 function brokerSynonym(name: string): BrokerConfigName | undefined {
   return brokerName(`group.${name}`);
 }
 
-/** The broker key that bounds a group's number: `group.consumer.max.session.timeout.ms`. */
+/**
+ * Returns the broker key that bounds a group key, such as `group.consumer.max.session.timeout.ms`.
+ */
 function boundKey(name: string, bound: "min" | "max"): BrokerNumberName | undefined {
   const [kind, ...rest] = name.split(".");
   const irregular = name === "streams.num.standby.replicas" ? ["standby", "replicas"] : rest;
   return brokerName(["group", kind, bound, ...irregular].join(".")) as BrokerNumberName | undefined;
 }
 
-/** A group's value in force, as text. */
+/** Returns the effective value of a group config as a string. */
 export function groupConfigText(
   name: GroupConfigName,
   overrides: ConfigValues,
   broker: BrokerConfig,
 ): string | null {
-  const own = overrides.get(name);
-  if (own !== undefined) return canonicalValue(name, GROUP_CONFIGS[name], own);
+  const override = overrides.get(name);
+  if (override !== undefined) return canonicalValue(name, GROUP_CONFIGS[name], override);
   const synonym = brokerSynonym(name);
   if (synonym !== undefined) return broker.canonicalText(synonym);
   const { default: fallback } = GROUP_CONFIGS[name];
   return typeof fallback === "string" ? fallback : null;
 }
 
-/** The values behind a group key besides its own, in order of precedence. */
+/** Returns the fallback values of a group key, in order of precedence. */
 export function groupConfigSynonyms(name: GroupConfigName, broker: BrokerConfig): ConfigSynonym[] {
   const synonym = brokerSynonym(name);
   if (synonym !== undefined) return broker.synonyms(synonym);
@@ -56,8 +61,8 @@ export function groupConfigSynonyms(name: GroupConfigName, broker: BrokerConfig)
 }
 
 /**
- * Checks the complete set of a group's own values (`GroupConfig.validate`).
- * Throws `ConfigError` for an unknown key, a bad value or one outside the broker's bounds.
+ * Validates all overrides of a group (`GroupConfig.validate`). Throws `ConfigError` for an unknown
+ * key, an invalid value or a value outside the broker's bounds.
  */
 export function checkGroupConfigs(overrides: ConfigValues, broker: BrokerConfig): void {
   for (const [name, text] of overrides) {

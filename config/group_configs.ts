@@ -1,7 +1,9 @@
-/** Config keys of a group: consumer, share and streams. */
+/** Group-level configs for consumer, share and streams groups. */
 import { boolean, type ConfigKeys, int, string, UNUSED } from "./define.ts";
 
-/** Durations as Java reads them: days at most, no months or years, each part with its own sign. */
+/**
+ * The syntax of Java's `Duration.parse`: no months or years, and each component can have a sign.
+ */
 const DURATION = new RegExp(
   "^([-+])?P(?=.)(?:([-+]?[0-9]+)D)?" +
     "(?:T(?=.)(?:([-+]?[0-9]+)H)?(?:([-+]?[0-9]+)M)?(?:([-+]?[0-9]+(?:[.,][0-9]{0,9})?)S)?)?$",
@@ -21,60 +23,61 @@ function checkOffsetReset(value: string): string | null {
   if (value === "earliest" || value === "latest") return null;
   const prefix = "by_duration:";
   if (value.startsWith(prefix) && isDuration(value.slice(prefix.length))) return null;
-  return "it must be earliest, latest or by_duration:PnDTnHnMn.nS";
+  return "expected earliest, latest or by_duration:PnDTnHnMn.nS";
 }
 
 export const GROUP_CONFIGS = {
   "consumer.session.timeout.ms": int(45_000, {
-    doc: "How long a member of the consumer group may send no heartbeat before it is removed, " +
-      "in milliseconds.",
+    doc: "Session timeout of the consumer group, in milliseconds. A member that sends no " +
+      "heartbeat for this long is removed.",
     min: 1,
   }),
   "consumer.heartbeat.interval.ms": int(5000, {
-    doc: "How often members of the consumer group send a heartbeat, in milliseconds.",
+    doc: "Heartbeat interval of the consumer group's members, in milliseconds.",
     min: 1,
   }),
   "consumer.assignment.interval.ms": int(1000, {
-    doc: "Shortest time between two assignments of the consumer group, in milliseconds; 0 means " +
-      "no wait.",
+    doc: "Minimum interval between target assignment updates of the consumer group, in " +
+      "milliseconds; 0 disables the delay.",
     min: 0,
   }),
   "share.session.timeout.ms": int(45_000, {
-    doc: "How long a member of the share group may send no heartbeat before it is removed, in " +
-      "milliseconds.",
+    doc: "Session timeout of the share group, in milliseconds. A member that sends no heartbeat " +
+      "for this long is removed.",
     min: 1,
     unused: UNUSED.shareGroups,
   }),
   "share.heartbeat.interval.ms": int(5000, {
-    doc: "How often members of the share group send a heartbeat, in milliseconds.",
+    doc: "Heartbeat interval of the share group's members, in milliseconds.",
     min: 1,
     unused: UNUSED.shareGroups,
   }),
   "share.assignment.interval.ms": int(1000, {
-    doc: "Shortest time between two assignments of the share group, in milliseconds; 0 means no " +
-      "wait.",
+    doc:
+      "Minimum interval between target assignment updates of the share group, in milliseconds; " +
+      "0 disables the delay.",
     min: 0,
     unused: UNUSED.shareGroups,
   }),
   "share.record.lock.duration.ms": int(30_000, {
-    doc: "How long a consumer may take to acknowledge a record before others may get it, in " +
-      "milliseconds.",
+    doc: "Duration of a record's acquisition lock, in milliseconds. A record that is not " +
+      "acknowledged in time can be delivered to another consumer.",
     min: 1000,
     unused: UNUSED.shareGroups,
   }),
   "share.delivery.count.limit": int(5, {
-    doc: "How many times a record is delivered before it is given up.",
+    doc: "Maximum number of delivery attempts for a record.",
     min: 2,
     unused: UNUSED.shareGroups,
   }),
   "share.partition.max.record.locks": int(2000, {
-    doc: "Records of a partition that consumers may hold at the same time.",
+    doc: "Maximum number of record locks per share-partition.",
     min: 100,
     unused: UNUSED.shareGroups,
   }),
   "share.auto.offset.reset": string("latest", {
-    doc: 'Where a new share group starts to read: "earliest", "latest", or "by_duration:" and ' +
-      "how far back, as an ISO 8601 duration.",
+    doc: 'Start offset of a new share group: "earliest", "latest", or "by_duration:" followed by ' +
+      "an ISO 8601 duration.",
     check: checkOffsetReset,
     unused: UNUSED.shareGroups,
   }),
@@ -85,34 +88,35 @@ export const GROUP_CONFIGS = {
     unused: UNUSED.shareGroups,
   }),
   "share.renew.acknowledge.enable": boolean(true, {
-    doc: "Whether consumers may extend their lock on a record.",
+    doc: "Whether consumers can renew the acquisition lock on a record.",
     unused: UNUSED.shareGroups,
   }),
   "streams.session.timeout.ms": int(45_000, {
-    doc: "How long a member of the streams group may send no heartbeat before it is removed, in " +
-      "milliseconds.",
+    doc:
+      "Session timeout of the streams group, in milliseconds. A member that sends no heartbeat " +
+      "for this long is removed.",
     min: 1,
     unused: UNUSED.streamsGroups,
   }),
   "streams.heartbeat.interval.ms": int(5000, {
-    doc: "How often members of the streams group send a heartbeat, in milliseconds.",
+    doc: "Heartbeat interval of the streams group's members, in milliseconds.",
     min: 1,
     unused: UNUSED.streamsGroups,
   }),
   "streams.assignment.interval.ms": int(1000, {
-    doc: "Shortest time between two assignments of the streams group, in milliseconds; 0 means " +
-      "no wait.",
+    doc: "Minimum interval between target assignment updates of the streams group, in " +
+      "milliseconds; 0 disables the delay.",
     min: 0,
     unused: UNUSED.streamsGroups,
   }),
   "streams.initial.rebalance.delay.ms": int(3000, {
-    doc: "How long a new streams group waits for more members before tasks are assigned, in " +
-      "milliseconds.",
+    doc: "How long the coordinator waits for more members to join a new streams group before it " +
+      "assigns tasks, in milliseconds.",
     min: 0,
     unused: UNUSED.streamsGroups,
   }),
   "streams.num.standby.replicas": int(0, {
-    doc: "Standby copies of each task's state.",
+    doc: "Number of standby replicas for each task.",
     min: 0,
     unused: UNUSED.streamsGroups,
   }),

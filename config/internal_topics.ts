@@ -29,7 +29,7 @@ export interface InternalTopic {
     readonly consequence: string;
     readonly remedy: string;
   };
-  /** What the topic is created with if the request does not specify it. */
+  /** The settings for creating the topic if the request does not specify them. */
   defaults(config: BrokerConfig): {
     readonly partitions: number;
     readonly replicationFactor: number;

@@ -1,6 +1,7 @@
 /**
- * The keys that each listener may have for itself, and each SASL mechanism of it:
- * `listener.name.LISTENER.MECHANISM.KEY` wins over `listener.name.LISTENER.KEY`, and that over `KEY`.
+ * Resolves configs that can be set per listener and per SASL mechanism.
+ * `listener.name.LISTENER.MECHANISM.KEY` overrides `listener.name.LISTENER.KEY`, which overrides
+ * `KEY`.
  */
 import type { BrokerConfig } from "./broker_config.ts";
 import type {
@@ -15,7 +16,7 @@ import { ConfigError, listOf, numberOf } from "./parse.ts";
 export class ListenerConfig {
   private constructor(
     private readonly config: BrokerConfig,
-    /** From the most exact on, each with its dot at the end. */
+    /** Most specific first, each with its trailing dot. */
     private readonly prefixes: readonly string[],
   ) {}
 
@@ -23,28 +24,30 @@ export class ListenerConfig {
     return new ListenerConfig(config, [`listener.name.${listener.toLowerCase()}.`]);
   }
 
-  /** What counts for a client, which has no listeners. */
+  /** Returns the configuration of a client, which uses no listener prefix. */
   static ofClient(config: BrokerConfig): ListenerConfig {
     return new ListenerConfig(config, [""]);
   }
 
-  /** What counts for one of the listener's mechanisms. */
+  /** Returns the configuration of one of the listener's SASL mechanisms. */
   forMechanism(mechanism: string): ListenerConfig {
     const [prefix] = this.prefixes;
     return new ListenerConfig(this.config, [`${prefix}${mechanism.toLowerCase()}.`, prefix]);
   }
 
-  /** The listener, in small letters; null for a client. */
+  /** The listener name in lower case, or null for a client. */
   get listener(): string | null {
     return /^listener\.name\.(.+)\.$/.exec(this.prefixes.at(-1)!)?.[1] ?? null;
   }
 
-  /** The key as it is to be written for nothing but this listener, or mechanism. */
+  /** Returns the key with the prefix of this listener or mechanism. */
   ownKey(name: BrokerConfigName): string {
     return this.prefixes[0] + name;
   }
 
-  /** The value that was written for nothing but this listener, or mechanism; null where there is none. */
+  /**
+   * Returns the value set with the prefix of this listener or mechanism, or null if there is none.
+   */
   ownText(name: BrokerConfigName): string | null {
     return this.config.value(this.ownKey(name));
   }
@@ -58,7 +61,7 @@ export class ListenerConfig {
     return this.config.canonicalText(name);
   }
 
-  /** Null where the key is unset, or set to nothing. */
+  /** Returns null if the key is unset or empty. */
   text(name: BrokerTextName): string | null {
     return this.valueOf(name) || null;
   }
@@ -75,11 +78,11 @@ export class ListenerConfig {
     return this.valueOf(name) === "true";
   }
 
-  /** Throws `ConfigError`, which names the key as it was written, or is to be. */
+  /** Throws a `ConfigError` that names the key as it was set, or as it should be set. */
   refuse(name: BrokerConfigName, problem: string): never {
-    const written = this.prefixes.map((prefix) => prefix + name)
+    const configured = this.prefixes.map((prefix) => prefix + name)
       .find((key) => this.config.value(key) !== null);
-    const key = written ?? (this.config.given.has(name) ? name : this.ownKey(name));
+    const key = configured ?? (this.config.given.has(name) ? name : this.ownKey(name));
     throw new ConfigError(key, `${key}: ${problem}`);
   }
 }

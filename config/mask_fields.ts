@@ -1,13 +1,13 @@
-/** Which fields of records are hidden: `takhin.mask.fields`. */
+/** Parses the field masking rules in `takhin.mask.fields`. */
 import { type JsonPath, parsePath, PathError } from "../lib/text/json_path.ts";
 import { type Role, ROLES } from "./api_keys.ts";
 import { listOf } from "./parse.ts";
 
-/** Plain data, so that a worker can have it. */
+/** Plain data, so that it can be sent to a worker. */
 export interface Mask {
-  /** A topic's name, or the beginning of several with `*`; null for all. */
+  /** A topic name, a prefix followed by `*`, or null for all topics. */
   readonly topic: string | null;
-  /** A field's name, wherever it stands; or a path from the top on. */
+  /** A field name that matches at any depth, or a path from the root. */
   readonly field: string | JsonPath;
 }
 
@@ -18,7 +18,7 @@ export interface Mask {
 export function parseMask(text: string): Mask {
   const [, topic = null, rest] = /^(?:([\w.-]*\*?)\s*:)?(.*)$/s.exec(text)!;
   const field = rest.trim();
-  if (field === "") throw new PathError(`"${text}" names no field`);
+  if (field === "") throw new PathError(`"${text}" does not specify a field`);
   const isPath = field.startsWith("$");
   if (topic === "" || (topic === null && !isPath && field.includes(":"))) {
     throw new PathError(
@@ -50,7 +50,7 @@ export function masksForRole(config: MaskConfig, role: Role): readonly Mask[] {
   return config.list("takhin.mask.fields").map(parseMask);
 }
 
-/** What is wrong with a list of them, or null. */
+/** Returns the problem with a list of rules, or null if it is valid. */
 export function maskFieldsProblem(list: string): string | null {
   try {
     listOf(list).forEach(parseMask);

@@ -1,4 +1,4 @@
-/** Where the controllers of a cluster are, as the configuration names them. */
+/** Parses the controller addresses in the configuration. */
 import type { BrokerConfig } from "./broker_config.ts";
 import { addressOf, type ServerAddress } from "./parse.ts";
 
@@ -6,7 +6,7 @@ export interface QuorumVoter extends ServerAddress {
   readonly id: number;
 }
 
-/** The fixed voters of the metadata quorum, in the order of `controller.quorum.voters`. */
+/** Returns the static voters of the metadata quorum, in the order of `controller.quorum.voters`. */
 export function quorumVoters(config: BrokerConfig): QuorumVoter[] {
   return config.list("controller.quorum.voters").map((text) => {
     const at = text.indexOf("@");
@@ -14,7 +14,10 @@ export function quorumVoters(config: BrokerConfig): QuorumVoter[] {
   });
 }
 
-/** Controllers that know who leads, whatever their ids (`controller.quorum.bootstrap.servers`). */
+/**
+ * Returns the controllers to contact to discover the leader
+ * (`controller.quorum.bootstrap.servers`).
+ */
 export function bootstrapServers(config: BrokerConfig): ServerAddress[] {
   return config.list("controller.quorum.bootstrap.servers").map(addressOf);
 }

@@ -1,40 +1,42 @@
-/** Keys that Kafka's authorizer and Java's logins read although Kafka declares them nowhere, and who comes first. */
+/**
+ * Keys that Kafka's authorizer and JAAS read although `KafkaConfig` does not declare them, and the
+ * initial users of a cluster.
+ */
 import { boolean, type ConfigKeys, password, string } from "../define.ts";
 
-/** `User:a;User:b`; commas are part of a name, as in a certificate's. */
+/** Validates `User:a;User:b`. Commas are part of a name, as in a certificate subject. */
 function superUsersProblem(text: string): string | null {
   const users = text.split(";").map((each) => each.trim()).filter((each) => each !== "");
-  const stranger = users.find((each) => !/^[^:]+:./.test(each));
-  if (stranger !== undefined) return `"${stranger}" is not of the form User:name`;
+  const invalid = users.find((each) => !/^[^:]+:./.test(each));
+  if (invalid !== undefined) return `"${invalid}" is not a valid principal; expected User:name`;
   const joined = users.find((each) => /,\s*User:/.test(each));
   if (joined === undefined) return null;
-  return `"${joined}" would be the name of one user; part them by semicolons`;
+  return `"${joined}" would be a single principal; separate principals with semicolons`;
 }
 
 export const AUTHORIZER_CONFIGS = {
   "super.users": string("", {
-    doc: 'Who may do everything, whatever ACLs say: "User:admin", several parted by semicolons.',
+    doc: 'Semicolon-separated principals that bypass ACL checks, such as "User:admin".',
     internal: true,
     check: superUsersProblem,
   }),
   "allow.everyone.if.no.acl.found": boolean(false, {
-    doc: "Whether everybody may use resources that no ACL covers.",
+    doc: "Whether all principals can access a resource that has no ACLs.",
     internal: true,
   }),
   "java.security.auth.login.config": string(null, {
-    doc:
-      "JAAS file with the login modules of listeners that have no sasl.jaas.config: in its section " +
-      "LISTENER.KafkaServer or KafkaServer, for commands in KafkaClient.",
+    doc: "JAAS file for listeners without sasl.jaas.config. Listeners use the section " +
+      "LISTENER.KafkaServer or KafkaServer, and CLI commands use KafkaClient.",
     internal: true,
     isPath: true,
   }),
   "initial.users": password(null, {
-    doc: 'Users of a new cluster, who log in by SCRAM: "NAME:PASSWORD", several parted by ' +
-      "semicolons. Where there is a cluster already, it has no effect.",
+    doc: "SCRAM users to create in a new cluster, as semicolon-separated NAME:PASSWORD pairs. " +
+      "Ignored if the cluster already exists.",
     internal: true,
     check: (text) =>
       text.split(";").every((each) => /^\s*([^:\s]+:.+)?$/s.test(each))
         ? null
-        : "it is not of the form NAME:PASSWORD",
+        : "expected NAME:PASSWORD",
   }),
 } as const satisfies ConfigKeys;

@@ -1,18 +1,17 @@
-/** Takhin's own keys for the encryption of topics at rest. */
+/** Takhin-specific broker configs for encryption at rest. */
 import { type ConfigKeys, password, string } from "../define.ts";
 
 export const ENCRYPTION_CONFIGS = {
   "takhin.encryption.keys.file": string(null, {
-    doc:
-      "File with the keys for topics with takhin.encryption=true: a line id=key for each, the key " +
-      "being 32 bytes in base64. The last one encrypts, the others are for what is there already.",
+    doc: "File with the encryption keys for topics with takhin.encryption=true. Each line is " +
+      "id=key, with a 32-byte key in base64. The last key encrypts new records; earlier keys " +
+      "only decrypt existing ones.",
     isPath: true,
     internal: true,
   }),
   "takhin.encryption.keys": password(null, {
-    doc:
-      "The keys themselves, parted by commas, in place of takhin.encryption.keys.file. Meant for " +
-      "the environment, as TAKHIN_ENCRYPTION_KEYS.",
+    doc: "Comma-separated encryption keys, as an alternative to takhin.encryption.keys.file. " +
+      "Intended for the TAKHIN_ENCRYPTION_KEYS environment variable.",
     internal: true,
   }),
 } as const satisfies ConfigKeys;

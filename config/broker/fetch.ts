@@ -1,30 +1,30 @@
-/** Broker keys of fetching and of requests that wait for data or for acknowledgements. */
+/** Broker configs for fetches and for requests that wait for data or acknowledgments. */
 import { type ConfigKeys, harmless, int, UNUSED } from "../define.ts";
 
 export const FETCH_CONFIGS = {
   "fetch.max.bytes": int(57_671_680, {
-    doc: "Largest response to a fetch, in bytes, even if the client asks for more.",
+    doc: "Maximum size of a fetch response, in bytes, even if the client requests more.",
     min: 1024,
   }),
   "max.incremental.fetch.session.cache.slots": int(1000, {
-    doc: "Fetch sessions kept for clients that send only what has changed; above this number " +
-      "old ones are dropped.",
+    doc: "Maximum number of incremental fetch sessions that the broker caches. If the cache is " +
+      "full, old sessions are evicted.",
     min: 0,
   }),
   "fetch.purgatory.purge.interval.requests": int(1000, {
-    doc: "Finished fetch requests that may pile up before the waiting list is cleaned.",
+    doc: "Purge interval of the fetch purgatory, in number of requests.",
     ...harmless(UNUSED.purgatory),
   }),
   "producer.purgatory.purge.interval.requests": int(1000, {
-    doc: "Finished produce requests that may pile up before the waiting list is cleaned.",
+    doc: "Purge interval of the produce purgatory, in number of requests.",
     ...harmless(UNUSED.purgatory),
   }),
   "delete.records.purgatory.purge.interval.requests": int(1, {
-    doc: "Finished DeleteRecords requests that may pile up before the waiting list is cleaned.",
+    doc: "Purge interval of the DeleteRecords purgatory, in number of requests.",
     ...harmless(UNUSED.purgatory),
   }),
   "share.fetch.purgatory.purge.interval.requests": int(1000, {
-    doc: "Finished share fetch requests that may pile up before the waiting list is cleaned.",
+    doc: "Purge interval of the share fetch purgatory, in number of requests.",
     ...harmless(UNUSED.purgatory),
   }),
 } as const satisfies ConfigKeys;

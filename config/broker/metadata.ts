@@ -1,55 +1,60 @@
-/** Broker keys of the metadata log. */
+/** Broker configs for the metadata log. */
 import { type ConfigKeys, harmless, int, long, string, UNUSED } from "../define.ts";
 
 export const METADATA_CONFIGS = {
   "metadata.log.dir": string(null, {
-    doc: "Directory of the metadata log. If unset, the first of the log directories.",
+    doc: "Directory of the metadata log. Defaults to the first log directory.",
     isPath: true,
   }),
   "metadata.log.segment.bytes": int(1_073_741_824, {
-    doc: "Size at which the metadata log starts a new segment file, in bytes.",
+    doc: "Maximum size of a metadata log segment, in bytes.",
     min: 8_388_608,
   }),
   "metadata.log.segment.ms": long(604_800_000, {
-    doc: "Age at which a segment of the metadata log is closed, in milliseconds.",
+    doc: "Maximum time before a new metadata log segment is rolled, in milliseconds.",
     min: 1,
   }),
   "metadata.log.max.record.bytes.between.snapshots": long(20_971_520, {
-    doc: "How many bytes of metadata are committed before a new snapshot is written.",
+    doc: "Amount of metadata committed since the last snapshot that triggers a new snapshot, in " +
+      "bytes.",
     min: 1,
   }),
   "metadata.log.max.snapshot.interval.ms": long(3_600_000, {
-    doc: "Longest time between two snapshots while metadata changes, in milliseconds; 0 means " +
-      "that only the size of the changes counts.",
+    doc: "Maximum time before committed metadata changes are included in a snapshot, in " +
+      "milliseconds; 0 disables time-based snapshots.",
     min: 0,
   }),
   "metadata.max.retention.bytes": long(104_857_600, {
-    doc: "Size of metadata log and snapshots above which the oldest are deleted, in bytes; the " +
-      "last snapshot is always kept.",
+    doc:
+      "Combined size of the metadata log and its snapshots above which the oldest are deleted, " +
+      "in bytes. The latest snapshot is always retained.",
   }),
   "metadata.max.retention.ms": long(604_800_000, {
-    doc: "Age at which metadata segments and snapshots are deleted, in milliseconds; the last " +
-      "snapshot is always kept.",
+    doc: "How long metadata log segments and snapshots are retained, in milliseconds. The latest " +
+      "snapshot is always retained.",
   }),
   "metadata.max.idle.interval.ms": int(500, {
-    doc: "How often an idle controller writes an empty record, in milliseconds; 0 means never.",
+    doc:
+      "Interval at which an idle controller writes a no-op record, in milliseconds; 0 disables " +
+      "these records.",
     min: 0,
     ...harmless(
-      "The metadata log needs no empty records: a quiet quorum is told at once what is committed.",
+      "An idle quorum learns the high watermark immediately, so the metadata log needs no " +
+        "no-op records.",
     ),
   }),
   "internal.metadata.log.segment.bytes": int(null, {
-    doc: "Size of the metadata log's segments in tests, in bytes. If unset, " +
-      "metadata.log.segment.bytes applies.",
+    doc: "For tests: overrides metadata.log.segment.bytes, in bytes.",
     internal: true,
   }),
   "internal.metadata.max.batch.size.in.bytes": int(8_388_608, {
-    doc: "Largest batch of metadata records in tests, in bytes.",
+    doc: "For tests: maximum size of a metadata record batch, in bytes.",
     internal: true,
     ...harmless(UNUSED.kafkaTests),
   }),
   "internal.metadata.delete.delay.millis": long(60_000, {
-    doc: "How long deleted snapshots of the metadata log stay on disk in tests, in milliseconds.",
+    doc:
+      "For tests: delay before a deleted metadata snapshot is removed from disk, in milliseconds.",
     internal: true,
   }),
 } as const satisfies ConfigKeys;

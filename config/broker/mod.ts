@@ -1,4 +1,4 @@
-/** All config keys of a broker, with Takhin's defaults. */
+/** The declarations of all broker configs. */
 import type { ConfigKey, ConfigKeys, KeysOfType, NumberType, TextType } from "../define.ts";
 import { AUTHORIZER_CONFIGS } from "./authorizer.ts";
 import { CLEANER_CONFIGS } from "./cleaner.ts";
@@ -31,7 +31,7 @@ import { TELEMETRY_METRICS_CONFIGS } from "./telemetry_metrics.ts";
 import { TOPIC_CREATION_CONFIGS } from "./topics.ts";
 import { TRANSACTION_CONFIGS } from "./transaction.ts";
 
-/** The keys as Kafka declares them, with its defaults. */
+/** Kafka's broker configs, with Kafka's defaults. */
 export const KAFKA_BROKER_CONFIGS = {
   ...CLEANER_CONFIGS,
   ...FETCH_CONFIGS,
@@ -68,13 +68,13 @@ const ALL_CONFIGS = {
   ...TAKHIN_CONFIGS,
 } as const satisfies ConfigKeys;
 
-/** All keys: Kafka's and our own, with Takhin's defaults. */
+/** Kafka's and Takhin's broker configs, with Takhin's defaults. */
 export const BROKER_CONFIGS: Readonly<Record<keyof typeof ALL_CONFIGS, ConfigKey>> = withDefaults(
   ALL_CONFIGS,
   ONE_NODE_DEFAULTS,
 );
 
-/** The defaults of a node that is alone, and of one among several. */
+/** The defaults for a single node. `CLUSTER_DEFAULTS` are those for a multi-node cluster. */
 export const DEFAULTS = defaultValues(BROKER_CONFIGS);
 export const CLUSTER_DEFAULTS = new Map([
   ...DEFAULTS,
@@ -85,7 +85,7 @@ export const CLUSTER_DEFAULTS = new Map([
 
 export type BrokerConfigName = keyof typeof BROKER_CONFIGS;
 
-/** Names by type, so that reading a key as another type does not compile. */
+/** Config names by type, so that reading a key as the wrong type does not compile. */
 export type BrokerNumberName = KeysOfType<typeof ALL_CONFIGS, NumberType>;
 export type BrokerTextName = KeysOfType<typeof ALL_CONFIGS, TextType>;
 export type BrokerBooleanName = KeysOfType<typeof ALL_CONFIGS, "boolean">;

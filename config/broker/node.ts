@@ -1,4 +1,4 @@
-/** Broker keys that say who the node is, where it listens and under which names it is reached. */
+/** Broker configs for a node's identity, roles, listeners and lifecycle. */
 import {
   boolean,
   type ConfigKeys,
@@ -29,93 +29,97 @@ function protocolConflict(value: string): string | null {
 
 export const NODE_CONFIGS = {
   "process.roles": list(REQUIRED, {
-    doc: 'What the node does: "broker", "controller", or both.',
+    doc: 'Roles of the node: "broker", "controller" or both.',
     in: ["broker", "controller"],
     nonEmpty: true,
   }),
   "node.id": int(REQUIRED, {
-    doc: "Number of the node, unique in the cluster.",
+    doc: "ID of the node, unique within the cluster.",
     min: 0,
   }),
   "broker.id": int(-1, {
-    doc: "Former name of node.id; if both are given, they must be equal. -1 means not given.",
+    doc: "Legacy name of node.id. If both are set, they must be equal; -1 means unset.",
   }),
   "broker.rack": string(null, {
-    doc: "Rack or zone of the node. Clients see it, so that they can read from a replica nearby.",
+    doc: "Rack or availability zone of the broker. Clients can use it to fetch from a nearby " +
+      "replica.",
   }),
   "listeners": list("PLAINTEXT://:9092", {
-    doc: "Addresses on which the node listens, each as NAME://host:port. Without a host it is " +
-      "the default interface, with port 0 any free port.",
+    doc:
+      "Comma-separated listeners, each as NAME://host:port. An empty host binds to the default " +
+      "interface, and port 0 picks a free port. Unlike in Apache Kafka, a change requires a " +
+      "restart.",
     nonEmpty: true,
     update: "per-broker",
   }),
   "advertised.listeners": list(null, {
-    doc: "Addresses under which clients reach the node, in the form of listeners, if they " +
-      "differ from those on which it listens. If unset, listeners applies.",
+    doc: "Addresses that clients and other brokers use to connect to this node, in the same " +
+      "format as listeners. Defaults to listeners.",
     nonEmpty: true,
   }),
   "listener.security.protocol.map": string(
     "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
     {
-      doc: "Security protocol of each listener name, as NAME:PROTOCOL pairs; needed for names " +
-        "that are not protocols themselves.",
+      doc: "Security protocol of each listener, as NAME:PROTOCOL pairs. Required for listeners " +
+        "that are not named after a protocol. Unlike in Apache Kafka, a change requires a " +
+        "restart.",
       check: protocolConflict,
       update: "per-broker",
     },
   ),
-  // Kafka refuses an empty list here; Takhin's own default is one, since a single node that talks
-  // to itself needs no controller listener.
+  // Kafka rejects an empty list. It is Takhin's default, because a single node needs no controller
+  // listener.
   "controller.listener.names": list(REQUIRED, {
-    doc: "Names of the controller's listeners; brokers reach the controllers through the first " +
-      "one.",
+    doc: "Names of the controller listeners. Brokers use the first one to connect to the " +
+      "controllers.",
   }),
   "inter.broker.listener.name": string(null, {
-    doc: "Listener through which brokers reach each other. If unset, the one named after " +
+    doc: "Name of the listener for traffic between brokers. Defaults to the listener named after " +
       "security.inter.broker.protocol.",
   }),
   "security.inter.broker.protocol": string("PLAINTEXT", {
-    doc: "Security protocol between brokers, if inter.broker.listener.name is not set; only one " +
-      "of the two may be given.",
+    doc: "Security protocol for traffic between brokers. Do not set it together with " +
+      "inter.broker.listener.name.",
     in: ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"],
   }),
   "early.start.listeners": list(null, {
-    doc: "Listeners that open before the authorizer is ready. If unset, those of the controller.",
+    doc:
+      "Listeners that start before the authorizer is ready. Defaults to the controller listeners.",
     ...harmless(UNUSED.earlyStart),
   }),
   "broker.heartbeat.interval.ms": int(2000, {
-    doc: "How often a broker sends the controller a heartbeat, in milliseconds.",
+    doc: "Interval between a broker's heartbeats to the controller, in milliseconds.",
   }),
   "broker.session.timeout.ms": int(9000, {
-    doc: "How long a broker may send no heartbeat before the controller fences it, in " +
+    doc: "How long the controller waits for a broker's heartbeat before it fences the broker, in " +
       "milliseconds.",
   }),
   "initial.broker.registration.timeout.ms": int(60_000, {
-    doc: "How long a starting broker tries to register with the controllers before it exits, in " +
-      "milliseconds.",
+    doc: "How long a broker tries to register with the controller quorum at startup before it " +
+      "exits, in milliseconds.",
   }),
   "controlled.shutdown.enable": boolean(true, {
-    doc: "Whether a broker hands over the partitions that it leads to other brokers before it " +
-      "stops.",
+    doc: "Whether a broker moves partition leadership to other brokers before it shuts down.",
   }),
   "server.max.startup.time.ms": long(MAX_LONG, {
-    doc: "Longest time a node may take to start, in milliseconds.",
+    doc: "Maximum startup time of a node, in milliseconds.",
     min: 0,
     internal: true,
     ...harmless(UNUSED.kafkaTests),
   }),
   "config.providers": list("", {
-    doc: "Names of the providers of values that are kept outside the config file, such as " +
-      "secrets. The class of each stands in config.providers.NAME.class.",
+    doc: "Names of config providers, which load values such as secrets from outside the config " +
+      "file. Set the class of each in config.providers.NAME.class.",
     update: "cluster-wide",
   }),
   "unstable.api.versions.enable": boolean(false, {
-    doc: "Whether clients are offered API versions that are still under development.",
+    doc: "Whether unstable API versions are advertised to clients.",
     internal: true,
-    ...harmless("Only stable API versions are offered."),
+    ...harmless("Takhin advertises only stable API versions."),
   }),
   "unstable.feature.versions.enable": boolean(false, {
-    doc: "Whether feature levels that are still under development may be chosen.",
+    doc: "Whether unstable feature versions can be enabled.",
     internal: true,
-    ...harmless("Only stable feature versions are offered."),
+    ...harmless("Takhin supports only stable feature versions."),
   }),
 } as const satisfies ConfigKeys;

@@ -1,6 +1,6 @@
 /**
- * Defaults that differ from Kafka's, which need a cluster, have no value, or suit a thread that only
- * accepts connections.
+ * Defaults that differ from Kafka's, because Kafka's default requires a cluster, does not exist, or
+ * assumes a dedicated acceptor thread.
  */
 import type { BrokerConfigName } from "./mod.ts";
 
@@ -8,8 +8,8 @@ export const ONE_NODE_DEFAULTS = {
   "process.roles": "broker,controller",
   "node.id": "1",
   "listeners": "PLAINTEXT://127.0.0.1:9092",
-  // The event loop accepts one connection per turn. If many clients connect at once, those that find
-  // the backlog full must wait for a second or more.
+  // The event loop accepts one connection per iteration. If many clients connect simultaneously,
+  // those that find the backlog full must wait for a second or more.
   "socket.listen.backlog.size": "1024",
   "controller.listener.names": "",
   "log.dir": "./data",
@@ -21,7 +21,10 @@ export const ONE_NODE_DEFAULTS = {
   "group.initial.rebalance.delay.ms": "0",
 } as const satisfies { readonly [Name in BrokerConfigName]?: string };
 
-/** Of these, the ones for which Kafka's default holds as soon as there are other nodes: three replicas. */
+/**
+ * The defaults that apply only to a single node. A multi-node cluster uses Kafka's, which assume
+ * three replicas.
+ */
 export const ALONE_ONLY = [
   "offsets.topic.replication.factor",
   "transaction.state.log.replication.factor",

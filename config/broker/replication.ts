@@ -1,4 +1,4 @@
-/** Broker keys of replication between brokers and of electing leaders. */
+/** Broker configs for replication and leader election. */
 import { boolean, type ConfigKeys, harmless, int, long, string, UNUSED } from "../define.ts";
 
 export const REPLICATION_CONFIGS = {
@@ -10,69 +10,72 @@ export const REPLICATION_CONFIGS = {
     update: "cluster-wide",
   }),
   "unclean.leader.election.enable": boolean(false, {
-    doc: "Whether a replica that is not in sync may become leader if no other is left. Records " +
-      "may be lost.",
+    doc:
+      "Whether a replica outside the ISR can be elected leader as a last resort. This can lose " +
+      "committed records.",
     update: "cluster-wide",
   }),
   "unclean.leader.election.interval.ms": long(300_000, {
-    doc: "How often the controller looks for partitions without a leader that may elect one " +
-      "uncleanly, in milliseconds.",
+    doc: "Interval at which the controller checks leaderless partitions for a possible unclean " +
+      "leader election, in milliseconds.",
     min: 1,
     internal: true,
   }),
   "auto.leader.rebalance.enable": boolean(true, {
-    doc: "Whether leadership moves back to preferred replicas by itself.",
+    doc: "Whether the controller automatically moves leadership back to the preferred replicas.",
   }),
   "leader.imbalance.check.interval.seconds": long(300, {
-    doc: "How often the controller checks whether leaders are the preferred replicas, in " +
-      "seconds.",
+    doc: "Interval at which the controller checks whether partitions are led by their preferred " +
+      "replicas, in seconds.",
     min: 1,
   }),
   "replica.high.watermark.checkpoint.interval.ms": long(5000, {
-    doc: "How often the high watermarks are written to their checkpoint file, in milliseconds.",
+    doc: "Interval between checkpoints of the high watermarks, in milliseconds.",
   }),
   "replica.lag.time.max.ms": long(30_000, {
-    doc: "How long a follower may lag behind before it counts as out of sync, in milliseconds.",
+    doc: "How long a follower can fail to catch up with the leader before it is removed from the " +
+      "ISR, in milliseconds.",
   }),
   "replica.fetch.min.bytes": int(1, {
-    doc: "Bytes a follower's fetch waits for, up to replica.fetch.wait.max.ms.",
+    doc: "Minimum size of a response to a follower's fetch, in bytes. The leader waits up to " +
+      "replica.fetch.wait.max.ms for this much data.",
   }),
   "replica.fetch.max.bytes": int(1_048_576, {
-    doc: "Bytes a follower asks for from each partition; a first batch that is larger is still " +
-      "sent whole.",
+    doc: "Maximum data per partition in a follower's fetch, in bytes. The first record batch is " +
+      "returned even if it is larger.",
     min: 0,
   }),
   "replica.fetch.response.max.bytes": int(10_485_760, {
-    doc: "Bytes a follower asks for in one fetch; a first batch that is larger is still sent " +
-      "whole.",
+    doc: "Maximum size of a response to a follower's fetch, in bytes. The first record batch is " +
+      "returned even if it is larger.",
     min: 0,
   }),
   "replica.fetch.wait.max.ms": int(500, {
-    doc: "Longest time a follower's fetch waits at the leader, in milliseconds; keep it below " +
-      "replica.lag.time.max.ms.",
+    doc: "Maximum time that the leader waits for data before it responds to a follower's fetch, " +
+      "in milliseconds. Keep it below replica.lag.time.max.ms.",
   }),
   "replica.fetch.backoff.ms": int(1000, {
-    doc: "How long a follower pauses after it failed to fetch a partition, and a move between " +
-      "log directories after it failed or was throttled, in milliseconds.",
+    doc: "Backoff after a follower fails to fetch a partition, or after a move between log " +
+      "directories fails or is throttled, in milliseconds.",
     min: 0,
   }),
   "replica.socket.timeout.ms": int(30_000, {
-    doc: "How long a follower waits for its leader's response, in milliseconds; at least " +
+    doc: "Timeout for a follower's requests to the leader, in milliseconds. Must be at least " +
       "replica.fetch.wait.max.ms.",
-    ...harmless("request.timeout.ms holds for all requests between brokers."),
+    ...harmless("request.timeout.ms applies to all requests between brokers."),
   }),
   "replica.socket.receive.buffer.bytes": int(65_536, {
-    doc: "Receive buffer of a follower's connection to its leader, in bytes.",
+    doc: "SO_RCVBUF size of a follower's connection to the leader, in bytes.",
     ...harmless(UNUSED.socketBuffers),
   }),
   "replica.selector.class": string(null, {
-    doc: "With org.apache.kafka.common.replica.RackAwareReplicaSelector, consumers read from a " +
-      "replica in their own rack (client.rack), else from the leader.",
+    doc: "Set to org.apache.kafka.common.replica.RackAwareReplicaSelector to let consumers fetch " +
+      "from a replica in their rack (client.rack). If unset, they fetch from the leader.",
   }),
   "num.replica.fetchers": int(1, {
-    doc: "Fetchers that a broker runs for each broker that it follows.",
+    doc: "Number of replica fetchers per source broker.",
     min: 1,
     update: "cluster-wide",
-    ...harmless("One fetcher for each leader carries all its partitions."),
+    ...harmless("One fetcher per source broker replicates all of its partitions."),
   }),
 } as const satisfies ConfigKeys;

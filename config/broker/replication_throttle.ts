@@ -1,24 +1,26 @@
 /**
- * Broker keys that Kafka keeps apart from all others: they are set at run time only, by tools that
- * move replicas (KIP-73), and shown where they are set.
+ * Replication throttles (KIP-73). Kafka declares them separately from other broker configs:
+ * reassignment tools set them dynamically, and they are described only if set.
  */
 import { type ConfigKeys, long } from "../define.ts";
 
 export const REPLICATION_THROTTLE_CONFIGS = {
   "leader.replication.throttled.rate": long(null, {
-    doc: "How much leaders of throttled replicas may send to followers, in bytes per second.",
+    doc: "Maximum rate at which a broker sends data for throttled leader replicas, in bytes per " +
+      "second.",
     min: 0,
     update: "cluster-wide",
     internal: true,
   }),
   "follower.replication.throttled.rate": long(null, {
-    doc: "How much followers of throttled replicas may fetch, in bytes per second.",
+    doc: "Maximum rate at which a broker fetches data for throttled follower replicas, in bytes " +
+      "per second.",
     min: 0,
     update: "cluster-wide",
     internal: true,
   }),
   "replica.alter.log.dirs.io.max.bytes.per.second": long(null, {
-    doc: "How much moves between log directories may read and write, in bytes per second.",
+    doc: "Maximum disk I/O rate for moving replicas between log directories, in bytes per second.",
     min: 0,
     update: "cluster-wide",
     internal: true,

@@ -1,4 +1,4 @@
-/** Broker keys of SASL/OAUTHBEARER: how tokens are fetched and how they are checked. */
+/** Broker configs for retrieving and validating SASL/OAUTHBEARER tokens. */
 import {
   boolean,
   className,
@@ -42,116 +42,120 @@ const assertionRule: SecurityRule = (_, { isClient }) =>
 
 export const SECURITY_OAUTH_CONFIGS = {
   "sasl.oauthbearer.token.endpoint.url": string(null, {
-    doc: "Where tokens come from: the provider's address, or a file that holds one.",
+    doc: "URL of the OAuth provider's token endpoint, or a file: URL of a file that contains a " +
+      "token.",
   }),
   "sasl.oauthbearer.client.credentials.client.id": string(null, {
-    doc: "Client id shown to the OAuth provider. If unset, clientId in the JAAS config applies.",
+    doc: "Client ID for authenticating to the OAuth provider. Defaults to clientId in the JAAS " +
+      "config.",
   }),
   "sasl.oauthbearer.client.credentials.client.secret": password(null, {
-    doc: "Secret that goes with the client id. If unset, clientSecret in the JAAS config " +
-      "applies.",
+    doc:
+      "Client secret for authenticating to the OAuth provider. Defaults to clientSecret in the " +
+      "JAAS config.",
   }),
   "sasl.oauthbearer.scope": string(null, {
-    doc: "Scope to ask for with a token. If unset, scope in the JAAS config applies.",
+    doc: "Scope to request from the token endpoint. Defaults to scope in the JAAS config.",
   }),
   "sasl.oauthbearer.jwt.retriever.class": className(
     DEFAULT_JWT_RETRIEVER,
     {
-      doc: "Class that fetches tokens.",
+      doc: "Java class that retrieves JWTs.",
       ...securityRelevant(UNUSED.jvm, forOAuth(onlyBuiltIn(JWT_RETRIEVERS, USE_CLIENT_SECRET))),
     },
   ),
   "sasl.oauthbearer.jwt.validator.class": className(
     DEFAULT_JWT_VALIDATOR,
     {
-      doc: "Class that checks tokens.",
+      doc: "Java class that validates JWTs.",
       ...securityRelevant(UNUSED.jvm, forOAuth(validatorRule)),
     },
   ),
   "sasl.oauthbearer.assertion.file": string(null, {
-    doc: "File with an assertion that is already signed, read again when it changes. If set, " +
-      "the other assertion keys are ignored.",
+    doc: "File with a signed assertion, reloaded when it changes. If set, the other assertion " +
+      "configs are ignored.",
     isPath: true,
     ...securityRelevant(UNUSED.assertions, forOAuth(assertionRule)),
   }),
   "sasl.oauthbearer.assertion.algorithm": string("RS256", {
-    doc: "Algorithm that signs the assertion.",
+    doc: "Algorithm for signing the assertion.",
     in: ["ES256", "RS256"],
     ignoreCase: true,
     ...harmless(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.private.key.file": string(null, {
-    doc: "PEM file of the key that signs the assertion, read again when it changes.",
+    doc: "PEM file with the private key for signing the assertion, reloaded when it changes.",
     isPath: true,
     ...securityRelevant(UNUSED.assertions, forOAuth(assertionRule)),
   }),
   "sasl.oauthbearer.assertion.private.key.passphrase": password(null, {
-    doc: "Passphrase of sasl.oauthbearer.assertion.private.key.file. If unset, the key is not " +
-      "encrypted.",
+    doc: "Passphrase of sasl.oauthbearer.assertion.private.key.file, if the key is encrypted.",
     ...harmless(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.template.file": string(null, {
-    doc: "File with further header fields and claims of the assertion.",
+    doc: "File with additional headers and claims for the assertion.",
     isPath: true,
     ...harmless(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.claim.aud": string(null, {
-    doc: 'Audience ("aud") in the assertion.',
+    doc: 'Audience ("aud") claim of the assertion.',
     ...harmless(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.claim.iss": string(null, {
-    doc: 'Issuer ("iss") in the assertion.',
+    doc: 'Issuer ("iss") claim of the assertion.',
     ...securityRelevant(UNUSED.assertions, forOAuth(assertionRule)),
   }),
   "sasl.oauthbearer.assertion.claim.sub": string(null, {
-    doc: 'Subject ("sub") in the assertion.',
+    doc: 'Subject ("sub") claim of the assertion.',
     ...harmless(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.claim.exp.seconds": int(300, {
-    doc: 'How long an assertion is valid from the moment it is made ("exp"), in seconds.',
+    doc: 'Lifetime of the assertion ("exp" claim), in seconds.',
     min: 0,
     max: 86_400,
     ...harmless(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.claim.nbf.seconds": int(60, {
-    doc: 'How long before it is made an assertion is already valid ("nbf"), in seconds, for ' +
-      "clocks that run late.",
+    doc:
+      'How long before its creation the assertion is valid ("nbf" claim), in seconds, to allow ' +
+      "for clock skew.",
     min: 0,
     max: 3600,
     ...harmless(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.claim.jti.include": boolean(false, {
-    doc: 'Whether each assertion gets a unique id ("jti").',
+    doc: 'Whether each assertion includes a unique ID ("jti" claim).',
     ...harmless(UNUSED.assertions),
   }),
   "sasl.oauthbearer.expected.audience": list("", {
-    doc: "Audiences of which a client's token must name one. If empty, tokens that " +
-      "have an audience are rejected.",
+    doc: 'Accepted audiences. A token\'s "aud" claim must contain one of them. If empty, tokens ' +
+      "that have an audience are rejected.",
   }),
   "sasl.oauthbearer.expected.issuer": string(null, {
-    doc: "Issuer that a client's token must name. If unset, the issuer is not checked.",
+    doc: 'Required value of a token\'s "iss" claim. If unset, the issuer is not checked.',
   }),
   "sasl.oauthbearer.clock.skew.seconds": int(30, {
-    doc: "Difference allowed between the clocks of the OAuth provider and the broker, in seconds.",
+    doc: "Allowed clock skew between the OAuth provider and the broker, in seconds.",
   }),
   "sasl.oauthbearer.scope.claim.name": string("scope", {
-    doc: "Claim of a token that holds its scope.",
+    doc: "Name of the claim that contains a token's scope.",
     ...harmless(UNUSED.scopes),
   }),
   "sasl.oauthbearer.sub.claim.name": string("sub", {
-    doc: "Claim of a token that holds its subject.",
+    doc: "Name of the claim that contains a token's subject.",
   }),
   "sasl.oauthbearer.jwks.endpoint.url": string(null, {
-    doc: "Where the keys that signed the tokens come from: the provider's address or a file.",
+    doc: "URL of the provider's JSON Web Key Set (JWKS) for verifying token signatures, or a " +
+      "file: URL.",
   }),
   "sasl.oauthbearer.jwks.endpoint.refresh.ms": long(3_600_000, {
-    doc: "How often the provider's keys are fetched, in milliseconds.",
+    doc: "Interval between JWKS refreshes, in milliseconds.",
   }),
   "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms": long(100, {
-    doc: "Pause before a failed fetch of the keys is tried again, in milliseconds; it doubles " +
-      "with every failure.",
+    doc: "Initial backoff before retrying a failed JWKS request, in milliseconds. It doubles " +
+      "after each failure.",
   }),
   "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": long(10_000, {
-    doc: "Longest pause between two attempts to fetch the keys, in milliseconds.",
+    doc: "Maximum backoff before retrying a failed JWKS request, in milliseconds.",
   }),
 } as const satisfies ConfigKeys;

@@ -1,4 +1,4 @@
-/** Broker keys of SASL, with Kerberos and with the renewal of logins. */
+/** Broker configs for SASL, including Kerberos and credential refresh. */
 import {
   className,
   type ConfigKeys,
@@ -40,123 +40,126 @@ const serverHandlerRule: SecurityRule = (value, scope) => {
 
 export const SECURITY_SASL_CONFIGS = {
   "sasl.enabled.mechanisms": list("GSSAPI", {
-    doc: "SASL mechanisms offered to clients.",
+    doc: "SASL mechanisms that clients can use to authenticate.",
     update: "per-broker",
   }),
   "sasl.mechanism.inter.broker.protocol": string("GSSAPI", {
-    doc: "SASL mechanism between brokers.",
+    doc: "SASL mechanism for connections between brokers.",
     update: "per-broker",
   }),
   "sasl.mechanism.controller.protocol": string("GSSAPI", {
-    doc: "SASL mechanism between brokers and controllers.",
+    doc: "SASL mechanism for connections to controllers.",
   }),
   "sasl.jaas.config": password(null, {
-    doc: "Login module of a mechanism with its options; set with the prefix " +
+    doc: "JAAS login module and options for a SASL mechanism. Set it with the prefix " +
       "listener.name.<name>.<mechanism>.",
     update: "per-broker",
   }),
   "sasl.server.max.receive.size": int(524_288, {
-    doc: "Largest message accepted from a client that is not authenticated yet, in bytes.",
+    doc: "Maximum size of a request before SASL authentication completes, in bytes.",
   }),
   "connection.failed.authentication.delay.ms": int(100, {
-    doc: "How long a connection stays open after a failed authentication, in milliseconds; less " +
-      "than connections.max.idle.ms.",
+    doc:
+      "Delay before closing a connection after failed authentication, in milliseconds. Must be " +
+      "less than connections.max.idle.ms.",
     min: 0,
   }),
   "connections.max.reauth.ms": long(0, {
-    doc: "How long a client may stay connected before it must authenticate again, in " +
-      "milliseconds; 0 means forever.",
+    doc: "Maximum lifetime of a SASL session before the client must re-authenticate, in " +
+      "milliseconds; 0 means no limit.",
   }),
   "sasl.kerberos.service.name": string(null, {
-    doc: "Kerberos principal name of the brokers. If unset, the JAAS config has it.",
+    doc: "Kerberos service name of the brokers. Defaults to serviceName in the JAAS config.",
     update: "per-broker",
   }),
   "sasl.kerberos.principal.to.local.rules": list("DEFAULT", {
-    doc: "Rules that turn Kerberos principals into users; the first that matches counts. DEFAULT " +
-      "keeps the first part of principals in the default realm.",
+    doc: "Rules that map Kerberos principals to user names. The first matching rule applies. " +
+      "DEFAULT uses the first component of a principal in the default realm.",
     update: "per-broker",
   }),
   "sasl.kerberos.kinit.cmd": string("/usr/bin/kinit", {
-    doc: "Path of the kinit program.",
+    doc: "Path of the Kerberos kinit command.",
     isPath: true,
     update: "per-broker",
     ...harmless(UNUSED.tickets),
   }),
   "sasl.kerberos.min.time.before.relogin": long(60_000, {
-    doc: "Shortest time between two renewals of a Kerberos ticket, in milliseconds.",
+    doc: "Minimum time between Kerberos ticket renewals, in milliseconds.",
     update: "per-broker",
     ...harmless(UNUSED.tickets),
   }),
   "sasl.kerberos.ticket.renew.jitter": double("0.05", {
-    doc: "How much the renewal of a ticket is randomly delayed, as a share of the time until " +
-      "then.",
+    doc: "Random jitter added to the Kerberos ticket renewal time, as a fraction.",
     update: "per-broker",
     ...harmless(UNUSED.tickets),
   }),
   "sasl.kerberos.ticket.renew.window.factor": double("0.8", {
-    doc: "When a ticket is renewed, as a share of its lifetime.",
+    doc: "Fraction of a Kerberos ticket's lifetime after which it is renewed.",
     update: "per-broker",
     ...harmless(UNUSED.tickets),
   }),
   "sasl.client.callback.handler.class": className(null, {
-    doc: "Class that gives a SASL client its credentials.",
+    doc: "Java class of the SASL client callback handler, which supplies credentials.",
     ...securityRelevant(UNUSED.jvm, onlyBuiltIn(CLIENT_HANDLERS, USE_JAAS)),
   }),
   "sasl.server.callback.handler.class": className(null, {
-    doc: "Class that checks credentials for a SASL server; set with the prefix " +
-      "listener.name.<name>.<mechanism>. Only Kafka's own handlers and Strimzi's " +
+    doc:
+      "Java class of the SASL server callback handler, which verifies credentials. Set it with " +
+      "the prefix listener.name.<name>.<mechanism>. Only Kafka's own handlers and Strimzi's " +
       "JaasServerOauthValidatorCallbackHandler are accepted.",
     ifIgnored: serverHandlerRule,
   }),
   "sasl.login.callback.handler.class": className(null, {
-    doc: "Class that gives a login its credentials; set with the prefix " +
-      "listener.name.<name>.<mechanism>. Only Kafka's own handlers and Strimzi's " +
+    doc: "Java class of the SASL login callback handler, which supplies credentials. Set it with " +
+      "the prefix listener.name.<name>.<mechanism>. Only Kafka's own handlers and Strimzi's " +
       "JaasClientOauthLoginCallbackHandler are accepted.",
     ifIgnored: onlyBuiltIn(LOGIN_HANDLERS, USE_JAAS),
   }),
   "sasl.login.class": className(null, {
-    doc: "Class that logs in; set with the prefix listener.name.<name>.<mechanism>.",
+    doc: "Java class that implements Kafka's Login interface. Set it with the prefix " +
+      "listener.name.<name>.<mechanism>.",
     ...securityRelevant(UNUSED.jvm, onlyBuiltIn(LOGIN_CLASSES, USE_JAAS)),
   }),
   "sasl.login.connect.timeout.ms": int(null, {
-    doc: "How long connecting to the OAuth provider may take, in milliseconds. If unset, there " +
-      "is no limit.",
+    doc: "Timeout for connecting to the OAuth provider, in milliseconds. If unset, there is no " +
+      "limit.",
     ...harmless(UNUSED.tokenRenewal),
   }),
   "sasl.login.read.timeout.ms": int(null, {
-    doc: "How long to wait for data from the OAuth provider, in milliseconds. If unset, there " +
-      "is no limit.",
+    doc:
+      "Read timeout for requests to the OAuth provider, in milliseconds. If unset, there is no " +
+      "limit.",
     ...harmless(UNUSED.tokenRenewal),
   }),
   "sasl.login.refresh.window.factor": double("0.8", {
-    doc: "When an OAuth token is renewed, as a share of its lifetime, from 0.5 to 1.",
+    doc: "Fraction of an OAuth token's lifetime after which it is refreshed, from 0.5 to 1.",
     update: "per-broker",
     ...harmless(UNUSED.tokenRenewal),
   }),
   "sasl.login.refresh.window.jitter": double("0.05", {
-    doc: "How much the renewal of an OAuth token is randomly delayed, as a share of its " +
-      "lifetime, from 0 to 0.25.",
+    doc: "Maximum random jitter added to the OAuth token refresh time, as a fraction of the " +
+      "token's lifetime from 0 to 0.25.",
     update: "per-broker",
     ...harmless(UNUSED.tokenRenewal),
   }),
   "sasl.login.refresh.min.period.seconds": short(60, {
-    doc: "Shortest time between two renewals of an OAuth token, in seconds, up to 900.",
+    doc: "Minimum time between OAuth token refreshes, in seconds (at most 900).",
     update: "per-broker",
     ...harmless(UNUSED.tokenRenewal),
   }),
   "sasl.login.refresh.buffer.seconds": short(300, {
-    doc: "How long before it expires an OAuth token is renewed at the latest, in seconds, up to " +
-      "3600.",
+    doc: "Minimum time before expiry at which an OAuth token is refreshed, in seconds (at most " +
+      "3600).",
     update: "per-broker",
     ...harmless(UNUSED.tokenRenewal),
   }),
   "sasl.login.retry.backoff.ms": long(100, {
-    doc: "Pause before a failed OAuth login is tried again, in milliseconds; it doubles with " +
-      "every failure.",
+    doc: "Initial backoff before retrying a failed OAuth token request, in milliseconds. It " +
+      "doubles after each failure.",
     ...harmless(UNUSED.tokenRenewal),
   }),
   "sasl.login.retry.backoff.max.ms": long(10_000, {
-    doc: "Longest pause between two attempts at an OAuth login, in milliseconds.",
+    doc: "Maximum backoff before retrying a failed OAuth token request, in milliseconds.",
     ...harmless(UNUSED.tokenRenewal),
   }),
 } as const satisfies ConfigKeys;

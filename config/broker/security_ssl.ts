@@ -1,4 +1,4 @@
-/** Broker keys of TLS. */
+/** Broker configs for TLS. */
 import {
   boolean,
   className,
@@ -17,94 +17,98 @@ import {
 const onlyStandard = (names: readonly string[], risk: string): SecurityRule => (value) =>
   names.some((name) => name.toLowerCase() === value.toLowerCase())
     ? null
-    : `Takhin does not have ${value}, so ${risk}. Remove the key to use the built-in TLS`;
+    : `Takhin does not support ${value}, so ${risk}. Remove the key to use the built-in TLS`;
 
 export const SECURITY_SSL_CONFIGS = {
   "ssl.protocol": string("TLSv1.3", {
-    doc: "TLS version of Java's context, the newest that can be negotiated.",
+    doc:
+      "Protocol of the SSLContext in Apache Kafka. In Takhin, use ssl.enabled.protocols instead.",
     update: "per-broker",
     ...harmless("ssl.enabled.protocols determines the TLS versions."),
   }),
   "ssl.enabled.protocols": list("TLSv1.2,TLSv1.3", {
-    doc: "TLS versions that may be negotiated. If empty, TLSv1.2 and TLSv1.3.",
+    doc:
+      "Enabled TLS versions. Takhin supports TLSv1.2 and TLSv1.3, and enables both if the list " +
+      "is empty.",
     update: "per-broker",
   }),
   "ssl.cipher.suites": list("", {
-    doc:
-      "Cipher suites that may be negotiated. If empty, all that are supported: those of TLS 1.3, " +
-      "and ECDHE with AES-GCM or ChaCha20.",
+    doc: "Enabled cipher suites. If empty, all supported suites are enabled: the TLS 1.3 " +
+      "suites, and ECDHE with AES-GCM or ChaCha20.",
     update: "per-broker",
   }),
   "ssl.client.auth": string("none", {
-    doc: "Whether clients must show a certificate (required), may show one (requested) or are " +
-      "not asked (none).",
+    doc:
+      "Whether a client certificate (mutual TLS) is mandatory (required), optional (requested) " +
+      "or not requested (none). A change requires a restart.",
     in: ["required", "requested", "none"],
     update: "per-broker",
   }),
   "ssl.endpoint.identification.algorithm": string("https", {
-    doc: 'How the host name in a certificate is checked; "https" compares it with the address, ' +
-      "and if empty, nothing is checked.",
+    doc: 'Host name verification for outgoing TLS connections: "https" checks the server\'s ' +
+      "certificate against its host name, and an empty value disables the check.",
     update: "per-broker",
   }),
   "ssl.keystore.type": string("JKS", {
-    doc:
-      "Format of the key store: JKS, PKCS12 or PEM. The actual format is detected from the file.",
+    doc: "Format of the keystore: JKS, PKCS12 or PEM. Takhin detects the actual format from the " +
+      "file.",
     update: "per-broker",
   }),
   "ssl.keystore.location": string(null, {
-    doc: "File that holds the node's private key and its certificates.",
+    doc: "Path of the keystore file, which contains the node's private key and certificate chain.",
     isPath: true,
     update: "per-broker",
   }),
   "ssl.keystore.password": password(null, {
-    doc: "Password of the key store file; PEM files have none.",
+    doc: "Password of the keystore file. Not used for PEM files.",
     update: "per-broker",
   }),
   "ssl.keystore.key": password(null, {
-    doc: "The private key itself, as PEM (PKCS #8), instead of a file.",
+    doc: "Private key in PEM format (PKCS #8), as an alternative to a keystore file.",
     update: "per-broker",
   }),
   "ssl.keystore.certificate.chain": password(null, {
-    doc: "The node's certificates themselves, as PEM, instead of a file.",
+    doc: "Certificate chain in PEM format, as an alternative to a keystore file.",
     update: "per-broker",
   }),
   "ssl.key.password": password(null, {
-    doc: "Password of the private key.",
+    doc: "Password of the private key in the keystore or in ssl.keystore.key.",
     update: "per-broker",
   }),
   "ssl.truststore.type": string("JKS", {
-    doc:
-      "Format of the trust store: JKS, PKCS12 or PEM. The actual format is detected from the file.",
+    doc: "Format of the truststore: JKS, PKCS12 or PEM. Takhin detects the actual format from " +
+      "the file.",
     update: "per-broker",
   }),
   "ssl.truststore.location": string(null, {
-    doc: "File that holds the certificates that are trusted.",
+    doc: "Path of the truststore file, which contains the trusted certificates.",
     isPath: true,
     update: "per-broker",
   }),
   "ssl.truststore.password": password(null, {
-    doc: "Password of the trust store file. If unset, nobody checks whether the file is intact.",
+    doc: "Password of the truststore file. If unset, the file's integrity is not checked.",
     update: "per-broker",
   }),
   "ssl.truststore.certificates": password(null, {
-    doc: "The trusted certificates themselves, as PEM, instead of a file.",
+    doc: "Trusted certificates in PEM format, as an alternative to a truststore file.",
     update: "per-broker",
   }),
   "ssl.principal.mapping.rules": string("DEFAULT", {
-    doc: "Rules that turn the name in a client's certificate into a user; the first that matches " +
-      "counts. DEFAULT keeps the name.",
+    doc:
+      "Rules that map the distinguished name of a client certificate to a user name. The first " +
+      "matching rule applies. DEFAULT uses the full distinguished name.",
   }),
   "ssl.allow.dn.changes": boolean(false, {
-    doc: "Whether a certificate that is replaced at run time may have another distinguished " +
-      "name.",
+    doc: "Whether a dynamic keystore update can change the certificate's distinguished name.",
     ...harmless(UNUSED.certificates),
   }),
   "ssl.allow.san.changes": boolean(false, {
-    doc: "Whether a certificate that is replaced at run time may have other alternative names.",
+    doc:
+      "Whether a dynamic keystore update can change the certificate's subject alternative names.",
     ...harmless(UNUSED.certificates),
   }),
   "ssl.engine.factory.class": className(null, {
-    doc: "Class that makes the TLS engines.",
+    doc: "Java class that implements Kafka's SslEngineFactory.",
     update: "per-broker",
     ...securityRelevant(
       UNUSED.jvm,
@@ -115,7 +119,7 @@ export const SECURITY_SSL_CONFIGS = {
     ),
   }),
   "ssl.keymanager.algorithm": string("SunX509", {
-    doc: "Algorithm of Java's key manager.",
+    doc: "Algorithm of the Java key manager in Apache Kafka.",
     update: "per-broker",
     ...securityRelevant(
       UNUSED.jvm,
@@ -126,7 +130,7 @@ export const SECURITY_SSL_CONFIGS = {
     ),
   }),
   "ssl.trustmanager.algorithm": string("PKIX", {
-    doc: "Algorithm of Java's trust manager.",
+    doc: "Algorithm of the Java trust manager in Apache Kafka.",
     update: "per-broker",
     ...securityRelevant(
       UNUSED.jvm,
@@ -137,7 +141,7 @@ export const SECURITY_SSL_CONFIGS = {
     ),
   }),
   "ssl.provider": string(null, {
-    doc: "Java security provider for TLS. If unset, Java's default applies.",
+    doc: "Java security provider for TLS in Apache Kafka. Takhin always uses its built-in TLS.",
     update: "per-broker",
     ...securityRelevant(
       UNUSED.jvm,
@@ -148,7 +152,7 @@ export const SECURITY_SSL_CONFIGS = {
     ),
   }),
   "ssl.secure.random.implementation": string(null, {
-    doc: "Java's random number generator for TLS. If unset, Java's default applies.",
+    doc: "Java SecureRandom implementation for TLS in Apache Kafka.",
     update: "per-broker",
     ...harmless("TLS uses a random number generator that the operating system seeds."),
   }),

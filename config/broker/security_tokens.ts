@@ -1,4 +1,4 @@
-/** Broker keys of authorization, principals and delegation tokens. */
+/** Broker configs for authorization, principals and delegation tokens. */
 import {
   className,
   type ConfigKeys,
@@ -15,27 +15,26 @@ const STRIMZI_PRINCIPAL_BUILDER = "io.strimzi.kafka.oauth.server.OAuthKafkaPrinc
 
 export const SECURITY_TOKEN_CONFIGS = {
   "authorizer.class.name": string("", {
-    doc:
-      "Class that decides who may do what: Kafka's StandardAuthorizer stands for what is built " +
-      "in. If empty, everybody may do everything.",
+    doc: "Set to org.apache.kafka.metadata.authorizer.StandardAuthorizer to enable Takhin's " +
+      "built-in ACL authorizer. If empty, ACLs are not enforced.",
   }),
   "principal.builder.class": className(
     "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
     {
-      doc: "Class that derives the user from what the client has proved about itself.",
+      doc: "Java class that builds the principal of an authenticated client.",
       update: "per-broker",
       ...securityRelevant(
         UNUSED.jvm,
         onlyBuiltIn(
           [STRIMZI_PRINCIPAL_BUILDER],
-          "ACLs would apply to other principals than intended. Remove the key, and map names with " +
+          "ACLs would apply to the wrong principals. Remove the key, and map names with " +
             "ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules",
         ),
       ),
     },
   ),
   "security.providers": string(null, {
-    doc: "Classes that add security providers to Java.",
+    doc: "Java classes that create security providers.",
     ...securityRelevant(
       UNUSED.jvm,
       (_, { usesTls, mechanism }) =>
@@ -45,19 +44,20 @@ export const SECURITY_TOKEN_CONFIGS = {
     ),
   }),
   "delegation.token.secret.key": password(null, {
-    doc: "Secret that signs delegation tokens, the same on all nodes. If unset, there are no " +
-      "delegation tokens.",
+    doc: "Secret for signing delegation tokens. It must be the same on all nodes. If unset, " +
+      "delegation tokens are disabled.",
   }),
   "delegation.token.max.lifetime.ms": long(604_800_000, {
-    doc: "Age from which on a delegation token cannot be renewed, in milliseconds.",
+    doc: "Maximum lifetime of a delegation token, beyond which it cannot be renewed, in " +
+      "milliseconds.",
     min: 1,
   }),
   "delegation.token.expiry.time.ms": long(86_400_000, {
-    doc: "How long a delegation token is valid unless it is renewed, in milliseconds.",
+    doc: "How long a delegation token is valid before it must be renewed, in milliseconds.",
     min: 1,
   }),
   "delegation.token.expiry.check.interval.ms": long(3_600_000, {
-    doc: "How often expired delegation tokens are removed, in milliseconds.",
+    doc: "Interval between checks for expired delegation tokens, in milliseconds.",
     min: 1,
   }),
 } as const satisfies ConfigKeys;

@@ -1,37 +1,37 @@
-/** Broker keys of metrics and of client telemetry. */
+/** Broker configs for metrics and client telemetry. */
 import { type ConfigKeys, harmless, int, list, long, string, UNUSED } from "../define.ts";
 
 export const TELEMETRY_METRICS_CONFIGS = {
   "metric.reporters": list("org.apache.kafka.common.metrics.JmxReporter", {
-    doc: "Classes that receive every metric.",
+    doc: "Java classes that implement Kafka's MetricsReporter.",
     update: "cluster-wide",
     ...harmless(UNUSED.jvm),
   }),
   "metrics.num.samples": int(2, {
-    doc: "Number of windows from which a metric is computed.",
+    doc: "Number of samples used to compute a metric.",
     min: 1,
     ...harmless(UNUSED.metrics),
   }),
   "metrics.sample.window.ms": long(30_000, {
-    doc: "Length of a metric's window, in milliseconds.",
+    doc: "Length of each metrics sample window, in milliseconds.",
     min: 1,
     ...harmless(UNUSED.metrics),
   }),
   "metrics.recording.level": string("INFO", {
-    doc: "Which metrics are kept: INFO for the essential ones, DEBUG for most, TRACE for all.",
+    doc: "Metrics recording level: INFO (essential metrics), DEBUG (most) or TRACE (all).",
     ...harmless(UNUSED.metrics),
   }),
   "kafka.metrics.reporters": list("", {
-    doc: "Classes that report Kafka's older (Yammer) metrics.",
+    doc: "Java classes that report Kafka's Yammer metrics.",
     ...harmless(UNUSED.jvm),
   }),
   "kafka.metrics.polling.interval.secs": int(10, {
-    doc: "How often the older metrics are reported, in seconds.",
+    doc: "Polling interval of the Yammer metrics reporters, in seconds.",
     min: 1,
     ...harmless(UNUSED.metrics),
   }),
   "telemetry.max.bytes": int(1_048_576, {
-    doc: "Largest set of metrics accepted from a client, in bytes, as it is sent (compressed).",
+    doc: "Maximum size of the metrics in a client's telemetry push after compression, in bytes.",
     min: 1,
   }),
 } as const satisfies ConfigKeys;

@@ -1,4 +1,4 @@
-/** Broker keys of creating and deleting topics. */
+/** Broker configs for topic creation and deletion. */
 import {
   boolean,
   className,
@@ -11,20 +11,21 @@ import {
 
 export const TOPIC_CREATION_CONFIGS = {
   "auto.create.topics.enable": boolean(true, {
-    doc: "Whether a topic is created when a client asks for it and it does not exist.",
+    doc: "Whether a topic is created automatically when a client requests its metadata and it " +
+      "does not exist.",
   }),
   "delete.topic.enable": boolean(true, {
-    doc: "Whether topics may be deleted.",
+    doc: "Whether topics can be deleted.",
   }),
   "num.partitions": int(1, {
-    doc: "Partitions of a new topic if its creator does not say how many.",
+    doc: "Default number of partitions for a new topic.",
     min: 1,
   }),
   "default.replication.factor": int(1, {
-    doc: "Replicas of each partition of a new topic if its creator does not say how many.",
+    doc: "Default replication factor for a new topic.",
   }),
   "create.topic.policy.class.name": className(null, {
-    doc: "Class that the controller asks whether a topic may be created.",
+    doc: "Java class that implements Kafka's CreateTopicPolicy.",
     ...securityRelevant(
       UNUSED.jvm,
       onlyBuiltIn(
@@ -34,7 +35,7 @@ export const TOPIC_CREATION_CONFIGS = {
     ),
   }),
   "alter.config.policy.class.name": className(null, {
-    doc: "Class that the controller asks whether a config may be altered.",
+    doc: "Java class that implements Kafka's AlterConfigPolicy.",
     ...securityRelevant(
       UNUSED.jvm,
       onlyBuiltIn(

@@ -1,26 +1,26 @@
 /**
- * Topic keys of Confluent Server that Takhin has, too: whether records must bear the id of a schema that belongs
- * to the topic. Apache Kafka knows none of them, so they are only shown where they are set.
+ * Confluent Server's topic configs for broker-side schema ID validation. Apache Kafka does not have
+ * them, so they are described only if set.
  */
 import { boolean, type ConfigKeys, string } from "../define.ts";
 
-/** The Java classes by which Confluent names them. */
-const STRATEGIES = "io.confluent.kafka.serializers.subject.";
+/** The Java package of Confluent's subject name strategies. */
+const STRATEGY_PACKAGE = "io.confluent.kafka.serializers.subject.";
 
-const strategy = (what: string) =>
-  string(`${STRATEGIES}TopicNameStrategy`, {
-    doc: `Which subject the schema of a record's ${what} must belong to: TopicNameStrategy ` +
-      `({topic}-${what}), RecordNameStrategy ({record's name}) or TopicRecordNameStrategy ` +
-      "({topic}-{record's name}).",
+const strategy = (part: string) =>
+  string(`${STRATEGY_PACKAGE}TopicNameStrategy`, {
+    doc: `Subject name strategy for validating the schema of a record's ${part}: ` +
+      `TopicNameStrategy ({topic}-${part}), RecordNameStrategy ({record name}) or ` +
+      "TopicRecordNameStrategy ({topic}-{record name}).",
     in: ["TopicNameStrategy", "RecordNameStrategy", "TopicRecordNameStrategy"]
-      .map((name) => STRATEGIES + name),
+      .map((name) => STRATEGY_PACKAGE + name),
     internal: true,
   });
 
-const validation = (what: string) =>
+const validation = (part: string) =>
   boolean(false, {
-    doc: `Whether a record is refused whose ${what} does not begin with the id of a schema that ` +
-      `is registered for the topic. A ${what} that is null passes.`,
+    doc: `Whether the broker rejects a record whose ${part} does not start with the ID of a ` +
+      `schema registered for the topic. A null ${part} is accepted.`,
     internal: true,
   });
 

@@ -1,10 +1,10 @@
-/** Keys of a topic for encryption at rest, which Kafka does not have. */
+/** Takhin-specific topic configs for encryption at rest. */
 import { boolean, type ConfigKeys } from "../define.ts";
 
 export const ENCRYPTION_TOPIC_CONFIGS = {
   "takhin.encryption": boolean(false, {
-    doc: "Whether records are stored encrypted from now on, with the current key of " +
-      "takhin.encryption.keys.file. Clients notice nothing of it.",
+    doc: "Whether new records are encrypted at rest with the current key from " +
+      "takhin.encryption.keys.file. Encryption is transparent to clients.",
     internal: true,
   }),
 } as const satisfies ConfigKeys;

@@ -1,5 +1,6 @@
 /**
- * The configs in force for a topic: its own values, else the broker's defaults for topics.
+ * The effective configs of a topic: its overrides, with the broker's topic defaults as the
+ * fallback.
  */
 import type { BrokerConfig, ConfigSynonym, ConfigValues } from "../broker_config.ts";
 import {
@@ -17,7 +18,7 @@ import {
   type TopicConfigName,
 } from "./topic_configs.ts";
 
-/** The declaration of a topic key, or undefined. */
+/** Returns the declaration of a topic key, or undefined. */
 export function topicConfigKey(name: string): ConfigKey | undefined {
   return declaredKey(TOPIC_CONFIGS, name);
 }
@@ -25,14 +26,17 @@ export function topicConfigKey(name: string): ConfigKey | undefined {
 /** The names of all topic keys. */
 export const TOPIC_CONFIG_NAMES = Object.keys(TOPIC_CONFIGS) as TopicConfigName[];
 
-/** Converts a broker key's value to the unit of the topic key that takes its default from it. */
+/** Converts a broker key's value to the unit of the corresponding topic key. */
 export function valueForTopic(name: TopicConfigName, { factor }: Synonym, value: string): string {
-  // Below 0 means forever, in any unit (`KafkaConfig.logRetentionTimeMillis`).
+  // A negative value means unlimited in any unit (`KafkaConfig.logRetentionTimeMillis`).
   if (name === "retention.ms" && Number(value) < 0) return "-1";
   return factor === 1 ? value : String(Number(value) * factor);
 }
 
-/** The value of a topic that does not set the key: the broker's, else Kafka's default. */
+/**
+ * Returns the value for a topic that does not override the key: the broker's value, or else Kafka's
+ * default.
+ */
 export function defaultTopicValue(name: TopicConfigName, broker: BrokerConfig): string | null {
   for (const synonym of TOPIC_SYNONYMS[name] ?? []) {
     const value = broker.canonicalText(synonym.name);
@@ -42,22 +46,22 @@ export function defaultTopicValue(name: TopicConfigName, broker: BrokerConfig): 
   return typeof fallback === "string" ? fallback : null;
 }
 
-/** The values in force for a topic with the given overrides. */
+/** The effective configs of a topic with the given overrides. */
 export class TopicConfig {
   constructor(readonly overrides: ConfigValues, private readonly broker: BrokerConfig) {}
 
-  /** The value in force of a key of any type, in canonical form; null where the key is unset. */
+  /** Returns the effective value of a key of any type in canonical form, or null if it is unset. */
   canonicalText(name: TopicConfigName): string | null {
-    const own = this.overrides.get(name);
-    if (own === undefined) return defaultTopicValue(name, this.broker);
-    return canonicalValue(name, TOPIC_CONFIGS[name], own);
+    const override = this.overrides.get(name);
+    if (override === undefined) return defaultTopicValue(name, this.broker);
+    return canonicalValue(name, TOPIC_CONFIGS[name], override);
   }
 
   text(name: KeysOfType<typeof TOPIC_CONFIGS, TextType>): string | null {
     return this.canonicalText(name);
   }
 
-  /** A number; "unlimited" is Infinity. */
+  /** Returns a numeric value; "unlimited" is Infinity. */
   number(name: KeysOfType<typeof TOPIC_CONFIGS, NumberType>): number {
     return numberOf(this.canonicalText(name) ?? "NaN");
   }
@@ -71,15 +75,15 @@ export class TopicConfig {
   }
 }
 
-/** The broker's values behind a topic key, in order of precedence. */
+/** Returns the broker values that a topic key falls back to, in order of precedence. */
 export function topicConfigSynonyms(name: string, broker: BrokerConfig): ConfigSynonym[] {
   const [first] = TOPIC_SYNONYMS[name as TopicConfigName] ?? [];
   return first === undefined ? [] : broker.synonyms(first.name);
 }
 
 /**
- * Checks the complete set of a topic's own values (`LogConfig.validate`).
- * Throws `ConfigError` for an unknown key, a bad value or values that contradict each other.
+ * Validates all overrides of a topic (`LogConfig.validate`). Throws `ConfigError` for an unknown
+ * key, an invalid value or conflicting values.
  */
 export function checkTopicConfigs(
   overrides: ConfigValues,
@@ -105,7 +109,7 @@ export function checkTopicConfigs(
   if (wasRemote && !config.boolean("remote.log.delete.on.disable")) {
     throw new ConfigError(
       "remote.storage.enable",
-      "It can only be switched off together with remote.log.delete.on.disable=true",
+      "Disabling remote storage requires remote.log.delete.on.disable=true",
     );
   }
 }

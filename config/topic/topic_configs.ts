@@ -1,4 +1,4 @@
-/** Config keys of a topic, and the broker keys from which they take their defaults. */
+/** Topic configs, and the broker configs that provide their defaults. */
 import type { BrokerConfigName } from "../broker/mod.ts";
 import {
   boolean,
@@ -20,105 +20,113 @@ function checkThrottledReplicas(value: string): string | null {
   const replicas = value.split(",").map((part) => part.trim());
   const valid = replicas.join("") === "*" ||
     replicas.every((replica) => /^([0-9]+:[0-9]+)?$/.test(replica));
-  return valid ? null : 'it must be "*" or a list of {partition}:{broker}';
+  return valid ? null : 'expected "*" or a list of {partition}:{broker}';
 }
 
-/** The keys as Kafka declares them. */
+/** Kafka's topic configs. */
 export const KAFKA_TOPIC_CONFIGS = {
   "cleanup.policy": list("delete", {
-    doc: 'What happens to old segments: "delete", "compact" or both. If empty, they are kept ' +
-      "forever.",
+    doc: 'Cleanup policy for old segments: "delete", "compact" or both. If empty, segments are ' +
+      "retained forever.",
     in: ["compact", "delete"],
   }),
   "compression.type": string("producer", {
-    doc: 'Compression of stored batches: a codec, "uncompressed", or "producer" to keep what the ' +
-      "producer chose.",
+    doc: 'Compression of stored record batches: a codec, "uncompressed", or "producer" to ' +
+      "keep the producer's codec.",
     in: ["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"],
   }),
   "compression.gzip.level": int(-1, {
-    doc: "Level for recompressing with gzip, 1 (fast) to 9 (small); -1 is gzip's own default.",
+    doc: "Compression level if compression.type is gzip, from 1 (fastest) to 9 (smallest); -1 " +
+      "uses gzip's default.",
     min: 1,
     max: 9,
     or: -1,
   }),
   "compression.lz4.level": int(9, {
-    doc: "Level for recompressing with LZ4, 1 (fast) to 17 (small).",
+    doc: "Compression level if compression.type is lz4, from 1 (fastest) to 17 (smallest).",
     min: 1,
     max: 17,
-    ...harmless("The LZ4 binding has one level."),
+    ...harmless("Takhin's LZ4 library supports only one compression level."),
   }),
   "compression.zstd.level": int(3, {
-    doc:
-      "Level for recompressing with Zstandard, up to 22 (small); below 0 it trades size for speed.",
+    doc: "Compression level if compression.type is zstd, up to 22 (smallest). Negative levels " +
+      "favor speed over size.",
     min: -131_072,
     max: 22,
   }),
   "max.message.bytes": int(1_048_588, {
-    doc: "Largest record batch accepted, in bytes, measured as it is stored (compressed).",
+    doc: "Maximum size of a record batch after compression, in bytes.",
     min: 0,
   }),
   "message.timestamp.type": string("CreateTime", {
-    doc: "Whether records keep the time that the producer gave them (CreateTime) or get the " +
-      "time at which they are appended (LogAppendTime).",
+    doc: "Whether a record's timestamp is set by the producer (CreateTime) or by the broker when " +
+      "it appends the record (LogAppendTime).",
     in: ["CreateTime", "LogAppendTime"],
   }),
   "message.timestamp.before.max.ms": long(MAX_LONG, {
-    doc: "How far a record's CreateTime may lie behind the broker's clock, in milliseconds.",
+    doc:
+      "Maximum time by which a CreateTime timestamp can be earlier than the broker's clock, in " +
+      "milliseconds. Older records are rejected.",
     min: 0,
   }),
   "message.timestamp.after.max.ms": long(3_600_000, {
-    doc: "How far a record's CreateTime may lie ahead of the broker's clock, in milliseconds.",
+    doc: "Maximum time by which a CreateTime timestamp can be later than the broker's clock, in " +
+      "milliseconds. Newer records are rejected.",
     min: 0,
   }),
   "min.insync.replicas": int(1, {
-    doc: "How many replicas, the leader included, must be in sync for a produce with acks=all.",
+    doc: "Minimum number of in-sync replicas, including the leader, for a produce with acks=all " +
+      "to succeed.",
     min: 1,
   }),
   "unclean.leader.election.enable": boolean(false, {
-    doc: "Whether a replica that is not in sync may become leader if no other is left. Records " +
-      "may be lost.",
+    doc:
+      "Whether a replica outside the ISR can be elected leader as a last resort. This can lose " +
+      "committed records.",
   }),
   "segment.bytes": int(1_073_741_824, {
-    doc: "Size at which a partition's log starts a new segment file, in bytes.",
+    doc: "Maximum size of a log segment, in bytes.",
     min: 1_048_576,
   }),
   "segment.ms": long(604_800_000, {
-    doc: "Age at which a segment is closed even if it is not full, in milliseconds.",
+    doc: "Maximum time before a new segment is rolled even if the active segment is not full, in " +
+      "milliseconds.",
     min: 1,
   }),
   "segment.jitter.ms": long(0, {
-    doc: "Segments are closed earlier by a random time of up to this many milliseconds.",
+    doc: "Maximum random jitter subtracted from the segment roll time, in milliseconds.",
     min: 0,
   }),
   "segment.index.bytes": int(10_485_760, {
-    doc: "Size of an index file at which its segment is closed, in bytes.",
+    doc:
+      "Maximum size of a segment's index file, in bytes. A new segment is rolled when an index " +
+      "is full.",
     min: 4,
   }),
   "internal.segment.bytes": int(null, {
-    doc: "Size of a segment file for tests, in bytes, however small. If unset, segment.bytes " +
-      "applies.",
+    doc: "For tests: overrides segment.bytes and has no minimum, in bytes.",
     internal: true,
   }),
   "index.interval.bytes": int(4096, {
-    doc: "Bytes of log between two entries of the offset index. Fewer make seeks faster and " +
-      "indexes larger.",
+    doc: "Log data between offset index entries, in bytes. A smaller value makes lookups faster " +
+      "and indexes larger.",
     min: 0,
   }),
   "file.delete.delay.ms": long(60_000, {
-    doc: "How long the files of a deleted segment are kept under another name before they are " +
-      "removed, in milliseconds.",
+    doc: "Delay before the renamed files of a deleted segment are removed from disk, in " +
+      "milliseconds.",
     min: 0,
   }),
   "preallocate": boolean(false, {
-    doc: "Whether a new segment file gets its full length at once; when it is closed, the " +
-      "unused part is cut off.",
+    doc: "Whether a new segment file is preallocated to its full size. The unused space is " +
+      "truncated when the segment is closed.",
   }),
   "flush.messages": long(MAX_LONG, {
-    doc: "How many records may be appended to a partition before it is synced to disk.",
+    doc: "Number of records appended to a partition before its log is flushed (fsynced) to disk.",
     min: 1,
   }),
   "flush.ms": long(MAX_LONG, {
-    doc: "Longest time an appended record may stay unsynced, in milliseconds.",
+    doc: "Maximum time before an appended record is flushed (fsynced) to disk, in milliseconds.",
     min: 0,
   }),
   "retention.bytes": long(-1, {
@@ -126,35 +134,37 @@ export const KAFKA_TOPIC_CONFIGS = {
       "limit.",
   }),
   "retention.ms": long(604_800_000, {
-    doc: "Age at which segments are deleted, in milliseconds; -1 means never.",
+    doc: "How long a segment is retained before it is deleted, in milliseconds; -1 means no limit.",
     min: -1,
   }),
   "min.cleanable.dirty.ratio": double("0.5", {
-    doc: "How much of a log must be new since its last compaction before it is compacted again, " +
-      "from 0 to 1.",
+    doc:
+      "Minimum ratio of dirty (uncompacted) bytes to total bytes that makes a log eligible for " +
+      "compaction, from 0 to 1.",
     min: 0,
     max: 1,
   }),
   "min.compaction.lag.ms": long(0, {
-    doc: "How long a record is protected from compaction, in milliseconds.",
+    doc: "Minimum time that a record stays uncompacted, in milliseconds.",
     min: 0,
   }),
   "max.compaction.lag.ms": long(MAX_LONG, {
-    doc: "Age at which a record must be compacted, in milliseconds, however little else has " +
-      "changed.",
+    doc: "Record age at which a log becomes eligible for compaction regardless of its dirty " +
+      "ratio, in milliseconds.",
     min: 1,
   }),
   "delete.retention.ms": long(86_400_000, {
-    doc: "How long tombstones are kept after compaction, in milliseconds, so that slow readers " +
-      "still see them.",
+    doc: "How long tombstones are retained after compaction, in milliseconds. A consumer must " +
+      "catch up within this time to see every deletion.",
     min: 0,
   }),
   "remote.storage.enable": boolean(false, {
-    doc: "Whether the topic's closed segments are copied to remote storage.",
+    doc: "Whether tiered storage is enabled for the topic.",
     ...harmless(UNUSED.tiered),
   }),
   "remote.log.copy.disable": boolean(false, {
-    doc: "Whether copying to remote storage stops; what has been copied stays readable.",
+    doc: "Whether copying to remote storage is disabled. Segments that were already copied stay " +
+      "readable.",
     ...harmless(UNUSED.tiered),
   }),
   "remote.log.delete.on.disable": boolean(false, {
@@ -162,28 +172,32 @@ export const KAFKA_TOPIC_CONFIGS = {
     ...harmless(UNUSED.tiered),
   }),
   "local.retention.bytes": long(-2, {
-    doc: "Size of a tiered partition's local part above which segments are deleted locally, in " +
-      "bytes; -2 means retention.bytes.",
+    doc: "Maximum size of a tiered partition's local segments, in bytes; -2 means retention.bytes.",
     min: -2,
     ...harmless(UNUSED.tiered),
   }),
   "local.retention.ms": long(-2, {
-    doc: "Age at which a tiered partition's segments are deleted locally, in milliseconds; -2 " +
-      "means retention.ms.",
+    doc: "How long a tiered partition's local segments are retained, in milliseconds; -2 means " +
+      "retention.ms.",
     min: -2,
     ...harmless(UNUSED.tiered),
   }),
   "leader.replication.throttled.replicas": list("", {
-    doc: 'Replicas, as partition:broker, whose leaders send at the throttled rate; "*" means all.',
+    doc: "Replicas whose replication is throttled on the leader side, as partition:broker pairs; " +
+      '"*" throttles all of them.',
     check: checkThrottledReplicas,
   }),
   "follower.replication.throttled.replicas": list("", {
-    doc: 'Replicas, as partition:broker, that fetch at the throttled rate; "*" means all.',
+    doc: "Replicas whose replication is throttled on the follower side, as partition:broker " +
+      'pairs; "*" throttles all of them.',
     check: checkThrottledReplicas,
   }),
 } as const satisfies ConfigKeys;
 
-/** All keys. Those that Kafka does not have are `internal`, so that topics without them are described as there. */
+/**
+ * All topic configs. Those that Kafka lacks are `internal`, so a topic that does not set them is
+ * described exactly as in Kafka.
+ */
 export const TOPIC_CONFIGS = {
   ...KAFKA_TOPIC_CONFIGS,
   ...CONFLUENT_TOPIC_CONFIGS,
@@ -195,7 +209,10 @@ export type TopicConfigName = keyof typeof TOPIC_CONFIGS;
 
 export interface Synonym {
   readonly name: BrokerConfigName;
-  /** Converts the broker key's number to the topic key's unit: 3,600,000 from hours to ms. */
+  /**
+   * The multiplier from the broker key's unit to the topic key's, such as 3,600,000 from hours to
+   * milliseconds.
+   */
   readonly factor: number;
 }
 
@@ -203,7 +220,9 @@ const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const same = (name: BrokerConfigName): readonly Synonym[] => [{ name, factor: 1 }];
 
-/** By topic key, the broker keys that give its default; the first one that is set applies. */
+/**
+ * For each topic key, the broker keys that provide its default. The first one that is set applies.
+ */
 export const TOPIC_SYNONYMS: { readonly [K in TopicConfigName]?: readonly Synonym[] } = {
   "cleanup.policy": same("log.cleanup.policy"),
   "compression.type": same("compression.type"),
