@@ -196,7 +196,7 @@ Deno.test("moves: duplicates are known in the new log, also of records that are 
   node.logs.endTurn();
   fill(node, 2, 700_000);
   replica.deleteRecords(6);
-  assertEquals(logOf(node).firstSegmentOffset, 6);
+  assertEquals(logOf(node).segments.first.baseOffset, 6);
   move(node, "/b");
   await node.until(isMoved(node, "/b"));
   const again = replica.append(producerBatch(7, 0, 2).bytes, "client", 1);
@@ -251,5 +251,5 @@ Deno.test("moves: records that are deleted while they are copied are not in the 
   node.replicas.require("t", 0).deleteRecords(10);
   await node.until(isMoved(node, "/b"));
   node.logs.clock.advance(0); // Many segments are deleted in several turns.
-  assertEquals([logOf(node).logStartOffset, logOf(node).firstSegmentOffset], [10, 10]);
+  assertEquals([logOf(node).logStartOffset, logOf(node).segments.first.baseOffset], [10, 10]);
 });

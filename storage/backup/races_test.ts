@@ -80,7 +80,7 @@ class Work {
 
   private clean(): void {
     const { compacted } = this;
-    if (compacted.log.closedSegments.length === 0) return;
+    if (compacted.log.segments.closed.length === 0) return;
     this.cleanings++;
     // All of it again, so that tombstones whose time has come go as well.
     compacted.cleanedOffset = compacted.log.logStartOffset;

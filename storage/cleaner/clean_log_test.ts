@@ -77,7 +77,7 @@ Deno.test("cleaning: every offset is found by the new indexes, and every time", 
     const found = log.log.findByTimestamp(first.timestamp)!;
     assertEquals(found.offset, records.find((r) => r.timestamp >= first.timestamp)!.offset);
   }
-  const [segment] = log.log.closedSegments;
+  const [segment] = log.log.segments.closed;
   assert(segment.indexes.offsets.count > 30 && segment.indexes.times.count > 30);
 });
 
@@ -134,7 +134,7 @@ Deno.test("cleaning: the time of a batch that is only left for its producer is i
   assertEquals(batches.map(({ recordCount }) => recordCount), [1, 0, 1, 1]);
   assertEquals(batches[1].maxTimestamp, timestamp);
   // Kafka's DumpLogSegments looks for a record with the time of each entry.
-  const [segment] = log.log.closedSegments;
+  const [segment] = log.log.segments.closed;
   assertEquals(segment.indexes.lookupTime(timestamp).offset, 0);
 });
 
@@ -158,7 +158,7 @@ Deno.test("cleaning: reading and writing keep to log.cleaner.io.max.bytes.per.se
   };
   const pauses: number[] = [];
   cleanLog(log.world({ isAborted, pause: (ms) => void pauses.push(ms) }), log.job(), () => {});
-  const bytes = log.log.closedSegments[0].size;
+  const bytes = log.log.segments.closed[0].size;
   assertEquals(reads, 4); // Two batches, for the map and for the new segment.
   assertEquals(Math.round(pauses.reduce((sum, ms) => sum + ms, 0) + reads * 400), bytes / 2 * 50);
 });

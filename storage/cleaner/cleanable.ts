@@ -22,7 +22,7 @@ export interface CleanableLog<S extends ClosedSegment = ClosedSegment> {
   readonly lastStableOffset: number;
   readonly activeSegmentOffset: number;
   /** All but the active one, ascending. */
-  readonly closedSegments: readonly S[];
+  readonly segments: { readonly closed: readonly S[] };
 }
 
 /** The part of a log that is dirty and can be cleaned. */
@@ -40,10 +40,9 @@ export interface CleanableRange {
 
 /** The segments from the one that holds `offset` on. */
 function segmentsFrom<S extends ClosedSegment>(log: CleanableLog<S>, offset: number): readonly S[] {
-  const { closedSegments, activeSegmentOffset } = log;
-  return closedSegments.filter((_, i) =>
-    (closedSegments[i + 1]?.baseOffset ?? activeSegmentOffset) > offset
-  );
+  const { activeSegmentOffset } = log;
+  const { closed } = log.segments;
+  return closed.filter((_, i) => (closed[i + 1]?.baseOffset ?? activeSegmentOffset) > offset);
 }
 
 function sizeOf(segments: readonly ClosedSegment[]): number {
@@ -87,7 +86,7 @@ export function cleanableRange(
   const [uncleanable] = segmentsFrom(log, limit);
   const end = uncleanable?.baseOffset ?? activeSegmentOffset;
   const cleanBytes = sizeOf(
-    log.closedSegments.filter(({ baseOffset }) => baseOffset < dirty.offset),
+    log.segments.closed.filter(({ baseOffset }) => baseOffset < dirty.offset),
   );
   const cleanableBytes = sizeOf(dirtySegments.filter(({ baseOffset }) => baseOffset < end));
   const totalBytes = cleanBytes + cleanableBytes;

@@ -28,7 +28,7 @@ function logOf(
     logEndOffset: count * 10 + 5,
     lastStableOffset: count * 10 + 5,
     activeSegmentOffset: count * 10,
-    closedSegments,
+    segments: { closed: closedSegments },
     ...more,
   };
 }
@@ -108,6 +108,6 @@ Deno.test("cleanable: what is overdue and may not be cleaned yet waits", () => {
 Deno.test("cleanable: records without a time are never overdue", () => {
   const config = { ...CONFIG, minCleanableDirtyRatio: 1, maxCompactionLagMs: 1 };
   const log = logOf(1, { config }, [NOW_MS - 4]);
-  assertEquals(log.closedSegments[0].firstBatchTimestamp, -1);
+  assertEquals(log.segments.closed[0].firstBatchTimestamp, -1);
   assertEquals(needsCleaning(rangeOf(log), config), false);
 });

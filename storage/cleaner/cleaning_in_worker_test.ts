@@ -52,7 +52,7 @@ Deno.test("worker: it compacts log after log, and what it wrote is a segment", a
   for (const name of disk.names.filter((name) => name.endsWith(".cleaned"))) {
     files.put(log.test.path(name), await Deno.readFile(`${disk.directory}/${name}`));
   }
-  assert(log.log.replaceSegments(log.log.closedSegments));
+  assert(log.log.replaceSegments(log.log.segments.closed));
   assertEquals(log.texts, ["2 a=2", "3 b=2", "4 -=1"]);
   const again = new TestLog(log.test.config, {}, files.copy());
   assertEquals(again.records().length, 3);

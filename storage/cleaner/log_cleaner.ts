@@ -211,7 +211,7 @@ export class LogCleaner {
   private async clean(target: Target): Promise<boolean> {
     const { log, directory, range } = target;
     this.settings = this.options.settings();
-    const segments = new Map(log.closedSegments.map((segment) => [segment.baseOffset, segment]));
+    const segments = new Map(log.segments.closed.map((segment) => [segment.baseOffset, segment]));
     const underWay: UnderWay = { ...target, segments, cleaning: null, isUnwanted: false };
     this.underWay = underWay;
     const onCleaned = (replaced: readonly number[]) => this.takeOver(replaced);
@@ -239,7 +239,8 @@ export class LogCleaner {
   }
 
   private jobOf({ log, range }: Target): CleaningJob {
-    const { config, closedSegments, activeSegmentOffset } = log;
+    const { config, activeSegmentOffset } = log;
+    const closedSegments = log.segments.closed;
     const { firstDirtyOffset, firstUncleanableOffset } = range;
     const isSource = ({ baseOffset }: Segment) => baseOffset < firstUncleanableOffset;
     const later = closedSegments.filter((segment) => !isSource(segment));
@@ -290,7 +291,7 @@ export class LogCleaner {
   /** Whether what is under way could only fail: what it reads is not there any more. */
   private isOvertaken(log: PartitionLog): boolean {
     if (this.underWay === null || log.isOffline) return log.isOffline;
-    const present = new Set(log.closedSegments);
+    const present = new Set(log.segments.closed);
     const isMissing = (segment: Segment) => !present.has(segment);
     return this.underWay.isUnwanted || [...this.underWay.segments.values()].some(isMissing);
   }

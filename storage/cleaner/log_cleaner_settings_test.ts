@@ -54,7 +54,7 @@ Deno.test("log cleaner: with max.compaction.lag.ms segments are rolled, and comp
   const config = { maxCompactionLagMs: 5000, minCleanableDirtyRatio: 1, segmentMs: 10 ** 9 };
   const log = node.open("t", 0, { ...COMPACTED, ...config });
   fill(node, log, "a=1", "a=2", "a=3", "a=4", "-=1");
-  assertEquals(log.segmentCount, 2);
+  assertEquals(log.segments.count, 2);
   await pass(node);
   assertEquals(texts(log), ["2 a=3", "3 a=4", "4 -=1"]);
 });

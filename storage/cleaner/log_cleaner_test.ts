@@ -186,7 +186,7 @@ Deno.test("log cleaner: records deleted on request meanwhile stay deleted; the r
     return null;
   };
   await pass(node);
-  assertEquals(log.firstSegmentOffset, 1);
+  assertEquals(log.segments.first.baseOffset, 1);
   assertEquals(fileNames(node).filter((name) => name.includes("cleaned")), []);
   assertEquals(errors(node), []);
   await pass(node);

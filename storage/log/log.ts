@@ -5,6 +5,7 @@
  * What is appended can be read at once and is on file after `flush`, which the owner calls once per turn
  * of the event loop; only then may the high watermark pass it.
  */
+import { KafkaError } from "../../protocol/errors.ts";
 import type { LeaderEpochs } from "./leader_epochs.ts";
 import { appendAssigned, appendOnce, assignBatch } from "./log_appending.ts";
 import type { LogConfig } from "./log_config.ts";
@@ -15,11 +16,12 @@ import type { LogSlice } from "./log_slice.ts";
 import type { LogSync } from "./log_sync.ts";
 import { beginAt, deleteExpired, trim } from "./log_trimming.ts";
 import { LogTruncation } from "./log_truncation.ts";
-import { requireCommitted, requireInRange } from "./offset_checks.ts";
+import type { LogOffsets } from "./log_offsets.ts";
 import type { ProducedBy, TransactionContext } from "../producer/producer_checks.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
 import type { Expired } from "./retention.ts";
 import type { AppendOrigin } from "./record_validator.ts";
+import type { LogSegments } from "../segment/log_segments.ts";
 import type { Segment } from "../segment/segment.ts";
 import type { TimestampedOffset } from "../segment/segment_scan.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
@@ -30,6 +32,13 @@ import type { VerificationGuard } from "../producer/transaction_verification.ts"
 const NO_TRANSACTION: TransactionContext = { guard: null, markerVersion: 0 };
 
 export class PartitionLog {
+  /** For inspection only: every change to the segments goes through the log. */
+  readonly segments: Readonly<Pick<LogSegments, "first" | "closed" | "count">>;
+  readonly leaderEpochs: LeaderEpochs;
+  readonly producerState: ProducerState;
+  /** The log's background fsyncs. */
+  readonly syncs: LogSync;
+  private readonly offsets: LogOffsets;
   private readonly parts: LogParts;
   private readonly health: LogHealth<PartitionLog>;
   /** Made when it is needed: few logs are ever cut. */
@@ -48,6 +57,11 @@ export class PartitionLog {
     this.name = partitionDirectoryName(partition);
     this.health = new LogHealth<PartitionLog>(this, environment.onFailure);
     this.parts = new LogParts(environment, state, (error) => this.health.fail(error));
+    this.segments = state.segments;
+    this.leaderEpochs = state.leaderEpochs;
+    this.producerState = state.producerState;
+    this.syncs = this.parts.syncs;
+    this.offsets = this.parts.offsets;
   }
 
   get directory(): string {
@@ -63,35 +77,22 @@ export class PartitionLog {
     this.parts.segments.config = config;
   }
 
-  get leaderEpochs(): LeaderEpochs {
-    return this.parts.leaderEpochs;
-  }
-
-  /** The log's background fsyncs. */
-  get syncs(): LogSync {
-    return this.parts.syncs;
-  }
-
-  get producerState(): ProducerState {
-    return this.parts.producerState;
-  }
-
   get logStartOffset(): number {
-    return this.parts.startOffset;
+    return this.offsets.logStartOffset;
   }
 
   /** The offset that the next record gets. */
   get logEndOffset(): number {
-    return this.parts.endOffset;
+    return this.offsets.logEndOffset;
   }
 
   get highWatermark(): number {
-    return this.parts.highWatermark;
+    return this.offsets.highWatermark;
   }
 
   /** Up to where readers of committed data may read. */
   get lastStableOffset(): number {
-    return this.parts.lastStableOffset;
+    return this.offsets.lastStableOffset;
   }
 
   /**
@@ -109,13 +110,17 @@ export class PartitionLog {
 
   /** Whether appended records may be acknowledged only after an fsync. */
   get mustSync(): boolean {
-    const { endOffset, device, syncs } = this.parts;
-    return endOffset - device.endOffset >= this.config.flushMessages || syncs.blocksAcks;
+    const unsynced = this.logEndOffset - this.parts.device.endOffset;
+    return unsynced >= this.config.flushMessages || this.syncs.blocksAcks;
   }
 
   /** Whether something has waited longer than `flush.ms` to go to the device. */
   get isSyncDue(): boolean {
-    return this.parts.isSyncDue;
+    const { sinceMs } = this.parts.device;
+    const { flushMs } = this.config;
+    // The clock is the costly part of a scan over thousands of logs, and `flush.ms` is rarely set.
+    if (sinceMs === null || flushMs >= Number.MAX_SAFE_INTEGER) return false;
+    return this.environment.clock.monotonic() - sinceMs >= flushMs;
   }
 
   /** Whether nothing was written since the log was opened, and everything is on the device. */
@@ -132,23 +137,9 @@ export class PartitionLog {
     return this.parts.segments.size;
   }
 
-  /** Where the first segment begins; the log itself may begin later. */
-  get firstSegmentOffset(): number {
-    return this.parts.segments.first.baseOffset;
-  }
-
-  get segmentCount(): number {
-    return this.parts.segments.count;
-  }
-
   /** Where the segment begins that is still written. */
   get activeSegmentOffset(): number {
     return this.parts.segments.active.baseOffset;
-  }
-
-  /** The segments that are not written any more, ascending. */
-  get closedSegments(): readonly Segment[] {
-    return this.parts.segments.closed;
   }
 
   /**
@@ -230,11 +221,8 @@ export class PartitionLog {
 
   /** Raises the high watermark. Returns whether it moved. */
   raiseHighWatermark(offset: number): boolean {
-    const { parts } = this;
-    const raised = Math.min(offset, parts.endOffset);
-    if (raised <= parts.highWatermark) return false;
-    parts.highWatermark = raised;
-    parts.producerState.commit(raised);
+    if (!this.offsets.raiseHighWatermark(offset)) return false;
+    this.producerState.commit(this.highWatermark);
     return true;
   }
 
@@ -250,18 +238,24 @@ export class PartitionLog {
     upperOffset: number,
     minOneBatch: boolean,
   ): LogSlice | null {
-    const { endOffset, segments } = this.parts;
-    requireInRange(this, offset);
+    const { segments } = this.parts;
+    const { logStartOffset, logEndOffset } = this.offsets;
+    if (!(offset >= logStartOffset && offset <= logEndOffset)) {
+      throw new KafkaError(
+        "OFFSET_OUT_OF_RANGE",
+        `Offset ${offset} of ${this.name} is not in [${logStartOffset}, ${logEndOffset}]`,
+      );
+    }
     if (offset >= upperOffset) return null;
     return this.health.guard(() =>
-      segments.slice(offset, bytesMax, upperOffset, endOffset, minOneBatch)
+      segments.slice(offset, bytesMax, upperOffset, logEndOffset, minOneBatch)
     );
   }
 
   /** The first record at or after a time; null where there is none. */
   findByTimestamp(timestamp: number): TimestampedOffset | null {
-    const { segments, startOffset } = this.parts;
-    return this.health.guard(() => segments.findByTimestamp(timestamp, startOffset));
+    const { segments } = this.parts;
+    return this.health.guard(() => segments.findByTimestamp(timestamp, this.logStartOffset));
   }
 
   /** The first record with the largest timestamp; null where no record has one. */
@@ -274,8 +268,14 @@ export class PartitionLog {
    * are deleted, many of them bit by bit. Throws OFFSET_OUT_OF_RANGE beyond the high watermark.
    */
   raiseLogStart(offset: number): void {
-    requireCommitted(this, offset);
-    if (offset <= this.parts.startOffset) return;
+    const { logStartOffset, highWatermark } = this.offsets;
+    if (offset > highWatermark) {
+      throw new KafkaError(
+        "OFFSET_OUT_OF_RANGE",
+        `Log of ${this.name} cannot begin at ${offset}: its high watermark is ${highWatermark}`,
+      );
+    }
+    if (offset <= logStartOffset) return;
     this.health.guard(() => beginAt(this.parts, offset));
     if (!this.parts.isTrimming) trim(this.parts, this.health);
   }
@@ -320,14 +320,18 @@ export class PartitionLog {
 
   /** The next record gets `offset`, as in a log from whose end compaction has removed some. */
   skipTo(offset: number): void {
-    this.parts.endOffset = offset;
+    this.offsets.setEnd(offset);
     this.health.guard(() => this.parts.roll(offset));
   }
 
   /** Takes over what another log, of which this is a copy, knows besides records. */
-  takeOver({ parts: original }: PartitionLog): void {
-    this.health.guard(() => this.parts.takeOver(original));
-    this.raiseLogStart(original.startOffset);
+  takeOver(original: PartitionLog): void {
+    this.health.guard(() => {
+      this.leaderEpochs.copyFrom(original.leaderEpochs);
+      this.producerState.copyFrom(original.producerState);
+      this.offsets.adoptHighWatermark(original.highWatermark);
+    });
+    this.raiseLogStart(original.logStartOffset);
   }
 
   /** Forgets producers that were idle for too long. */
@@ -339,9 +343,9 @@ export class PartitionLog {
   /** Closes the log in order: everything on file and device, a snapshot of the producers. */
   async close(): Promise<void> {
     if (this.isOffline) return this.abandon();
-    const { leaderEpochs, endOffset, device } = this.parts;
+    const { leaderEpochs, device } = this.parts;
     this.parts.isClosing = true;
-    leaderEpochs.truncateFromEnd(endOffset);
+    leaderEpochs.truncateFromEnd(this.logEndOffset);
     if (!leaderEpochs.isWritten) await this.health.guardLater(this.syncs.leaderEpochs());
     this.finish();
     if (!device.isUntouched) await this.sync();
@@ -351,11 +355,11 @@ export class PartitionLog {
   /** Writes everything to its files that an orderly stop leaves; the device is yet to have it. */
   finish(): void {
     this.parts.isClosing = true;
-    const { segments, producerState, leaderEpochs, endOffset } = this.parts;
+    const { segments, producerState, leaderEpochs } = this.parts;
     this.health.guard(() => {
       segments.active.seal();
       producerState.takeSnapshot();
-      leaderEpochs.beginClosing(endOffset);
+      leaderEpochs.beginClosing(this.logEndOffset);
     });
   }
 
@@ -363,7 +367,7 @@ export class PartitionLog {
   closeFinished(): void {
     const { parts } = this;
     this.health.guard(() => parts.leaderEpochs.endClosing());
-    parts.device.noteClosed(parts.endOffset);
+    parts.device.noteClosed(this.logEndOffset);
     parts.isReleased = true;
     parts.segments.close();
   }

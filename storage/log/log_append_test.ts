@@ -75,7 +75,7 @@ Deno.test("appending: epochs are on disk before recovery looks past their batche
   assertEquals(kept(), "", "a first record waits for no device");
   test.appendBatch(textBatch(["c"]), 5);
   await settle(() => test.log.recoveryPoint > 0);
-  assertEquals([test.log.segmentCount, kept()], [2, "0\n2\n2 0\n5 2\n"]);
+  assertEquals([test.log.segments.count, kept()], [2, "0\n2\n2 0\n5 2\n"]);
 });
 
 Deno.test("appending: a batch with a wrong checksum is refused", () => {
@@ -184,7 +184,7 @@ Deno.test("rolling: by the records' time, from the first batch of the segment on
   test.appendAt(TEST_TIME_MS + 1000, "b");
   test.clock.advance(3000);
   test.appendAt(TEST_TIME_MS + 500, "c");
-  assertEquals(test.log.segmentCount, 1);
+  assertEquals(test.log.segments.count, 1);
   test.appendAt(TEST_TIME_MS + 1001, "d");
   assertEquals(logFiles(test), [logName(0), logName(3)]);
 });
@@ -194,7 +194,7 @@ Deno.test("rolling: by the records' time after a restart as well", async () => {
   test.appendAt(TEST_TIME_MS, "a");
   await test.reopen();
   test.appendAt(TEST_TIME_MS + 1001, "b");
-  assertEquals(test.log.segmentCount, 2);
+  assertEquals(test.log.segments.count, 2);
 });
 
 Deno.test("rolling: without times in the records, by the clock from the segment's making on", () => {
@@ -202,10 +202,10 @@ Deno.test("rolling: without times in the records, by the clock from the segment'
   test.appendAt(-1, "a");
   test.clock.advance(1000);
   test.appendAt(-1, "b");
-  assertEquals(test.log.segmentCount, 1);
+  assertEquals(test.log.segments.count, 1);
   test.clock.advance(1);
   test.appendAt(-1, "c");
-  assertEquals(test.log.segmentCount, 2);
+  assertEquals(test.log.segments.count, 2);
 });
 
 Deno.test("rolling: an empty segment is not rolled, however old", () => {
@@ -219,7 +219,7 @@ Deno.test("rolling: the jitter takes part of segment.ms off", () => {
   const test = new TestLog({ segmentMs: 1000, segmentJitterMs: 1000 });
   test.appendAt(TEST_TIME_MS, "a");
   let elapsed = 0;
-  while (test.log.segmentCount === 1 && elapsed <= 1000) {
+  while (test.log.segments.count === 1 && elapsed <= 1000) {
     test.appendAt(TEST_TIME_MS + ++elapsed, "b");
   }
   assert(elapsed < 1000, `rolled after ${elapsed} ms`);
@@ -228,15 +228,15 @@ Deno.test("rolling: the jitter takes part of segment.ms off", () => {
 Deno.test("rolling: when the offset index is full", () => {
   const test = new TestLog({ segmentIndexBytes: 3 * 12, indexIntervalBytes: 0 });
   for (let i = 0; i < 3; i++) test.appendAt(TEST_TIME_MS - i, "x");
-  assertEquals(test.log.segmentCount, 1); // Two offsets are indexed, and one time.
+  assertEquals(test.log.segments.count, 1); // Two offsets are indexed, and one time.
   for (let i = 0; i < 3; i++) test.appendAt(TEST_TIME_MS - i, "x");
-  assertEquals(test.log.segmentCount, 2);
+  assertEquals(test.log.segments.count, 2);
 });
 
 Deno.test("rolling: when the time index is full but for its last place", () => {
   const test = new TestLog({ segmentIndexBytes: 3 * 12, indexIntervalBytes: 0 });
   for (let i = 0; i < 3; i++) test.appendAt(TEST_TIME_MS + i, "x");
-  assertEquals(test.log.segmentCount, 1);
+  assertEquals(test.log.segments.count, 1);
   test.appendAt(TEST_TIME_MS + 3, "x");
   assertEquals(logFiles(test), [logName(0), logName(3)]);
   assertEquals(
@@ -250,7 +250,7 @@ Deno.test("rolling: when an offset is too far from the segment's base for its in
   const assigned = (baseOffset: number) =>
     test.log.appendAssigned(textBatch(["a"], { baseOffset, leaderEpoch: 0 }));
   assigned(0x7fffffff);
-  assertEquals(test.log.segmentCount, 1);
+  assertEquals(test.log.segments.count, 1);
   assigned(0x80000000);
   assertEquals(logFiles(test), [logName(0), logName(0x80000000)]);
   const far = new TestLog();
@@ -262,7 +262,7 @@ Deno.test("rolling: when an offset is too far from the segment's base for its in
 Deno.test("rolling: the old segment is complete on disk, with a snapshot of the producers", () => {
   const test = new TestLog({ segmentBytes: 250, indexIntervalBytes: 50 });
   test.appendBatch(producerBatch(9, 0, 0).bytes);
-  while (test.log.segmentCount === 1) test.appendBatch(batchOfSize(80));
+  while (test.log.segments.count === 1) test.appendBatch(batchOfSize(80));
   const rolledAt = Number(logFiles(test)[1].slice(0, 20));
   assert(test.names.includes(`${String(rolledAt).padStart(20, "0")}.snapshot`));
   assertEquals(

@@ -17,7 +17,7 @@ import type { AbortedTransaction } from "../segment/transaction_index.ts";
  * with Kafka's code for what is wrong with it.
  */
 export function assignBatch(
-  { segments, endOffset }: LogParts,
+  { segments, offsets }: LogParts,
   name: string,
   bytes: Uint8Array,
   { leaderEpoch, origin, nowMs }: { leaderEpoch: number; origin: AppendOrigin; nowMs: number },
@@ -27,7 +27,7 @@ export function assignBatch(
   requireSound(given, origin, name, config);
   // Kafka has no use for the bit; here it would be taken for that of an encrypted batch.
   if (given.isSealed) given.setStored(given.size, false);
-  const assigned = { config, origin, baseOffset: endOffset, leaderEpoch, nowMs };
+  const assigned = { config, origin, baseOffset: offsets.logEndOffset, leaderEpoch, nowMs };
   const { batch, rebuilt } = validateAndAssign(given, assigned);
   if (rebuilt) requireSize(batch, name, config);
   requireFitsSegment(batch, name, config);
@@ -45,7 +45,8 @@ export function appendOnce(
   transaction: TransactionContext,
   nowMs: number,
 ): AppendInfo {
-  const { producerState, startOffset: logStartOffset } = parts;
+  const { producerState } = parts;
+  const { logStartOffset } = parts.offsets;
   const { config } = parts.segments;
   if (batch.hasProducerId) {
     const known = origin === "client" ? findDuplicate(parts, batch) : undefined;
@@ -78,8 +79,9 @@ export function appendAssigned(parts: LogParts, bytes: Uint8Array): void {
   const batch = new BatchView(bytes);
   for (let at = 0; at < bytes.length; at += batch.size) {
     batch.moveTo(at);
-    if (batch.baseOffset < parts.endOffset) {
-      throw new RangeError(`Offset ${batch.baseOffset} is before ${parts.endOffset}, the end`);
+    const { logEndOffset } = parts.offsets;
+    if (batch.baseOffset < logEndOffset) {
+      throw new RangeError(`Offset ${batch.baseOffset} is before ${logEndOffset}, the end`);
     }
     appendBatch(parts, batch);
   }
@@ -89,14 +91,14 @@ export function appendAssigned(parts: LogParts, bytes: Uint8Array): void {
  * Recovery takes a gap between two segments for lost records, so a gap that a follower copies from a
  * compacted log goes inside the new segment, unless its indexes cannot span it.
  */
-function rollOffsetFor({ endOffset }: LogParts, batch: BatchView): number {
-  return batch.lastOffset - endOffset <= RELATIVE_OFFSET_MAX ? endOffset : batch.baseOffset;
+function rollOffsetFor(logEndOffset: number, batch: BatchView): number {
+  return batch.lastOffset - logEndOffset <= RELATIVE_OFFSET_MAX ? logEndOffset : batch.baseOffset;
 }
 
 function appendBatch(parts: LogParts, batch: BatchView): void {
-  const { segments, producerState, device, environment } = parts;
+  const { segments, offsets, producerState, device, environment } = parts;
   parts.leaderEpochs.assign(batch.leaderEpoch, batch.baseOffset);
-  if (segments.shouldRollFor(batch)) parts.roll(rollOffsetFor(parts, batch));
+  if (segments.shouldRollFor(batch)) parts.roll(rollOffsetFor(offsets.logEndOffset, batch));
   const segment = segments.active;
   const aborted = producerState.abortedBy(batch);
   if (aborted !== null) noteAborted(segment, aborted);
@@ -104,7 +106,7 @@ function appendBatch(parts: LogParts, batch: BatchView): void {
   segment.append(batch.bytes.subarray(batch.at, batch.end));
   noteInIndexes(segment, batch, position);
   producerState.update(batch);
-  parts.endOffset = batch.nextOffset;
+  offsets.setEnd(batch.nextOffset);
   device.noteAppend(environment.clock);
 }
 

@@ -90,7 +90,7 @@ function deletedWith(test: AlteredLog, values: Values): number {
 function needsCleaningNow(test: AlteredLog): boolean {
   const { log, clock } = test;
   return needsCleaning(
-    cleanableRange(log, log.closedSegments[0].baseOffset, clock.now()),
+    cleanableRange(log, log.segments.closed[0].baseOffset, clock.now()),
     log.config,
   );
 }
@@ -154,26 +154,26 @@ const EFFECTS: { readonly [N in TopicConfigName]?: () => void } = {
     const large = { "max.message.bytes": "2000000" };
     const test = new AlteredLog(large);
     for (let i = 0; i < 2; i++) test.appendBytes(700_000);
-    assertEquals(test.log.segmentCount, 1);
+    assertEquals(test.log.segments.count, 1);
     test.alter({ ...large, "segment.bytes": "1048576" });
     test.appendBytes(700_000);
-    assertEquals(test.log.segmentCount, 2);
+    assertEquals(test.log.segments.count, 2);
   },
   "internal.segment.bytes"() {
     const test = new AlteredLog({ "segment.bytes": "1048576" });
     test.appendBytes(100);
     test.alter({ "segment.bytes": "1048576", "internal.segment.bytes": "150" });
     test.appendBytes(100);
-    assertEquals(test.log.segmentCount, 2);
+    assertEquals(test.log.segments.count, 2);
   },
   "segment.ms"() {
     const test = new AlteredLog();
     test.appendBytes(100);
     test.alter({ "segment.ms": "1000" });
     test.appendBytes(100, TEST_TIME_MS + 1000);
-    assertEquals(test.log.segmentCount, 1);
+    assertEquals(test.log.segments.count, 1);
     test.appendBytes(100, TEST_TIME_MS + 1001);
-    assertEquals(test.log.segmentCount, 2);
+    assertEquals(test.log.segments.count, 2);
   },
   "segment.jitter.ms"() {
     const aged = { "segment.ms": String(DAY_MS), "message.timestamp.after.max.ms": "9999999999" };
@@ -181,10 +181,10 @@ const EFFECTS: { readonly [N in TopicConfigName]?: () => void } = {
     test.alter({ ...aged, "segment.jitter.ms": String(DAY_MS) });
     test.appendBytes(100);
     test.appendBytes(100, TEST_TIME_MS + DAY_MS);
-    assertEquals(test.log.segmentCount, 1, "the present segment was made without");
+    assertEquals(test.log.segments.count, 1, "the present segment was made without");
     test.appendBytes(100, TEST_TIME_MS + DAY_MS + 1);
     test.appendBytes(100, TEST_TIME_MS + 2 * DAY_MS + 1);
-    assertEquals(test.log.segmentCount, 3, "the next one was not");
+    assertEquals(test.log.segments.count, 3, "the next one was not");
   },
   "segment.index.bytes"() {
     const dense = { "index.interval.bytes": "0" };
@@ -192,7 +192,7 @@ const EFFECTS: { readonly [N in TopicConfigName]?: () => void } = {
     const small = { ...dense, "internal.segment.bytes": "1000" };
     test.alter({ ...small, "segment.index.bytes": "40" });
     for (let i = 0; i < 30; i++) test.appendBytes(100);
-    const lengths = test.log.closedSegments.map(({ size }) => size);
+    const lengths = test.log.segments.closed.map(({ size }) => size);
     assertEquals(lengths, [1000, 600, 600, 600], "full at five entries, from the next one on");
   },
   "index.interval.bytes"() {

@@ -49,7 +49,7 @@ Deno.test("loading: after an orderly stop all is as before, and nothing was reco
   const before = test.log.leaderEpochs.all;
   await test.reopen({ highWatermark: 7 });
   assertEquals(offsets(test), upTo(8));
-  assertEquals([test.log.segmentCount, test.log.logEndOffset], [3, 8]);
+  assertEquals([test.log.segments.count, test.log.logEndOffset], [3, 8]);
   assertEquals([test.log.recoveryPoint, test.log.highWatermark], [8, 7]);
   assertEquals(test.log.leaderEpochs.all, before);
   assertEquals(test.reports, []);
@@ -85,7 +85,7 @@ Deno.test("recovery: what was written before a kill is all there", () => {
   const test = segmented(8);
   test.crash();
   assertEquals(offsets(test), upTo(8));
-  assertEquals([test.log.segmentCount, test.log.recoveryPoint], [3, 0]);
+  assertEquals([test.log.segments.count, test.log.recoveryPoint], [3, 0]);
   assertEquals(test.reports, []);
 });
 
@@ -217,7 +217,7 @@ Deno.test("recovery: the producers' state is what it was, whatever snapshots are
     sequence += count;
   };
   for (const count of [1, 3, 2, 1, 2, 4]) append(count);
-  assert(test.log.segmentCount > 2);
+  assert(test.log.segments.count > 2);
   const before = known(test);
   assertEquals(before.batches.length, 5);
   const snapshots = test.names.filter((file) => file.endsWith(".snapshot"));

@@ -101,7 +101,7 @@ Deno.test("reading: an offset in a gap leads to the next batch, in a later segme
   for (const baseOffset of [0, 5, 20]) {
     test.log.appendAssigned(textBatch(["x".repeat(60)], { baseOffset, leaderEpoch: 0 }));
   }
-  assertEquals(test.log.segmentCount, 3);
+  assertEquals(test.log.segments.count, 3);
   assertEquals([1, 5, 6, 20].map((offset) => offsetsIn(test.read(offset))), [[5], [5], [20], [20]]);
 });
 
@@ -155,7 +155,7 @@ Deno.test("by time: the earliest record at or after it, over segments", () => {
   const test = new TestLog({ segmentBytes: 150 });
   const times = [10, 30, 20, 50, 40];
   for (const time of times) test.appendAt(time, "x".repeat(60));
-  assertEquals(test.log.segmentCount, 5);
+  assertEquals(test.log.segments.count, 5);
   const found = (time: number) => test.log.findByTimestamp(time)?.offset ?? null;
   assertEquals([0, 10, 11, 25, 31, 50, 51].map(found), [0, 0, 1, 1, 3, 3, null]);
 });
@@ -222,8 +222,8 @@ Deno.test("deleting records: the log begins later, and whole segments before go"
   const test = logOfTen();
   test.log.raiseHighWatermark(8);
   test.log.raiseLogStart(5);
-  assertEquals([test.log.logStartOffset, test.log.firstSegmentOffset], [5, 4]);
-  assertEquals(test.log.segmentCount, 3);
+  assertEquals([test.log.logStartOffset, test.log.segments.first.baseOffset], [5, 4]);
+  assertEquals(test.log.segments.count, 3);
   assertEquals(test.records().map(({ offset }) => offset), [5, 6, 7, 8, 9]);
   assertEquals(test.log.size, 600);
 });
@@ -255,7 +255,7 @@ Deno.test("deleting records: all of them, and writing goes on", async () => {
   const test = logOfTen();
   test.log.raiseHighWatermark(10);
   test.log.raiseLogStart(10);
-  assertEquals([test.log.segmentCount, test.values()], [1, []]);
+  assertEquals([test.log.segments.count, test.values()], [1, []]);
   test.append("next");
   assertEquals(test.records().map(({ offset }) => offset), [10]);
   await test.reopen({ logStartOffset: 10 });

@@ -11,7 +11,7 @@ const SEGMENTS_PER_TURN = 4;
 
 /** The log begins at `offset`; what lies before it is gone for readers. */
 export function beginAt(parts: LogParts, offset: number): void {
-  parts.startOffset = offset;
+  parts.offsets.raiseStart(offset);
   parts.leaderEpochs.truncateFromStart(offset);
   parts.producerState.onLogStartIncremented(offset);
 }
@@ -36,27 +36,27 @@ export function trim(
 
 /** Deletes the first segments that lie wholly before the log's start. Returns whether more do. */
 function deleteBeforeStart(parts: LogParts, segmentsMax = SEGMENTS_PER_TURN): boolean {
-  const { segments, producerState, startOffset } = parts;
-  const isMore = segments.deleteBefore(startOffset, segmentsMax);
+  const { segments, producerState, offsets } = parts;
+  const isMore = segments.deleteBefore(offsets.logStartOffset, segmentsMax);
   producerState.removeSnapshotsBefore(segments.first.baseOffset, parts.onFailure);
   return isMore;
 }
 
 /** Deletes the first segments that retention no longer keeps. Returns how many, for each reason. */
 export function deleteExpired(parts: LogParts, segmentsMax = SEGMENTS_PER_TURN): Expired[] {
-  const { segments, environment } = parts;
+  const { segments, offsets, environment } = parts;
   const expired = expiredSegments([...segments], {
     ...segments.config,
-    logStartOffset: parts.startOffset,
-    logEndOffset: parts.endOffset,
-    highWatermark: parts.highWatermark,
+    logStartOffset: offsets.logStartOffset,
+    logEndOffset: offsets.logEndOffset,
+    highWatermark: offsets.highWatermark,
     nowMs: environment.clock.now(),
   }, segmentsMax);
   const count = expired.reduce((sum, each) => sum + each.count, 0);
   if (count === 0) return expired;
-  if (count === segments.count) parts.roll(parts.endOffset);
+  if (count === segments.count) parts.roll(offsets.logEndOffset);
   const baseOffset = segments.baseOffsets[count];
-  if (baseOffset > parts.startOffset) beginAt(parts, baseOffset);
+  if (baseOffset > offsets.logStartOffset) beginAt(parts, baseOffset);
   deleteBeforeStart(parts, count);
   return expired;
 }

@@ -39,7 +39,7 @@ export class LogTruncation {
   async truncateTo(offset: number, waitsForDevice: boolean): Promise<boolean> {
     const { parts } = this;
     const cut = () => cutInSteps(parts, offset);
-    if (offset < parts.endOffset) {
+    if (offset < parts.offsets.logEndOffset) {
       await this.change(cut, waitsForDevice);
       return true;
     }
@@ -56,7 +56,7 @@ export class LogTruncation {
     const cut = () => startAnewInSteps(parts, offset);
     // A power failure can bring nothing back into an empty log, so the next fsync is soon enough.
     const isEmpty = parts.segments.size === 0 && parts.leaderEpochs.hasWritten([]);
-    if (isEmpty && !waitsForDevice && offset > parts.endOffset) return this.run(cut);
+    if (isEmpty && !waitsForDevice && offset > parts.offsets.logEndOffset) return this.run(cut);
     return this.change(cut, waitsForDevice);
   }
 
@@ -121,12 +121,12 @@ function* cutInSteps(parts: LogParts, offset: number): Steps<void> {
   const { segments, leaderEpochs } = parts;
   yield* dropSegments(parts, offset);
   if (offset < segments.first.baseOffset) restartAt(parts, offset);
-  else if (offset < parts.endOffset) {
+  else if (offset < parts.offsets.logEndOffset) {
     // The batch that holds the offset goes as a whole.
     segments.truncateTo(offset);
     endAt(parts, offset);
   }
-  leaderEpochs.truncateFromEnd(parts.endOffset);
+  leaderEpochs.truncateFromEnd(parts.offsets.logEndOffset);
   if (parts.hasStaleProducers) yield* reloadProducers(parts);
 }
 
@@ -142,20 +142,24 @@ function* dropSegments(parts: LogParts, offset: number): Steps<void> {
 }
 
 function endAt(parts: LogParts, offset: number): void {
-  parts.endOffset = offset;
-  parts.startOffset = Math.min(parts.startOffset, offset);
-  parts.highWatermark = Math.min(parts.highWatermark, offset);
+  parts.offsets.setEnd(offset);
   parts.device.noteCut(parts.extent);
   parts.hasStaleProducers = true;
 }
 
 /** Finds out what the producers had written up to where the log ends now: each may repeat its last batches. */
 function* reloadProducers(parts: LogParts): Steps<void> {
-  const { segments, producerState, environment, startOffset, endOffset } = parts;
-  if (!producerState.rewindTo(endOffset)) {
+  const { segments, producerState, environment } = parts;
+  const { logStartOffset, logEndOffset } = parts.offsets;
+  if (!producerState.rewindTo(logEndOffset)) {
     const { producerIdExpirationMs } = segments.config;
-    producerState.reload(startOffset, endOffset, environment.clock.now(), producerIdExpirationMs);
-    yield* replayInSteps([...segments], producerState, endOffset);
+    producerState.reload(
+      logStartOffset,
+      logEndOffset,
+      environment.clock.now(),
+      producerIdExpirationMs,
+    );
+    yield* replayInSteps([...segments], producerState, logEndOffset);
     producerState.takeSnapshot();
   }
   parts.hasStaleProducers = false;
@@ -170,9 +174,7 @@ function* startAnewInSteps(parts: LogParts, offset: number): Steps<void> {
 function restartAt(parts: LogParts, offset: number): void {
   parts.segments.restartAt(offset);
   parts.producerState.restartAt(offset);
-  parts.startOffset = offset;
-  parts.endOffset = offset;
-  parts.highWatermark = offset;
+  parts.offsets.resetTo(offset);
   parts.hasStaleProducers = false;
   parts.device.noteCut(parts.extent);
 }

@@ -65,7 +65,7 @@ Deno.test("truncation: at the end or beyond it nothing is cut", async () => {
 Deno.test("truncation: before the log's start the log begins where it is cut", async () => {
   const test = logOf(5, SMALL);
   test.log.raiseLogStart(5);
-  assertEquals(test.log.firstSegmentOffset, 4);
+  assertEquals(test.log.segments.first.baseOffset, 4);
   await test.log.truncateTo(4);
   assertEquals([test.log.logStartOffset, test.log.logEndOffset, test.log.highWatermark], [4, 4, 4]);
 });

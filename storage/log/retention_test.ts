@@ -125,7 +125,7 @@ Deno.test("log retention: the log begins with its first segment that is left", (
   const test = filled(8, { retentionMs: 10_000 });
   test.clock.advance(14_000);
   assertEquals(counts(test.log.enforceRetention()), { "retention.ms": 1 });
-  assertEquals([test.log.logStartOffset, test.log.firstSegmentOffset], [3, 3]);
+  assertEquals([test.log.logStartOffset, test.log.segments.first.baseOffset], [3, 3]);
   assertEquals(test.records().map(({ offset }) => offset), [3, 4, 5, 6, 7]);
   assertEquals(counts(test.log.enforceRetention()), {});
 });
@@ -154,17 +154,17 @@ Deno.test("log retention: thousands of segments do not go in one turn, but all o
   while (test.log.size > 0) steps.push(counts(test.log.enforceRetention())["retention.ms"]!);
   assertLess(Math.max(...steps), 100);
   assertEquals(steps.reduce((sum, count) => sum + count, 0), 1000);
-  assertEquals([test.log.logStartOffset, test.log.segmentCount], [1000, 1]);
+  assertEquals([test.log.logStartOffset, test.log.segments.count], [1000, 1]);
 });
 
 Deno.test("log: deleting the records of thousands of segments is seen at once, and done in many turns", () => {
   const test = manySegments(1000);
   test.log.raiseLogStart(990);
   assertEquals(test.log.logStartOffset, 990);
-  assertGreater(test.log.segmentCount, 900);
+  assertGreater(test.log.segments.count, 900);
   test.log.raiseLogStart(995);
   test.clock.advance(0);
-  assertEquals([test.log.segmentCount, test.log.firstSegmentOffset], [5, 995]);
+  assertEquals([test.log.segments.count, test.log.segments.first.baseOffset], [5, 995]);
   assertEquals(test.names.filter((name) => name.endsWith(".log")).length, 5);
 });
 

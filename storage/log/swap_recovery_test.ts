@@ -120,7 +120,7 @@ Deno.test("swapping: killed before any file operation, the log is the old or the
       killed ??= left-- === 0 ? files.copy() : null;
       return killed === null ? null : new Error("killed");
     };
-    const segments = log.log.closedSegments;
+    const segments = log.log.segments.closed;
     try {
       cleanLog(log.world(), log.job(), () => void log.log.replaceSegments(segments));
       log.test.clock.advance(0);

@@ -108,7 +108,7 @@ Deno.test("transactions: one that goes over segments stands in the index of its 
   const log = new Transactions({ segmentBytes: 200 });
   for (let i = 0; i < 6; i++) log.write(A);
   log.test.endTransaction(A, 0, false);
-  assertEquals(log.log.segmentCount > 2, true);
+  assertEquals(log.log.segments.count > 2, true);
   assertEquals(log.aborted(), [[A, 0]]);
   assertEquals(log.abortedAt(0), [0]);
 });

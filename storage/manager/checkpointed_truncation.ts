@@ -57,7 +57,7 @@ export class CheckpointedCuts {
   /** If the node crashes before the cleaner offset is on disk, opening the log lowers it again. */
   private beginCut(log: PartitionLog, offset: number): void {
     // The end may fall back to what is left of the segment, if only with the next start.
-    const bases = [...log.closedSegments, { baseOffset: log.activeSegmentOffset }];
+    const bases = [...log.segments.closed, { baseOffset: log.activeSegmentOffset }];
     const base = bases.findLast(({ baseOffset }) => baseOffset <= offset)?.baseOffset ?? 0;
     this.options.stopCleaning(log);
     this.options.directoryOf(log)?.lowerCleaned(log, base);

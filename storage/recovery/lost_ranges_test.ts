@@ -46,7 +46,7 @@ Deno.test("torn: the end of a segment is cut and told, and the segments after it
 Deno.test("torn: a batch whose last pages were not written is no damage", () => {
   const test = new TestLog({ segmentBytes: 20_000 });
   for (const size of [BATCH, 14_000, BATCH, 14_000, BATCH]) test.appendBatch(batchOfSize(size));
-  assertEquals(test.log.segmentCount, 2);
+  assertEquals(test.log.segments.count, 2);
   rewrite(test, 0, (bytes) => void bytes.fill(0, 8192));
   test.crash();
   assertEquals(offsets(test), [0, 3, 4]);
@@ -263,7 +263,7 @@ Deno.test("lost: a batch that is gone is appended when its producer sends it aga
   const batch = (producerId: number) => producerBatch(producerId, 0, 0).bytes;
   const test = new TestLog({ segmentBytes: 3 * batch(1).length });
   for (let producerId = 1; producerId <= 9; producerId++) test.appendBatch(batch(producerId));
-  assertEquals(test.log.segmentCount, 3);
+  assertEquals(test.log.segments.count, 3);
   rewrite(test, 0, (bytes) => bytes.slice(0, -10));
   test.crash();
   assertEquals(offsets(test), [0, 1, ...upTo(9).slice(3)]);

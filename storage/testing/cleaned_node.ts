@@ -35,7 +35,7 @@ export async function pass(node: TestManager, ms = CLEANER_BACKOFF_MS): Promise<
 
 export function texts(log: PartitionLog): string[] {
   const all: string[] = [];
-  for (const { baseOffset } of [...log.closedSegments, { baseOffset: log.activeSegmentOffset }]) {
+  for (const { baseOffset } of [...log.segments.closed, { baseOffset: log.activeSegmentOffset }]) {
     const from = Math.max(baseOffset, log.logStartOffset);
     all.push(...textsIn(bytesOf(log.read(from, 1 << 20, Infinity, true))));
   }

@@ -132,10 +132,10 @@ export class CompactedLog {
   }
 
   job(more: Partial<CleaningJob> = {}): CleaningJob {
-    const { config, closedSegments, activeSegmentOffset } = this.log;
+    const { config, segments, activeSegmentOffset } = this.log;
     return {
       directory: this.log.directory,
-      segments: closedSegments.map(({ baseOffset, size }) => ({ baseOffset, size })),
+      segments: segments.closed.map(({ baseOffset, size }) => ({ baseOffset, size })),
       laterBaseOffsets: [activeSegmentOffset],
       logStartOffset: this.log.logStartOffset,
       firstDirtyOffset: this.cleanedOffset,
@@ -165,7 +165,7 @@ export class CompactedLog {
   /** Compacts the log and puts what comes of it in place. */
   clean(more: Partial<CleaningJob> = {}): CleaningResult {
     const { log } = this;
-    const segments = new Map(log.closedSegments.map((segment) => [segment.baseOffset, segment]));
+    const segments = new Map(log.segments.closed.map((segment) => [segment.baseOffset, segment]));
     const result = cleanLog(this.world(), this.job(more), (replaced) => {
       assert(log.replaceSegments(replaced.map((baseOffset) => segments.get(baseOffset)!)));
     });

@@ -13,7 +13,7 @@ interface StoredBatch {
 }
 
 export function checkSegmentFiles(checked: CheckedLog): void {
-  for (const segment of checked.log.closedSegments) checkSegment(segment, checked);
+  for (const segment of checked.log.segments.closed) checkSegment(segment, checked);
 }
 
 function checkSegment(segment: Segment, { files }: CheckedLog): void {

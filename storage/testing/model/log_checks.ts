@@ -46,7 +46,8 @@ function checkOffsets({ log, model, view }: CheckedLog): void {
   assertEquals(log.logStartOffset, model.startOffset, "the log's start");
   assertEquals(log.highWatermark, model.highWatermark, "the high watermark");
   assertEquals(log.lastStableOffset, log.highWatermark, "no transaction is open");
-  const { firstSegmentOffset, logStartOffset, highWatermark, logEndOffset, recoveryPoint } = log;
+  const { logStartOffset, highWatermark, logEndOffset, recoveryPoint } = log;
+  const firstSegmentOffset = log.segments.first.baseOffset;
   const inOrder = [firstSegmentOffset, logStartOffset, highWatermark, logEndOffset];
   assertEquals([...inOrder].sort((a, b) => a - b), inOrder, "offsets stand in order");
   assert(recoveryPoint <= logEndOffset, `the recovery point ${recoveryPoint} is in the log`);

@@ -6,6 +6,7 @@ import { DeviceProgress, type SyncScope } from "../../log/sync_progress.ts";
 import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../../text_formats.ts";
 import { LeaderEpochs } from "../../log/leader_epochs.ts";
 import { PartitionLog } from "../../log/log.ts";
+import type { LogOffsets } from "../../log/log_offsets.ts";
 import { LogDirectory } from "../../manager/log_directory.ts";
 import { LogSegments } from "../../segment/log_segments.ts";
 import { OffsetIndex } from "../../segment/offset_index.ts";
@@ -179,11 +180,11 @@ export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
     "enforceRetention",
     (enforce) =>
       function () {
-        const log = this as unknown as { watermark: number };
-        const { watermark } = log;
-        this.raiseHighWatermark(Infinity);
+        const { offsets } = this as unknown as { offsets: LogOffsets };
+        const { highWatermark } = offsets;
+        offsets.raiseHighWatermark(Infinity);
         const expired = enforce.call(this);
-        log.watermark = Math.max(watermark, this.logStartOffset);
+        offsets.adoptHighWatermark(highWatermark);
         return expired;
       },
   ),

@@ -78,7 +78,8 @@ function viewBatch(bytes: Uint8Array): ViewedBatch {
 }
 
 function viewSegments(log: PartitionLog, batches: readonly ViewedBatch[]): ViewedSegment[] {
-  const { closedSegments, activeSegmentOffset, logEndOffset, logStartOffset } = log;
+  const { activeSegmentOffset, logEndOffset, logStartOffset } = log;
+  const closedSegments = log.segments.closed;
   const closedBytes = closedSegments.reduce((sum, { size }) => sum + size, 0);
   const sizes = [...closedSegments.map(({ size }) => size), log.size - closedBytes];
   const bases = [...closedSegments.map(({ baseOffset }) => baseOffset), activeSegmentOffset];

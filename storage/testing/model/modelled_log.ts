@@ -141,7 +141,7 @@ export class ModelledLog {
     const { log, model, world } = this;
     const offset = this.truncationPoint(step);
     const isCut = offset < model.endOffset;
-    const isRestart = isCut && offset < log.firstSegmentOffset;
+    const isRestart = isCut && offset < log.segments.first.baseOffset;
     if (isRestart) this.expectRestart(offset);
     else if (isCut) {
       const held = model.batches.find(({ lastOffset }) => lastOffset >= offset);
@@ -195,7 +195,7 @@ export class ModelledLog {
     model.startMax = Math.max(model.startMax, offset);
     log.raiseLogStart(offset);
     model.startOffset = offset;
-    assert(log.segmentCount === 1 || log.closedSegments[0].baseOffset <= offset);
+    assert(log.segments.count === 1 || log.segments.closed[0].baseOffset <= offset);
   }
 
   /** Where retention lets the log begin, by what is seen of it. */

@@ -1,0 +1,57 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { LogOffsets } from "./log_offsets.ts";
+
+function load(start: number, highWatermark: number, end: number, undecided?: number) {
+  const loaded = { logStartOffset: start, highWatermark, logEndOffset: end };
+  return new LogOffsets(loaded, { firstUndecidedOffset: () => undecided });
+}
+
+function all(offsets: LogOffsets): number[] {
+  const { logStartOffset, lastStableOffset, highWatermark, logEndOffset } = offsets;
+  return [logStartOffset, lastStableOffset, highWatermark, logEndOffset];
+}
+
+Deno.test("log offsets: a checkpointed high watermark outside the log is clamped", () => {
+  assertEquals(all(load(10, 0, 30)), [10, 10, 10, 30]);
+  assertEquals(all(load(10, 99, 30)), [10, 30, 30, 30]);
+});
+
+Deno.test("log offsets: the last stable offset is between the log start and the high watermark", () => {
+  assertEquals([5, 15, 25].map((first) => load(10, 20, 30, first).lastStableOffset), [10, 15, 20]);
+});
+
+Deno.test("log offsets: the high watermark only rises, and stops at the log end", () => {
+  const offsets = load(10, 20, 30);
+  const moved = [15, 20, 99, 99].map((offset) => offsets.raiseHighWatermark(offset));
+  assertEquals(moved, [false, false, true, false]);
+  assertEquals(all(offsets), [10, 30, 30, 30]);
+});
+
+Deno.test("log offsets: the log start only rises, and stops at the high watermark", () => {
+  const offsets = load(10, 20, 30);
+  offsets.raiseStart(5);
+  assertEquals(all(offsets), [10, 20, 20, 30]);
+  offsets.raiseStart(25);
+  assertEquals(all(offsets), [20, 20, 20, 30]);
+});
+
+Deno.test("log offsets: truncation lowers the offsets above the new end, and an append raises none", () => {
+  const offsets = load(10, 20, 30);
+  offsets.setEnd(15);
+  assertEquals(all(offsets), [10, 15, 15, 15]);
+  offsets.setEnd(5);
+  assertEquals(all(offsets), [5, 5, 5, 5]);
+  offsets.setEnd(40);
+  assertEquals(all(offsets), [5, 5, 5, 40]);
+  offsets.resetTo(50);
+  assertEquals(all(offsets), [50, 50, 50, 50]);
+});
+
+Deno.test("log offsets: an adopted high watermark may be lower, but stays inside the log", () => {
+  const offsets = load(10, 20, 30);
+  const adopt = (offset: number) => {
+    offsets.adoptHighWatermark(offset);
+    return offsets.highWatermark;
+  };
+  assertEquals([15, 5, 99].map(adopt), [15, 10, 30]);
+});
