@@ -5,7 +5,7 @@ import { BatchView } from "../../protocol/records/batch.ts";
 import { DEFAULT_LOG_CONFIG } from "../../storage/log/log_config.ts";
 import { recoverLog } from "../../storage/recovery/recover_log.ts";
 import type { RecoveryJob } from "../../storage/recovery/recovery.ts";
-import { segmentPaths } from "../../storage/segment/segment.ts";
+import { segmentPaths } from "../../storage/segment/file_names.ts";
 import { makeBatch } from "./records.ts";
 import type { MicroCase, MicroGroup } from "./runner.ts";
 

@@ -4,7 +4,7 @@ import { segmentOffsets } from "../../raft/log/log_check.ts";
 import { findStart } from "../../raft/log/log_start.ts";
 import { committedBatch } from "../../raft/raft_listener.ts";
 import { batchesInFile } from "../../storage/segment/batches_in_file.ts";
-import { LOG_SUFFIX, offsetFileName } from "../../storage/segment/segment.ts";
+import { LOG_SUFFIX, offsetFileName } from "../../storage/segment/file_names.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import { MetadataLoader } from "./metadata_loader.ts";
 

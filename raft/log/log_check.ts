@@ -15,7 +15,7 @@ import {
 } from "../../protocol/records/batch.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
 import { findBatchFrom } from "../../storage/recovery/find_batch.ts";
-import { LOG_SUFFIX, offsetFileName } from "../../storage/segment/segment.ts";
+import { LOG_SUFFIX, offsetFileName } from "../../storage/segment/file_names.ts";
 import { scanBatches } from "../../storage/segment/segment_scan.ts";
 import { isLostEnd } from "./torn_tail.ts";
 

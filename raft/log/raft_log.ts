@@ -13,7 +13,7 @@ import { batchesOf } from "../../protocol/records/read.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogEnvironment } from "../../storage/log/log_environment.ts";
 import { loadLog } from "../../storage/log/log_loader.ts";
-import { DELETED_SUFFIX, segmentPaths } from "../../storage/segment/segment.ts";
+import { DELETED_SUFFIX, segmentPaths } from "../../storage/segment/file_names.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { findStart, type RestoredSnapshot } from "./log_start.ts";
 import type { MetadataLogConfig } from "./metadata_log_config.ts";

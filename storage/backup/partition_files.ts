@@ -4,7 +4,7 @@
  */
 import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { readPartitionMetadata } from "../text_formats.ts";
-import { LOG_SUFFIX, SWAP_SUFFIX } from "../segment/segment.ts";
+import { LOG_SUFFIX, SWAP_SUFFIX } from "../segment/file_names.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
 
 /** A file of a log that a snapshot takes, as a look at its folder found it. */

@@ -20,7 +20,7 @@ import {
 import type { LogConfig } from "../log/log_config.ts";
 import { loadLog } from "../log/log_loader.ts";
 import { OpenFiles } from "../segment/open_files.ts";
-import { LOG_SUFFIX, offsetFileName } from "../segment/segment.ts";
+import { LOG_SUFFIX, offsetFileName } from "../segment/file_names.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
 import { copyBytes, syncFile, tryLink } from "./copy_file.ts";

@@ -15,7 +15,7 @@ import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
 import { RecordCursor } from "../../protocol/records/record_cursor.ts";
 import { BatchCipher } from "../encryption/batch_cipher.ts";
 import { BATCHES_RETAINED } from "../producer/producer_entry.ts";
-import { segmentPaths } from "../segment/segment.ts";
+import { segmentPaths } from "../segment/file_names.ts";
 import { type AbortedTransaction, readTransactionIndex } from "../segment/transaction_index.ts";
 import { BatchFilter, type KnownProducer } from "./batch_filter.ts";
 import { CleanedSegment } from "./cleaned_segment.ts";

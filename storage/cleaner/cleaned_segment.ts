@@ -2,7 +2,8 @@
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { OpenFiles } from "../segment/open_files.ts";
-import { CLEANED_SUFFIX, Segment } from "../segment/segment.ts";
+import { Segment } from "../segment/segment.ts";
+import { CLEANED_SUFFIX } from "../segment/file_names.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import { type AbortedTransaction, transactionIndexBytes } from "../segment/transaction_index.ts";
 

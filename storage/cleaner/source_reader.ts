@@ -8,7 +8,7 @@ import {
   MAGIC_V2,
 } from "../../protocol/records/batch.ts";
 import type { BatchCipher } from "../encryption/batch_cipher.ts";
-import { segmentPaths } from "../segment/segment.ts";
+import { segmentPaths } from "../segment/file_names.ts";
 import { scanBatches } from "../segment/segment_scan.ts";
 import type { SourceSegment } from "./cleaning.ts";
 import type { Throttle } from "./throttle.ts";

@@ -28,13 +28,13 @@ import { ProducerState } from "../producer/producer_state.ts";
 import { DamagedLogError, remedyFor } from "../recovery/damage.ts";
 import { recoverLog } from "../recovery/recover_log.ts";
 import type { RecoveryJob, RecoveryResult } from "../recovery/recovery.ts";
+import type { Segment } from "../segment/segment.ts";
 import {
   offsetFileName,
-  type Segment,
   segmentBaseOffsets,
   SWAP_SUFFIX,
   TXN_INDEX_SUFFIX,
-} from "../segment/segment.ts";
+} from "../segment/file_names.ts";
 import { describeRebuild } from "../segment/segment_indexes.ts";
 import { isTailValid, readEnd, readNextOffset, type SegmentEnd } from "../segment/segment_scan.ts";
 import { completeSwaps, isLeftover } from "./swap_recovery.ts";

@@ -2,7 +2,7 @@
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import type { LogConfig } from "./log_config.ts";
-import { LOG_SUFFIX, segmentBaseOffsets, segmentPaths } from "../segment/segment.ts";
+import { LOG_SUFFIX, segmentBaseOffsets, segmentPaths } from "../segment/file_names.ts";
 import { isLeftover } from "./swap_recovery.ts";
 
 const INDEX_NAME = /^(\d{20})\.(?:index|timeindex|txnindex)$/;

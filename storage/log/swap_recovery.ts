@@ -7,7 +7,7 @@
  * `.swap` files count more than what lies under their offsets.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
-import { CLEANED_SUFFIX, DELETED_SUFFIX, LOG_SUFFIX, SWAP_SUFFIX } from "../segment/segment.ts";
+import { CLEANED_SUFFIX, DELETED_SUFFIX, LOG_SUFFIX, SWAP_SUFFIX } from "../segment/file_names.ts";
 
 const TEMPORARY_SUFFIXES = [DELETED_SUFFIX, CLEANED_SUFFIX, ".tmp"];
 

@@ -9,7 +9,7 @@ import {
   readProducerSnapshot,
   writeProducerSnapshot,
 } from "./producer_snapshot.ts";
-import { DELETED_SUFFIX, offsetFileName, PRODUCER_SNAPSHOT_SUFFIX } from "../segment/segment.ts";
+import { DELETED_SUFFIX, offsetFileName, PRODUCER_SNAPSHOT_SUFFIX } from "../segment/file_names.ts";
 
 /** What the log knew of its producers at an offset. */
 export interface ProducerSnapshot {

@@ -8,7 +8,7 @@ import {
   readLeaderEpochs,
   readPartitionMetadata,
 } from "../text_formats.ts";
-import { segmentBaseOffsets, segmentPaths } from "../segment/segment.ts";
+import { segmentBaseOffsets, segmentPaths } from "../segment/file_names.ts";
 import type { BatchBytes } from "../segment/segment_scan.ts";
 import { checkBatches, type FaultKind } from "./batch_check.ts";
 import { findBatchAfter } from "./find_batch.ts";

@@ -5,7 +5,7 @@
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { CleanedSegment } from "../cleaner/cleaned_segment.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
-import { CLEANED_SUFFIX, segmentPaths, SWAP_SUFFIX } from "../segment/segment.ts";
+import { CLEANED_SUFFIX, segmentPaths, SWAP_SUFFIX } from "../segment/file_names.ts";
 import { scanBatches } from "../segment/segment_scan.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 

@@ -8,7 +8,8 @@ import { type FileHandle, type FileSystem, joinPath } from "../../lib/fs/files.t
 import { LEADER_EPOCH_CHECKPOINT, writeLeaderEpochs } from "../text_formats.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
 import { OpenFiles } from "../segment/open_files.ts";
-import { offsetFileName, Segment, segmentPaths, SWAP_SUFFIX } from "../segment/segment.ts";
+import { Segment } from "../segment/segment.ts";
+import { offsetFileName, segmentPaths, SWAP_SUFFIX } from "../segment/file_names.ts";
 import { readNextOffset } from "../segment/segment_scan.ts";
 import { completeSwaps, isLeftover } from "../log/swap_recovery.ts";
 import { TailCache } from "../segment/tail_cache.ts";

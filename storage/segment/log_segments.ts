@@ -10,7 +10,8 @@ import type { BatchCipher } from "../encryption/batch_cipher.ts";
 import { type LogConfig, maxSegmentMs } from "../log/log_config.ts";
 import { LogSlice } from "../log/log_slice.ts";
 import type { OpenFiles } from "./open_files.ts";
-import { CLEANED_SUFFIX, DELETED_SUFFIX, Segment, segmentPaths, SWAP_SUFFIX } from "./segment.ts";
+import { Segment } from "./segment.ts";
+import { CLEANED_SUFFIX, DELETED_SUFFIX, segmentPaths, SWAP_SUFFIX } from "./file_names.ts";
 import {
   findByTimestamp,
   findMaxTimestamp,

@@ -6,10 +6,9 @@
  * `flush` writes. Reads see everything that was appended.
  */
 import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
-import { joinPath } from "../../lib/fs/files.ts";
-import type { BatchView } from "../../protocol/records/batch.ts";
+import { BATCH_HEADER_BYTES, BatchView, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
 import type { SendFile } from "../../protocol/schema/schema.ts";
-import { type FirstBatch, firstBatchOf, NO_BATCH, readFirstBatch } from "./first_batch.ts";
+import { segmentPaths } from "./file_names.ts";
 import { SegmentIndexes, type SegmentIndexOptions } from "./segment_indexes.ts";
 import { syncFile } from "./sync_file.ts";
 import type { TailCache, TailChunk } from "./tail_cache.ts";
@@ -29,35 +28,18 @@ export const RELATIVE_OFFSET_MAX = 0x7fffffff;
 
 const NO_BYTES = new Uint8Array(0);
 
-export const LOG_SUFFIX = ".log";
-export const INDEX_SUFFIX = ".index";
-export const TIME_INDEX_SUFFIX = ".timeindex";
-export const TXN_INDEX_SUFFIX = ".txnindex";
-export const PRODUCER_SNAPSHOT_SUFFIX = ".snapshot";
-export const DELETED_SUFFIX = ".deleted";
-/** What compaction writes, and what is about to take the place of other segments. */
-export const CLEANED_SUFFIX = ".cleaned";
-export const SWAP_SUFFIX = ".swap";
-
-/** A file's name from the offset that it begins with: 20 digits (`LogFileUtils`). */
-export function offsetFileName(offset: number, suffix: string): string {
-  return String(offset).padStart(20, "0") + suffix;
+/** What the first batch of a segment implies about the whole segment. */
+interface FirstBatch {
+  /** Its largest timestamp, or -1. */
+  readonly timestamp: number;
+  /** Whether the segment is encrypted. */
+  readonly isSealed: boolean;
 }
 
-/** What a segment's files are called: log, offset index, time index, transaction index. */
-const SUFFIXES = [LOG_SUFFIX, INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX];
+const NO_BATCH: FirstBatch = { timestamp: NO_TIMESTAMP, isSealed: false };
 
-/** The files of a segment, in the order of `SUFFIXES`; the last one is often not there. */
-export function segmentPaths(directory: string, baseOffset: number, suffix = ""): string[] {
-  return SUFFIXES.map((each) => joinPath(directory, offsetFileName(baseOffset, each + suffix)));
-}
-
-/** The base offsets of the segments whose log files are among these, ascending. */
-export function segmentBaseOffsets(names: Iterable<string>): number[] {
-  return [...names]
-    .filter((name) => /^\d{20}\.log$/.test(name))
-    .map((name) => Number(name.slice(0, -LOG_SUFFIX.length)))
-    .sort((a, b) => a - b);
+function firstBatchOf({ recordsMaxTimestamp: timestamp, isSealed }: BatchView): FirstBatch {
+  return { timestamp, isSealed };
 }
 
 export interface SegmentOptions extends SegmentIndexOptions {
@@ -393,4 +375,10 @@ function preallocate(files: FileSystem, path: string, length: number): void {
   } finally {
     file.close();
   }
+}
+
+/** Null where the segment has none. */
+function readFirstBatch(segment: Segment): FirstBatch | null {
+  const header = segment.view(0, BATCH_HEADER_BYTES, new Uint8Array(BATCH_HEADER_BYTES));
+  return header.length < BATCH_HEADER_BYTES ? null : firstBatchOf(new BatchView(header));
 }

@@ -2,7 +2,8 @@ import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/tes
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
-import { offsetFileName, Segment, type SegmentOptions } from "./segment.ts";
+import { Segment, type SegmentOptions } from "./segment.ts";
+import { offsetFileName } from "./file_names.ts";
 import { OpenFiles } from "./open_files.ts";
 import { TailCache } from "./tail_cache.ts";
 import { batchOfSize } from "../testing/batches.ts";

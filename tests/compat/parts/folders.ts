@@ -6,7 +6,7 @@
 import { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, listOffset } from "../../../client/consumer/reader.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
-import { LOG_SUFFIX, offsetFileName } from "../../../storage/segment/segment.ts";
+import { LOG_SUFFIX, offsetFileName } from "../../../storage/segment/file_names.ts";
 import { eventually } from "../eventually.ts";
 import { showKafkaOnly, writeKafkaOnly } from "../directories/kafka_only.ts";
 import { KINDS_CONFIG, writeKinds } from "../directories/kinds.ts";
