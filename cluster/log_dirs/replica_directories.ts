@@ -1,6 +1,6 @@
 /**
- * Which log directory holds each of this broker's replicas (KIP-113, KIP-858): moves between
- * directories, and keeping the controller's view current.
+ * Which log directory holds each of this broker's replicas (KIP-113, KIP-858): placing new
+ * replicas, moves between directories, and keeping the controller's view current.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -8,8 +8,18 @@ import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import { folderPath, type LogFolder } from "../../storage/manager/partition_directories.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
+import {
+  canHaveFuture,
+  partitionDirectoryName,
+  type TopicPartition,
+} from "../../storage/topic_partition.ts";
 import type { CorruptReplica } from "../replicas/corrupt_replica.ts";
 import { LOST_DIRECTORY } from "../directory_ids.ts";
+import {
+  assignedDirectory,
+  PreferredDirectories,
+  requireDirectory,
+} from "./directory_placement.ts";
 import { DirectoryReports, type DirectoryReportsOptions } from "./directory_reports.ts";
 import type { PartitionImage } from "../image/metadata_image.ts";
 import type { Partition } from "../replicas/partition.ts";
@@ -27,6 +37,7 @@ export interface ReplicaDirectoriesOptions extends DirectoryReportsOptions {
 export class ReplicaDirectories {
   readonly reports: DirectoryReports;
   readonly moves: ReplicaMoves;
+  private readonly preferred = new PreferredDirectories();
 
   /** @param onReplaced Called when a move completes and the copy replaces the log. */
   constructor(
@@ -45,6 +56,34 @@ export class ReplicaDirectories {
       report: (assignment) => void this.reports.assign(assignment),
       onReplaced,
     });
+  }
+
+  /**
+   * The directory for a replica that has no log yet, or undefined if any will do. Throws
+   * KAFKA_STORAGE_ERROR if its assigned directory may be offline.
+   */
+  directoryFor(name: string, { replicas, directories }: PartitionImage): LogDirectory | undefined {
+    const { logs, nodeId } = this.options;
+    return this.preferred.get(name) ??
+      assignedDirectory(logs.directories, directories[replicas.indexOf(nodeId)]);
+  }
+
+  /** Drops the preference for a replica whose log now exists. */
+  logOpened(name: string): void {
+    this.preferred.delete(name);
+  }
+
+  /** Validates the target of AlterReplicaLogDirs. Throws `KafkaError`. */
+  requireTarget(partition: TopicPartition, path: string): LogDirectory {
+    if (!canHaveFuture(partition)) {
+      throw new KafkaError("INVALID_TOPIC_EXCEPTION", `The name of ${partition.topic} is too long`);
+    }
+    return requireDirectory(this.options.logs.directories, path);
+  }
+
+  /** Chooses the directory in which a replica will be created. */
+  prefer(partition: TopicPartition, directory: LogDirectory): void {
+    this.preferred.set(partitionDirectoryName(partition), directory);
   }
 
   /** Queues a correction if `image` has the replica in another directory than its log is in. */
@@ -93,8 +132,24 @@ export class ReplicaDirectories {
     this.moves.begin(log, directory);
   }
 
-  /** Resumes a move that was in progress when the broker stopped. */
-  resumeMove(log: PartitionLog, folder: LogFolder): void {
+  /**
+   * Resumes the moves that were in progress when the broker stopped. `futures` has their copies by log
+   * name; the copy of a log that is no longer hosted here is deleted.
+   */
+  resumeMoves(
+    recovered: readonly PartitionLog[],
+    futures: ReadonlyMap<string, LogFolder>,
+    isHosted: (log: PartitionLog) => boolean,
+  ): void {
+    for (const log of recovered) {
+      const future = futures.get(log.name);
+      if (future === undefined) continue;
+      if (isHosted(log)) this.resumeMove(log, future);
+      else this.options.logs.folders.giveUp(future);
+    }
+  }
+
+  private resumeMove(log: PartitionLog, folder: LogFolder): void {
     try {
       this.moves.resume(log, folder);
     } catch (error) {

@@ -6,7 +6,7 @@ import type { TopicTraffics } from "../../metrics/topic_traffic.ts";
 import { atOnce, type Pacer, type Steps } from "../../lib/async/pacer.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
-import { canHaveFuture, partitionDirectoryName } from "../../storage/topic_partition.ts";
+import { partitionDirectoryName } from "../../storage/topic_partition.ts";
 import { claimFolders } from "../log_dirs/claimed_directories.ts";
 import { CorruptReplica } from "./corrupt_replica.ts";
 import type { ImageChanges } from "../image/apply.ts";
@@ -21,7 +21,6 @@ import {
   type TopicImage,
 } from "../image/metadata_image.ts";
 import { GivenUpLogs } from "./pending_log_deletions.ts";
-import { requireDirectory } from "../log_dirs/log_directories.ts";
 import { NewReplicas } from "./new_replicas.ts";
 import { Partition } from "./partition.ts";
 import {
@@ -77,7 +76,12 @@ export class ReplicaManager {
     this.directories = new ReplicaDirectories(options, (old, log) => this.replaceLog(old, log));
     this.replication = new Replication(options, () => this.image, () => this.byLog.values());
     const configOf = (topic: string) => this.logConfigs.of(topic);
-    this.opener = new ReplicaOpener({ ...options, replication: this.replication, configOf });
+    this.opener = new ReplicaOpener({
+      ...options,
+      replication: this.replication,
+      placement: this.directories,
+      configOf,
+    });
     this.givenUp = new GivenUpLogs((partition) => logs.delete(partition));
     this.newReplicas = new NewReplicas(
       (topic, index) => void this.replicaOf(topic, index),
@@ -110,20 +114,11 @@ export class ReplicaManager {
     if (this.startup === null) atOnce(this.openAll(atOnce(this.findLogs(image))));
     const { future } = this.startup!.folders;
     this.startup = null;
-    const changes = this.changesSinceRecovery(image);
-    const replicas = [...this.byLog.values()];
+    const changes = compareImages(this.image, image);
+    const recovered = [...this.byLog.keys()];
     this.applyImage(image, { ...changes, topics: new Set(image.topicsById.keys()) });
-    for (const { log } of replicas) {
-      const folder = future.get(log.name);
-      if (folder === undefined) continue;
-      if (this.byLog.has(log)) this.directories.resumeMove(log, folder);
-      else this.options.logs.folders.giveUp(folder);
-    }
+    this.directories.resumeMoves(recovered, future, (log) => this.byLog.has(log));
     this.replication.start();
-  }
-
-  private changesSinceRecovery(image: MetadataImage): ImageChanges {
-    return compareImages(this.image, image);
   }
 
   /** Resolves once the controller knows the directories of the open replicas, or a request has failed. */
@@ -291,14 +286,9 @@ export class ReplicaManager {
    */
   alterLogDirectory(topic: string, index: number, path: string): void {
     const at = { topic, partition: index };
-    if (!canHaveFuture(at)) {
-      throw new KafkaError("INVALID_TOPIC_EXCEPTION", `The name of ${topic} is too long`);
-    }
-    const directory = requireDirectory(this.options.logs.directories, path);
+    const directory = this.directories.requireTarget(at, path);
     const replica = this.replicas.get(topic)?.[index];
-    if (replica === undefined || replica === WAITING) {
-      this.opener.preferred.set(partitionDirectoryName(at), directory);
-    }
+    if (replica === undefined || replica === WAITING) this.directories.prefer(at, directory);
     this.directories.move(this.require(topic, index, "REPLICA_NOT_AVAILABLE").log, directory);
   }
 

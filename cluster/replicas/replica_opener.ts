@@ -16,9 +16,8 @@ import {
 import { partitionDirectoryName } from "../../storage/topic_partition.ts";
 import { CorruptReplica, isCorruption } from "./corrupt_replica.ts";
 import type { TopicImage } from "../image/metadata_image.ts";
-import { assignedDirectory } from "../log_dirs/log_directories.ts";
+import type { ReplicaDirectories } from "../log_dirs/replica_directories.ts";
 import { Partition } from "./partition.ts";
-import { PreferredDirectories } from "../log_dirs/preferred_directories.ts";
 import type { Replication } from "../replication/replication.ts";
 import type { StartupLogs } from "./startup_logs.ts";
 
@@ -36,12 +35,11 @@ export interface ReplicaOpenerOptions {
   readonly logger: LogOutput;
   readonly traffic?: TopicTraffics;
   readonly replication: Replication;
+  readonly placement: Pick<ReplicaDirectories, "directoryFor" | "logOpened">;
   readonly configOf: (topic: string) => LogConfig;
 }
 
 export class ReplicaOpener {
-  /** The directories that AlterReplicaLogDirs has chosen for replicas that do not exist yet. */
-  readonly preferred = new PreferredDirectories();
   /** Whether a replica that the controller regards as complete may lack committed records. */
   hasLostRecords = false;
   /** The number of replicas in offline directories that have not been logged yet. */
@@ -78,15 +76,14 @@ export class ReplicaOpener {
   }
 
   private openLog(topic: TopicImage, index: number, startup: StartupLogs | null): PartitionLog {
-    const { logs, nodeId, configOf } = this.options;
-    const { replicas, directories } = topic.partitions[index];
+    const { logs, placement, configOf } = this.options;
     const at = { topic: topic.name, partition: index };
     const name = partitionDirectoryName(at);
     if (startup?.folders.unreachable.has(name)) throw new KafkaError("KAFKA_STORAGE_ERROR");
-    const directory = startup?.folders.current.get(name)?.directory ?? this.preferred.get(name) ??
-      assignedDirectory(logs.directories, directories[replicas.indexOf(nodeId)]);
+    const directory = startup?.folders.current.get(name)?.directory ??
+      placement.directoryFor(name, topic.partitions[index]);
     const log = logs.open(at, topic.id, configOf(topic.name), directory);
-    this.preferred.delete(name);
+    placement.logOpened(name);
     return log;
   }
 

@@ -1,7 +1,35 @@
-/** Which of a node's log directories a replica belongs to. */
+/** Chooses the log directory of a replica (KIP-113, KIP-858). */
+import { LRUCache } from "lru-cache";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import { UNASSIGNED_DIRECTORY } from "../directory_ids.ts";
+
+/** The maximum number of preferences. The oldest is evicted first. */
+export const PREFERRED_DIRECTORIES_MAX = 10_000;
+
+/**
+ * The directories that AlterReplicaLogDirs has chosen for replicas that this broker does not have yet
+ * (`LogManager.maybeUpdatePreferredLogDir`). They are not persisted, as in Kafka.
+ */
+export class PreferredDirectories {
+  /** Keyed by `TOPIC-N`. With `max`, every broker would preallocate room for all entries. */
+  private readonly directories = new LRUCache<string, LogDirectory>({
+    maxSize: PREFERRED_DIRECTORIES_MAX,
+    sizeCalculation: () => 1,
+  });
+
+  get(name: string): LogDirectory | undefined {
+    return this.directories.peek(name);
+  }
+
+  set(name: string, directory: LogDirectory): void {
+    this.directories.set(name, directory);
+  }
+
+  delete(name: string): void {
+    this.directories.delete(name);
+  }
+}
 
 /**
  * The directory that the image says, or undefined: any. Throws KAFKA_STORAGE_ERROR where it may be

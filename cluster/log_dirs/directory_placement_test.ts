@@ -1,6 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { TestManager } from "../../storage/testing/test_manager.ts";
-import { PREFERRED_DIRECTORIES_MAX, PreferredDirectories } from "./preferred_directories.ts";
+import { PREFERRED_DIRECTORIES_MAX, PreferredDirectories } from "./directory_placement.ts";
 
 Deno.test("preferred directories: the last wish for a partition counts, until it is fulfilled", () => {
   const [a, b] = new TestManager(undefined, ["/a", "/b"]).manager.directories;
