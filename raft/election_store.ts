@@ -1,13 +1,12 @@
 /** Loads and saves the consensus core's election state in `quorum-state`. */
 import { type Clock, pause } from "../lib/async/clock.ts";
+import { DESCRIPTOR_BACKOFF_MS } from "../lib/fs/descriptor_retry.ts";
 import { type FileSystem, isOutOfDescriptors } from "../lib/fs/files.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { ElectionState } from "./consensus/effects.ts";
 import type { QuorumHistory } from "./log/voter_history.ts";
 import { type StoredElectionState, writeElectionState } from "./quorum_state.ts";
 
-/** The backoff after a write that found no free file descriptor, in milliseconds. */
-const RETRY_MS = 100;
 /** The write fails after this many attempts. */
 const ATTEMPTS_MAX = 100;
 
@@ -59,7 +58,7 @@ export class ElectionStore {
         if (attempt === 1) {
           logger.warn("failed to write quorum-state; retrying", { error: String(error) });
         }
-        await pause(clock, RETRY_MS);
+        await pause(clock, DESCRIPTOR_BACKOFF_MS);
         if (this.isClosed) throw error;
       }
     }

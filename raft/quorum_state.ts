@@ -3,6 +3,7 @@
  * voted. Kept as Kafka keeps it, a JSON form of QuorumStateData, and always synced.
  */
 import { type FileSystem, joinPath } from "../lib/fs/files.ts";
+import { replaceFile } from "../lib/fs/replace_file.ts";
 import { fromJson, type Json, toJson } from "../protocol/codec/json.ts";
 import { QuorumStateData } from "../protocol/data/quorum_state.ts";
 import { MalformedFileError } from "../storage/text_formats.ts";
@@ -64,7 +65,5 @@ export async function writeElectionState(
   const json = toJson(QuorumStateData, dataVersion, fields) as { [key: string]: Json };
   if (dataVersion === 0) json.appliedOffset = 0; // Kafka writes this int64 as a number.
   const text = JSON.stringify({ ...json, data_version: dataVersion });
-  const path = joinPath(directory, FILE);
-  if (await files.replaceInBackground(path, new TextEncoder().encode(text))) return;
-  throw new Error(`Cannot write ${path}: the file or its directory was changed during the write`);
+  await replaceFile(files, joinPath(directory, FILE), new TextEncoder().encode(text));
 }

@@ -3,6 +3,7 @@
  * history of the voters, only this file tells a new disk, which must join, from a removed voter, which must not.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { replaceFile } from "../../lib/fs/replace_file.ts";
 
 const FILE = "join-pending";
 
@@ -23,8 +24,8 @@ export class JoinMarker {
   /** Resolves once the marker is fsynced. */
   async set(): Promise<void> {
     if (this.exists) return;
-    this.exists = await this.files.replaceInBackground(this.path, new Uint8Array());
-    if (!this.exists) throw new Error(`Cannot write ${this.path}: its directory was changed`);
+    await replaceFile(this.files, this.path, new Uint8Array());
+    this.exists = true;
   }
 
   /** Resolves once the removal is fsynced. */

@@ -5,7 +5,7 @@
  * adds what batches past the recovery point say, and loading shortens it to what the log has.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
-import { MissingDirectoryError } from "../manager/checkpoint_file.ts";
+import { MissingDirectoryError } from "../../lib/fs/replace_file.ts";
 import {
   type EpochEntry,
   LEADER_EPOCH_CHECKPOINT,

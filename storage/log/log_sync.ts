@@ -7,17 +7,14 @@
  * `partition.metadata` is fsynced before any record counts as durable. So a log whose topic ID was lost
  * in a power failure holds only records that the same failure was allowed to lose.
  */
-import { pause } from "../../lib/async/clock.ts";
 import type { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
 import { OneAtATime } from "../../lib/async/serial_queue.ts";
-import { isOutOfDescriptors, joinPath, parentPath } from "../../lib/fs/files.ts";
+import { retryWhileOutOfDescriptors } from "../../lib/fs/descriptor_retry.ts";
+import { joinPath, parentPath } from "../../lib/fs/files.ts";
 import { PARTITION_METADATA, writePartitionMetadata } from "../text_formats.ts";
 import type { LogParts } from "./log_parts.ts";
 import type { Segment } from "../segment/segment.ts";
 import { syncFile } from "../segment/sync_file.ts";
-
-/** After how long it is tried again where descriptors were short, in milliseconds. */
-const RETRY_MS = 100;
 
 export class LogSync {
   private readonly queue = new OneAtATime();
@@ -101,17 +98,11 @@ export class LogSync {
    * not on the device is not acknowledged meanwhile.
    */
   private run(work: () => Promise<void>): Promise<void> {
-    const { environment: { clock } } = this.parts;
-    const attempt = async (): Promise<void> => {
-      try {
-        await (this.limit === undefined ? work() : this.limit.run(work));
-      } catch (error) {
-        if (!isOutOfDescriptors(error)) throw error;
-        await pause(clock, RETRY_MS);
-        if (!this.parts.isReleased) await attempt();
-      }
-    };
-    return this.queue.run(attempt);
+    const { parts, limit } = this;
+    const limited = limit === undefined ? work : () => limit.run(work);
+    return this.queue.run(() =>
+      retryWhileOutOfDescriptors(parts.environment.clock, limited, () => !parts.isReleased)
+    );
   }
 
   /** Brings the closed segments to the device a little later. */

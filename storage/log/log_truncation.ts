@@ -9,6 +9,7 @@
  * no record lies where another one is expected, as long as the history of epochs knows of none that came later.
  */
 import { pause } from "../../lib/async/clock.ts";
+import { DESCRIPTOR_BACKOFF_MS } from "../../lib/fs/descriptor_retry.ts";
 import { isOutOfDescriptors } from "../../lib/fs/files.ts";
 import { atOnce, type Steps } from "../../lib/async/pacer.ts";
 import type { LogHealth } from "./log_health.ts";
@@ -20,9 +21,6 @@ const TURN_MS_MAX = 5;
 
 /** How many steps are taken between two looks at the clock. */
 const STEPS_AT_ONCE = 32;
-
-/** After how long it is tried again where descriptors were short, in milliseconds. */
-const RETRY_MS = 100;
 
 /** What is to become of a log. It may be begun anew at any point, until it has come to its end. */
 type Cut = () => Steps<void>;
@@ -88,7 +86,7 @@ export class LogTruncation {
       if (outcome === "done") this.underWay = null;
       else {
         if (outcome === "short") steps = cut();
-        await pause(this.parts.environment.clock, outcome === "short" ? RETRY_MS : 0);
+        await pause(this.parts.environment.clock, outcome === "short" ? DESCRIPTOR_BACKOFF_MS : 0);
       }
     }
   }

@@ -3,13 +3,12 @@
  * requests that arrive during a write share the next one, and unchanged content is not rewritten.
  */
 import { type Clock, pause } from "../../lib/async/clock.ts";
+import { DESCRIPTOR_BACKOFF_MS } from "../../lib/fs/descriptor_retry.ts";
 import { type FileSystem, isOutOfDescriptors } from "../../lib/fs/files.ts";
+import { replaceFile } from "../../lib/fs/replace_file.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { entryBytes } from "../text_formats.ts";
-
-/** The backoff after running out of file descriptors, in milliseconds. */
-const RETRY_MS = 100;
 
 /** Offsets by partition name (`TOPIC-N`). */
 export type Offsets = Map<string, number>;
@@ -31,23 +30,6 @@ export interface CheckpointFileOptions {
   readonly onFailure: (error: Error) => void;
   /** Called once when a write has to wait for file descriptors. */
   readonly onRetry: (error: Error) => void;
-}
-
-/** The file or its directory was removed during a write. */
-export class MissingDirectoryError extends Error {
-  readonly code = "ENOENT";
-  constructor(path: string) {
-    super(`ENOENT: failed to replace ${path}: its directory was removed or renamed`);
-  }
-}
-
-/** Replaces a file atomically and fsyncs it. Throws if nothing was written. */
-export async function replaceFile(
-  files: FileSystem,
-  path: string,
-  content: Uint8Array,
-): Promise<void> {
-  if (!await files.replaceInBackground(path, content)) throw new MissingDirectoryError(path);
 }
 
 export class CheckpointFile {
@@ -111,7 +93,7 @@ export class CheckpointFile {
           if (!isOutOfDescriptors(error)) throw error;
           if (!this.isUncertain) this.options.onRetry(error as Error);
           this.isUncertain = true;
-          await pause(clock, RETRY_MS);
+          await pause(clock, DESCRIPTOR_BACKOFF_MS);
           continue;
         }
         this.onDisk = this.inFlight ?? this.onDisk;

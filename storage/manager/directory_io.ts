@@ -1,7 +1,7 @@
 /** The background I/O of a node's log directories: checkpoints, markers and the limit on fsyncs. */
-import { pause } from "../../lib/async/clock.ts";
 import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
-import { isOutOfDescriptors, joinPath } from "../../lib/fs/files.ts";
+import { retryWhileOutOfDescriptors } from "../../lib/fs/descriptor_retry.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import {
   type CheckpointKind,
   DirectoryCheckpoints,
@@ -16,9 +16,6 @@ import type { LogDirectory } from "./log_directory.ts";
  * hung disk does not stall the others.
  */
 export const CONCURRENT_SYNCS_MAX = 16;
-
-/** The backoff after running out of file descriptors, in milliseconds. */
-const RETRY_MS = 100;
 
 export interface DirectoryIoOptions extends DirectoryCheckpointsOptions {
   readonly directories: readonly LogDirectory[];
@@ -77,14 +74,9 @@ export class DirectoryIo {
   sync(directory: LogDirectory): Promise<void> {
     const { files, clock } = this.options;
     return this.attempt(directory, async ({ path }) => {
-      while (directory.isWritable) {
-        try {
-          return await files.syncDirectoryInBackground(path);
-        } catch (error) {
-          if (!isOutOfDescriptors(error)) throw error;
-          await pause(clock, RETRY_MS);
-        }
-      }
+      if (!directory.isWritable) return;
+      const sync = () => files.syncDirectoryInBackground(path);
+      await retryWhileOutOfDescriptors(clock, sync, () => directory.isWritable);
     });
   }
 

@@ -4,7 +4,7 @@
 import { type DiskSpace, type FileSystem, joinPath, parentPath } from "../../lib/fs/files.ts";
 import type { FileLock } from "../../lib/fs/file_lock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import { replaceFile } from "./checkpoint_file.ts";
+import { replaceFile } from "../../lib/fs/replace_file.ts";
 import {
   CLEAN_SHUTDOWN,
   CLEANER_CHECKPOINT,
