@@ -92,7 +92,7 @@ Deno.test("BrokerConfig: reading a key as the wrong type does not compile", () =
   assertEquals(config.list("delete.topic.enable"), ["true"]);
   // @ts-expect-error: a number
   assertEquals(config.text("num.partitions"), "1");
-  // @ts-expect-error: there is no such key
+  // @ts-expect-error: unknown key
   assertThrows(() => config.string("num.partition"), TypeError);
 });
 

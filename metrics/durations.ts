@@ -1,10 +1,13 @@
-/** Durations in a few places of the numbers: how many there were up to each of 36 bounds. */
+/** A latency histogram with 36 bucket bounds, stored in a `CounterStore`. */
 import type { Numbers } from "./numbers.ts";
 
-/** Three bounds a decade would do for a picture, seven keep a quantile within a quarter of the truth. */
+/** Seven bounds per decade keep the error of a quantile within 25 percent. */
 const STEPS = [1, 1.5, 2, 2.5, 3.5, 5, 7];
 
-/** From 100 microseconds to 10 seconds; in seconds, since Prometheus counts time in these. */
+/**
+ * The upper bounds of the buckets, from 100 microseconds to 10 seconds. In seconds, the Prometheus
+ * convention.
+ */
 export const BOUNDS_S: readonly number[] = [
   ...[-4, -3, -2, -1, 0].flatMap((decade) => STEPS.map((step) => Number(`${step}e${decade}`))),
   10,
@@ -12,19 +15,19 @@ export const BOUNDS_S: readonly number[] = [
 
 const boundsMs = Float64Array.from(BOUNDS_S, (bound) => bound * 1000);
 
-/** A place for each bound, one for what is longer than all, and the sum of all, in milliseconds. */
+/** One slot per bound and one overflow slot, followed by the sum in milliseconds. */
 const COUNTS = BOUNDS_S.length + 1;
 const SUM = COUNTS;
-const PLACES = COUNTS + 1;
+const SLOTS = COUNTS + 1;
 
 export class Durations {
   private readonly at: number;
-  /** What was counted at the last two turns of `age`. */
+  /** The counts at the last two calls of `rotate`. */
   private before = new Float64Array(COUNTS);
   private last = new Float64Array(COUNTS);
 
   constructor(private readonly numbers: Numbers) {
-    this.at = numbers.take(PLACES);
+    this.at = numbers.take(SLOTS);
   }
 
   record(ms: number): void {
@@ -40,7 +43,7 @@ export class Durations {
     values[this.at + SUM] += ms;
   }
 
-  /** The counts for each of `BOUNDS_S` and beyond, not added up; a view of the numbers. */
+  /** A view of the non-cumulative counts for each of `BOUNDS_S` and the overflow bucket. */
   get counts(): Float64Array {
     return this.numbers.values.subarray(this.at, this.at + COUNTS);
   }
@@ -53,20 +56,23 @@ export class Durations {
     return this.numbers.values[this.at + SUM];
   }
 
-  /** Forgets, for `quantilesMs` alone, what was recorded before `age` was called last. */
+  /**
+   * Excludes durations recorded before the previous `rotate` call from `quantilesMs`. The counts
+   * are unaffected.
+   */
   age(): void {
     this.before = this.last;
     this.last = this.counts.slice();
   }
 
   /**
-   * What these shares of the recent durations did not exceed, in milliseconds, between two bounds by
-   * proportion; 0 where there were none.
+   * Returns quantiles of the recent durations in milliseconds, interpolated linearly within a
+   * bucket, or 0 if there are none.
    */
-  quantilesMs(shares: readonly number[]): number[] {
+  quantilesMs(quantiles: readonly number[]): number[] {
     const recent = this.counts.map((count, i) => count - this.before[i]);
     const total = recent.reduce((sum, count) => sum + count, 0);
-    return shares.map((share) => quantileMs(recent, total * share));
+    return quantiles.map((quantile) => quantileMs(recent, total * quantile));
   }
 }
 

@@ -2,13 +2,13 @@ import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { BOUNDS_S, Durations } from "./durations.ts";
 import { Numbers } from "./numbers.ts";
 
-Deno.test("durations: 36 bounds from 100 microseconds to 10 seconds", () => {
+Deno.test("Durations: has 36 bounds from 100 microseconds to 10 seconds", () => {
   assertEquals(BOUNDS_S.length, 36);
   assertEquals(BOUNDS_S.slice(0, 8), [1e-4, 1.5e-4, 2e-4, 2.5e-4, 3.5e-4, 5e-4, 7e-4, 1e-3]);
   assertEquals(BOUNDS_S.at(-1), 10);
 });
 
-Deno.test("durations: each counts for the smallest bound that it does not exceed", () => {
+Deno.test("Durations: counts each duration in the smallest bucket that it does not exceed", () => {
   const durations = new Durations(new Numbers());
   for (const ms of [0, 0.1, 0.11, 1, 9_999, 10_000, 10_001, 1e9]) durations.record(ms);
   const counts = [...durations.counts];
@@ -17,19 +17,19 @@ Deno.test("durations: each counts for the smallest bound that it does not exceed
   assertEquals(durations.sumMs, 0.1 + 0.11 + 1 + 9_999 + 10_000 + 10_001 + 1e9);
 });
 
-Deno.test("durations: quantiles lie within the bounds of the truth", () => {
+Deno.test("Durations: a quantile is in the same bucket as the true value", () => {
   const durations = new Durations(new Numbers());
   assertEquals(durations.quantilesMs([0.5, 0.99]), [0, 0]);
   for (let ms = 1; ms <= 100; ms++) durations.record(ms);
-  const [half, most, all] = durations.quantilesMs([0.5, 0.99, 1]);
-  assert(half >= 35 && half <= 50, `${half}`);
-  assert(most > 70 && most <= 100, `${most}`);
-  assertEquals(all, 100);
+  const [p50, p99, p100] = durations.quantilesMs([0.5, 0.99, 1]);
+  assert(p50 >= 35 && p50 <= 50, `${p50}`);
+  assert(p99 > 70 && p99 <= 100, `${p99}`);
+  assertEquals(p100, 100);
   for (let i = 0; i < 1000; i++) durations.record(60_000);
-  assertEquals(durations.quantilesMs([0.99]), [10_000], "beyond the last bound nothing is known");
+  assertEquals(durations.quantilesMs([0.99]), [10_000], "quantiles are capped at the last bound");
 });
 
-Deno.test("durations: quantiles forget what is older than two turns", () => {
+Deno.test("Durations: quantiles exclude durations older than two rotations", () => {
   const durations = new Durations(new Numbers());
   durations.record(5_000);
   durations.age();
@@ -38,5 +38,5 @@ Deno.test("durations: quantiles forget what is older than two turns", () => {
   assertEquals(durations.quantilesMs([1]), [0]);
   durations.record(1);
   assertEquals(durations.quantilesMs([1]), [1]);
-  assertEquals(durations.count, 2, "the counts themselves go on");
+  assertEquals(durations.count, 2, "the counts stay cumulative");
 });

@@ -1,31 +1,31 @@
-/** A family of series, such as one for each topic, as a scrape finds it. */
+/** A metric family at scrape time, such as one series per topic. */
 import type { Steps } from "../lib/async/pacer.ts";
 import type { MetricsText } from "./metrics_text.ts";
 
 export type MetricType = "counter" | "gauge" | "summary" | "histogram";
 
 export interface Family {
-  /** With `_total` at the end of a counter's name. */
+  /** A counter's name includes the `_total` suffix. */
   readonly name: string;
   readonly type: MetricType;
   readonly help: string;
-  /** How many series it has at most. */
+  /** An upper bound on the number of series. */
   readonly count: number;
-  /** Writes the series, in steps. */
+  /** Writes the series incrementally. */
   readonly write: (text: MetricsText) => Steps<void>;
 }
 
-/** How many rows are written before something else may come in between. */
-const ROWS_AT_ONCE = 16;
+/** The number of rows to write between yields. */
+const ROWS_PER_STEP = 16;
 
-/** A label value as the format wants it. */
+/** Escapes a label value for the exposition format. */
 function escaped(value: string): string {
   return /[\\"\n]/.test(value)
     ? value.replace(/\\/g, "\\\\").replace(/"/g, '\\"').replace(/\n/g, "\\n")
     : value;
 }
 
-/** Labels as they stand before a number: `{topic="a",partition="0"}`, or nothing. */
+/** Formats labels as `{topic="a",partition="0"}`, or as an empty string if there are none. */
 export function labels(values: Readonly<Record<string, string | number>>): string {
   let text = "";
   for (const name in values) {
@@ -37,9 +37,9 @@ export function labels(values: Readonly<Record<string, string | number>>): strin
   return text === "" ? "" : `${text}}`;
 }
 
-type Named = Pick<Family, "name" | "type" | "help">;
+type Descriptor = Pick<Family, "name" | "type" | "help">;
 
-/** A family with one series, which has no labels. */
+/** Creates a family with one unlabeled series. */
 export function single(
   type: "counter" | "gauge",
   name: string,
@@ -49,34 +49,34 @@ export function single(
   return rows({ type, name, help }, [value], () => "", (each) => each);
 }
 
-/** A family with a series for each row; a row without a value has none. */
+/** Creates a family with one series per row, skipping rows whose value is null. */
 export function rows<R>(
-  named: Named,
+  descriptor: Descriptor,
   all: readonly R[],
   labelsOf: (row: R) => string,
   valueOf: (row: R) => number | null,
 ): Family {
-  return indexed(named, all.length, (i) => labelsOf(all[i]), (i) => valueOf(all[i]));
+  return indexed(descriptor, all.length, (i) => labelsOf(all[i]), (i) => valueOf(all[i]));
 }
 
 /**
- * The same for numbers from 0 to `count`. Where there are many thousands, labels are made here and not
- * kept: what lives while a scrape goes on, the garbage collector copies, and holds up everybody.
+ * Like `rows`, for the indexes below `count`. Labels are built on demand, because the garbage
+ * collector would copy thousands of labels retained during a scrape, which blocks the event loop.
  */
 export function indexed(
-  named: Named,
+  descriptor: Descriptor,
   count: number,
   labelsOf: (index: number) => string,
   valueOf: (index: number) => number | null,
 ): Family {
   return {
-    ...named,
+    ...descriptor,
     count,
     *write(text) {
       for (let i = 0; i < count; i++) {
         const value = valueOf(i);
-        if (value !== null) text.series(named.name, labelsOf(i), value);
-        if (i % ROWS_AT_ONCE === 0) yield;
+        if (value !== null) text.series(descriptor.name, labelsOf(i), value);
+        if (i % ROWS_PER_STEP === 0) yield;
       }
     },
   };

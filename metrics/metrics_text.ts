@@ -1,8 +1,8 @@
-/** Series as text: Prometheus' own format (0.0.4), or OpenMetrics 1.0 for those who ask for it. */
+/** Writes metrics in the Prometheus text format (0.0.4) or, on request, in OpenMetrics 1.0. */
 import type { MetricType } from "./family.ts";
 
-/** The text is put together in pieces of about so many characters. */
-const PIECE_CHARACTERS = 64 * 1024;
+/** The approximate size of each output chunk, in characters. */
+const CHUNK_CHARACTERS = 64 * 1024;
 
 const encoder = new TextEncoder();
 
@@ -24,19 +24,19 @@ export class MetricsText {
 
   constructor(private readonly format: TextFormat) {}
 
-  /** Begins a family; its series follow. */
+  /** Starts a family. Its series must follow. */
   family(name: string, type: MetricType, help: string): void {
-    // OpenMetrics names a counter without what its series end with.
+    // In OpenMetrics, a counter family's name omits the `_total` suffix of its series.
     const family = this.format === "openmetrics" && type === "counter"
       ? name.replace(/_total$/, "")
       : name;
     this.piece += `# HELP ${family} ${help}\n# TYPE ${family} ${type}\n`;
   }
 
-  /** `labels` are as the function of that name makes them. */
+  /** `labels` must be formatted by `labels()`. */
   series(name: string, labels: string, value: number): void {
     this.piece += `${name}${labels} ${numberText(value)}\n`;
-    if (this.piece.length >= PIECE_CHARACTERS) this.endPiece();
+    if (this.piece.length >= CHUNK_CHARACTERS) this.endPiece();
   }
 
   private endPiece(): void {
@@ -44,7 +44,7 @@ export class MetricsText {
     this.piece = "";
   }
 
-  /** The whole text, in pieces. */
+  /** Returns the complete output as chunks. */
   finish(): readonly Uint8Array[] {
     if (this.format === "openmetrics") this.piece += "# EOF\n";
     this.endPiece();

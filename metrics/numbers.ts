@@ -1,21 +1,21 @@
 /**
- * All numbers that a node counts, in one array. Whoever counts keeps the place of his number and adds
- * there: nothing is looked up by name, and nothing is allocated.
+ * All of a node's counters in one array. Callers keep the index of their slots and update them
+ * directly, so there are no lookups by name and no allocations.
  */
 
 const CAPACITY_MIN = 1024;
 
 export class Numbers {
-  /** Made anew when it grows: to be read again for each addition. */
+  /** Replaced when it grows, so callers must not cache it. */
   values = new Float64Array(CAPACITY_MIN);
   private end = 0;
-  /** Places that were given back, by how many belong together. */
+  /** The start indexes of released ranges, by length. */
   private readonly free = new Map<number, number[]>();
 
-  /** The first of `count` places in a row, all 0. */
+  /** Allocates `count` consecutive zeroed slots, and returns the index of the first. */
   take(count: number): number {
-    const known = this.free.get(count)?.pop();
-    if (known !== undefined) return known;
+    const reused = this.free.get(count)?.pop();
+    if (reused !== undefined) return reused;
     const at = this.end;
     this.end += count;
     if (this.end > this.values.length) {
@@ -26,7 +26,7 @@ export class Numbers {
     return at;
   }
 
-  /** Takes places back that `take` gave together; nobody may count there any more. */
+  /** Releases a range returned by `allocate`. The caller must no longer use it. */
   giveBack(at: number, count: number): void {
     this.values.fill(0, at, at + count);
     const free = this.free.get(count);

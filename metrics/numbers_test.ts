@@ -1,25 +1,25 @@
 import { assertEquals } from "../lib/testing/assert.ts";
 import { Numbers } from "./numbers.ts";
 
-Deno.test("numbers: places keep their values when the array grows", () => {
-  const numbers = new Numbers();
-  const first = numbers.take(3);
-  numbers.values[first + 2] = 7;
-  const capacity = numbers.values.length;
-  const large = numbers.take(capacity);
-  numbers.values[large + capacity - 1] = 8;
-  assertEquals([numbers.values[first + 2], numbers.values[large + capacity - 1]], [7, 8]);
+Deno.test("CounterStore: slots keep their values when the array grows", () => {
+  const store = new Numbers();
+  const first = store.take(3);
+  store.values[first + 2] = 7;
+  const capacity = store.values.length;
+  const large = store.take(capacity);
+  store.values[large + capacity - 1] = 8;
+  assertEquals([store.values[first + 2], store.values[large + capacity - 1]], [7, 8]);
 });
 
-Deno.test("numbers: what is given back is used again, from 0", () => {
-  const numbers = new Numbers();
-  const at = numbers.take(3);
-  const other = numbers.take(3);
-  numbers.values[at + 1] = 5;
-  numbers.values[other] = 6;
-  numbers.giveBack(at, 3);
-  assertEquals(numbers.take(2) === at, false, "another number of places");
-  assertEquals(numbers.take(3), at);
-  assertEquals([...numbers.values.subarray(at, at + 3)], [0, 0, 0]);
-  assertEquals(numbers.values[other], 6);
+Deno.test("CounterStore: released slots are zeroed and reused", () => {
+  const store = new Numbers();
+  const at = store.take(3);
+  const other = store.take(3);
+  store.values[at + 1] = 5;
+  store.values[other] = 6;
+  store.giveBack(at, 3);
+  assertEquals(store.take(2) === at, false, "a range of a different length is not reused");
+  assertEquals(store.take(3), at);
+  assertEquals([...store.values.subarray(at, at + 3)], [0, 0, 0]);
+  assertEquals(store.values[other], 6);
 });

@@ -1,38 +1,38 @@
 /**
- * How many series a scrape may have. Families come in the order of their worth, and each is there as a
- * whole or not at all. One that was left out comes back once it would leave a fifth of its room free, so
- * that it does not come and go.
+ * Limits the number of series in a scrape. Families are ordered by priority, and each is included
+ * entirely or not at all. To avoid flapping, an omitted family returns only when it needs at most
+ * 80 percent of the remaining capacity.
  */
 import type { Family } from "./family.ts";
 
-const COMES_BACK_SHARE = 0.8;
+const READMISSION_RATIO = 0.8;
 
 export class SeriesRoom {
   private leftOut: ReadonlySet<string> = new Set();
 
-  /** `tell` is called when families are left out that were there before. */
+  /** `onOmitted` is called with the families that are newly omitted. */
   constructor(
     private readonly seriesMax: () => number,
     private readonly tell: (names: readonly string[]) => void,
   ) {}
 
-  /** The families that there is room for, and those that are left out. */
+  /** Splits the families into those that fit and those that are omitted. */
   share(families: readonly Family[]): { served: Family[]; leftOut: Family[] } {
-    let room = this.seriesMax();
+    let remaining = this.seriesMax();
     const served: Family[] = [];
     const leftOut: Family[] = [];
     for (const family of families) {
-      const most = this.leftOut.has(family.name) ? room * COMES_BACK_SHARE : room;
-      if (family.count > most) leftOut.push(family);
+      const limit = this.leftOut.has(family.name) ? remaining * READMISSION_RATIO : remaining;
+      if (family.count > limit) leftOut.push(family);
       else {
         served.push(family);
-        room -= family.count;
+        remaining -= family.count;
       }
     }
     const names = leftOut.map(({ name }) => name);
-    const isNew = names.filter((name) => !this.leftOut.has(name));
+    const newlyOmitted = names.filter((name) => !this.leftOut.has(name));
     this.leftOut = new Set(names);
-    if (isNew.length > 0) this.tell(isNew);
+    if (newlyOmitted.length > 0) this.tell(newlyOmitted);
     return { served, leftOut };
   }
 }

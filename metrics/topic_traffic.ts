@@ -1,44 +1,44 @@
-/** What goes through the partitions of topics on this node (`BrokerTopicStats` in Kafka). */
+/** Per-topic traffic counters of this broker (`BrokerTopicStats` in Kafka). */
 import { Numbers } from "./numbers.ts";
 
-/** What is counted, by its place among the numbers of a topic. */
+/** The index of each counter within a topic's slots. */
 export const TRAFFIC = {
   records: 0,
   bytesIn: 1,
   bytesOut: 2,
-  /** Bytes of batches that are larger than the topic allows. */
+  /** Bytes in batches that exceed the topic's maximum batch size. */
   bytesRejected: 3,
-  /** Partitions of Produce and Fetch requests, not the requests themselves. */
+  /** These count the partitions in Produce and Fetch requests, not the requests. */
   produced: 4,
   fetched: 5,
-  /** Those that failed as nothing should on a sound node with sound clients. */
+  /** Unexpected failures, which do not occur with a healthy broker and well-behaved clients. */
   produceFailed: 6,
   fetchFailed: 7,
-  /** What goes between brokers. */
+  /** Replication traffic between brokers. */
   replicationBytesIn: 8,
   replicationBytesOut: 9,
 } as const;
 
 export type TrafficKind = keyof typeof TRAFFIC;
 
-const PLACES = Object.keys(TRAFFIC).length;
+const SLOTS = Object.keys(TRAFFIC).length;
 
-/** The numbers of one topic. Whatever is added counts once more for all topics together. */
+/** The counters of one topic. Every update is also added to the all-topics total. */
 export class TopicTraffic {
   constructor(
     private readonly numbers: Numbers,
     private readonly total: number,
-    /** Where its numbers begin; those of nobody once the topic is gone. */
+    /** The index of the topic's first slot, or of the discard slots after the topic is deleted. */
     public at: number,
   ) {}
 
-  private add(place: number, amount: number): void {
+  private add(slot: number, amount: number): void {
     const { values } = this.numbers;
-    values[this.at + place] += amount;
-    values[this.total + place] += amount;
+    values[this.at + slot] += amount;
+    values[this.total + slot] += amount;
   }
 
-  /** A leader is asked to append a batch. */
+  /** Counts an attempt to append a batch on the leader. */
   producing(): void {
     this.add(TRAFFIC.produced, 1);
   }
@@ -64,17 +64,17 @@ export class TopicTraffic {
     this.add(TRAFFIC.fetchFailed, 1);
   }
 
-  /** Records leave, to a consumer or to another broker. */
+  /** Counts bytes sent to a consumer or a follower. */
   sent(bytes: number, toReplica: boolean): void {
     this.add(toReplica ? TRAFFIC.replicationBytesOut : TRAFFIC.bytesOut, bytes);
   }
 
-  /** Records come from the leader to this follower. */
+  /** Counts bytes that this follower fetched from the leader. */
   replicated(bytes: number): void {
     this.add(TRAFFIC.replicationBytesIn, bytes);
   }
 
-  /** Whether anything was ever asked of the topic. */
+  /** Whether the topic has had any traffic. */
   get hasAny(): boolean {
     return this.value("produced") + this.value("fetched") + this.value("replicationBytesIn") > 0;
   }
@@ -86,32 +86,32 @@ export class TopicTraffic {
 
 export class TopicTraffics {
   private readonly topics = new Map<string, TopicTraffic>();
-  /** Where it is counted what comes after a topic's end. */
+  /** Slots that absorb updates for deleted topics. */
   private readonly nobody: number;
-  /** All topics together, those that are gone included. */
+  /** The total of all topics, including deleted ones. */
   readonly total: TopicTraffic;
 
   constructor(private readonly numbers: Numbers) {
-    this.nobody = numbers.take(PLACES);
-    this.total = new TopicTraffic(numbers, this.nobody, numbers.take(PLACES));
+    this.nobody = numbers.take(SLOTS);
+    this.total = new TopicTraffic(numbers, this.nobody, numbers.take(SLOTS));
   }
 
-  /** The numbers of a topic, to be kept by whoever counts. */
+  /** Returns the counters of a topic. Callers should cache the result. */
   of(topic: string): TopicTraffic {
     let traffic = this.topics.get(topic);
     if (traffic === undefined) {
-      traffic = new TopicTraffic(this.numbers, this.total.at, this.numbers.take(PLACES));
+      traffic = new TopicTraffic(this.numbers, this.total.at, this.numbers.take(SLOTS));
       this.topics.set(topic, traffic);
     }
     return traffic;
   }
 
-  /** The topic is gone. */
+  /** Releases the counters of a deleted topic. */
   forget(topic: string): void {
     const traffic = this.topics.get(topic);
     if (traffic === undefined) return;
     this.topics.delete(topic);
-    this.numbers.giveBack(traffic.at, PLACES);
+    this.numbers.giveBack(traffic.at, SLOTS);
     traffic.at = this.nobody;
   }
 
@@ -120,5 +120,5 @@ export class TopicTraffics {
   }
 }
 
-/** For partitions that nobody asks about: tests, tools. */
+/** For partitions whose traffic is not reported, as in tests and tools. */
 export const UNCOUNTED: TopicTraffic = new TopicTraffics(new Numbers()).total;

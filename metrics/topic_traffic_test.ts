@@ -2,7 +2,7 @@ import { assertEquals } from "../lib/testing/assert.ts";
 import { Numbers } from "./numbers.ts";
 import { TopicTraffics } from "./topic_traffic.ts";
 
-Deno.test("traffic: what a topic counts, all topics together do", () => {
+Deno.test("TopicTraffic: updates are also added to the all-topics total", () => {
   const topics = new TopicTraffics(new Numbers());
   const [a, b] = [topics.of("a"), topics.of("b")];
   a.appended(10, 600);
@@ -15,7 +15,7 @@ Deno.test("traffic: what a topic counts, all topics together do", () => {
   assertEquals(topics.of("a"), a);
 });
 
-Deno.test("traffic: a topic of the name of one that is gone begins at 0, whoever still counts for that", () => {
+Deno.test("TopicTraffic: a recreated topic starts at 0 and ignores updates for the deleted one", () => {
   const topics = new TopicTraffics(new Numbers());
   const old = topics.of("a");
   old.appended(10, 600);
@@ -24,6 +24,6 @@ Deno.test("traffic: a topic of the name of one that is gone begins at 0, whoever
   old.sent(600, false);
   assertEquals([fresh.value("records"), fresh.value("bytesOut")], [0, 0]);
   assertEquals([topics.total.value("records"), topics.total.value("bytesOut")], [10, 600]);
-  topics.forget("never there");
+  topics.forget("unknown topic");
   assertEquals([...topics.all].length, 1);
 });

@@ -1,5 +1,5 @@
 /**
- * Every declared message by Kafka's name: for the golden check, the fuzzer and the dump tool.
+ * All declared messages by their Kafka names, for the golden check, the fuzzer and the dump tool.
  */
 import type { Message } from "./schema/schema.ts";
 import { APIS } from "./messages/mod.ts";
@@ -25,7 +25,7 @@ export type MessageType =
 
 export interface NamedMessage {
   readonly type: MessageType;
-  /** The API key or record type; -1 where the message has none. */
+  /** The API key or record type, or -1 if the message has neither. */
   readonly key: number;
   readonly message: Message;
 }
@@ -63,7 +63,7 @@ export const ALL_MESSAGES: readonly NamedMessage[] = [
 
 const byName = new Map(ALL_MESSAGES.map((named) => [named.message.name, named]));
 
-/** The message with this name (`HeartbeatRequest`, `TopicRecord`), if Kafka has one. */
+/** Returns the message with this name (`HeartbeatRequest`, `TopicRecord`), or undefined. */
 export function messageByName(name: string): NamedMessage | undefined {
   return byName.get(name);
 }

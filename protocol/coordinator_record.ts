@@ -1,10 +1,10 @@
 /**
- * Framing of the records that coordinators keep (`__consumer_offsets`, `__transaction_state`,
+ * Framing of coordinator records (`__consumer_offsets`, `__transaction_state`,
  * `__share_group_state`).
  *
- * A key is an int16 with the record's type, then the key message in version 0; the two offset
- * commit types share one key form. A value is an int16 with the value's version, then the message
- * (KIP-915). A null value is a tombstone.
+ * A key is an int16 record type followed by version 0 of the key message; the two offset commit
+ * types share one key format. A value is an int16 version followed by the value message (KIP-915).
+ * A null value is a tombstone.
  */
 import { decode, encode } from "./codec/codec.ts";
 import { Reader } from "./codec/reader.ts";
@@ -26,24 +26,24 @@ export type RecordTable = Readonly<
   Record<string, { readonly type: number; readonly key: unknown; readonly value: unknown }>
 >;
 
-/** A record of one of the table's types, `value` null for a tombstone. */
+/** A record of one of the table's types. `value` is null for a tombstone. */
 export type RecordOf<T extends RecordTable> = {
   [K in keyof T & string]: {
     readonly type: K;
     readonly key: Decoded<T[K]["key"]>;
     readonly value: Decoded<T[K]["value"]> | null;
-    /** The version that the value is written in, or was read in; 0 for a tombstone. */
+    /** The version in which the value is or was encoded; 0 for a tombstone. */
     readonly valueVersion: number;
   };
 }[keyof T & string];
 
-/** What is written for a record: key and value of a record of the log. */
+/** The serialized key and value of a record. */
 export interface EncodedRecord {
   readonly key: Uint8Array;
   readonly value: Uint8Array | null;
 }
 
-/** Where key and value of a record lie in a piece of bytes; a length of -1 stands for null. */
+/** The positions of a record's key and value in a buffer. A length of -1 means null. */
 export interface RecordSpans {
   readonly keyStart: number;
   readonly keyLength: number;
@@ -51,7 +51,7 @@ export interface RecordSpans {
   readonly valueLength: number;
 }
 
-/** A key or value that is of a type or version this program does not know (KIP-915). */
+/** The record's type or version is unknown to this version of Takhin (KIP-915). */
 export class UnknownCoordinatorRecordError extends Error {
   override name = "UnknownCoordinatorRecordError";
 }
@@ -64,7 +64,7 @@ interface Declaration {
   readonly valueVersionMax: number;
 }
 
-/** Makes, encodes and decodes the records of one coordinator's topic. */
+/** Creates, encodes and decodes the records of one coordinator's topic. */
 export class CoordinatorRecords<T extends RecordTable> {
   private readonly byName = new Map<string, Declaration>();
   private readonly byType: (Declaration | undefined)[] = [];
@@ -84,7 +84,7 @@ export class CoordinatorRecords<T extends RecordTable> {
     }
   }
 
-  /** A record with these fields; those of the value that are left out have their defaults. */
+  /** Creates a record, with defaults for omitted value fields. */
   record<K extends keyof T & string>(
     type: K,
     key: Decoded<T[K]["key"]>,
@@ -95,7 +95,7 @@ export class CoordinatorRecords<T extends RecordTable> {
     return { type, key, value: data, valueVersion } as unknown as RecordOf<T>;
   }
 
-  /** The record that takes back what is known under `key`. */
+  /** Creates a tombstone, which deletes `key`. */
   tombstone<K extends keyof T & string>(type: K, key: Decoded<T[K]["key"]>): RecordOf<T> {
     return { type, key, value: null, valueVersion: 0 } as unknown as RecordOf<T>;
   }
@@ -119,8 +119,8 @@ export class CoordinatorRecords<T extends RecordTable> {
   }
 
   /**
-   * Decodes a record of the log. Throws `UnknownCoordinatorRecordError` for what a newer Kafka wrote,
-   * `DecodeError` for damage.
+   * Decodes a record. Throws `UnknownCoordinatorRecordError` if a newer Kafka version wrote it, and
+   * `DecodeError` if it is corrupt.
    */
   decode(key: Uint8Array, value: Uint8Array | null): RecordOf<T> {
     const reader = new Reader(key);
@@ -129,7 +129,10 @@ export class CoordinatorRecords<T extends RecordTable> {
     return this.decoded(declaration, decodedKey, value === null ? null : new Reader(value));
   }
 
-  /** The same for a record within the reader's bytes, for whole logs: nothing is made but the record. */
+  /**
+   * Like `decode`, for a record within the reader's buffer. It allocates only the record, which
+   * matters when loading a whole log.
+   */
   decodeAt(reader: Reader, at: RecordSpans): RecordOf<T> {
     const { keyStart, keyLength, valueStart, valueLength } = at;
     reader.within(keyStart, keyStart + keyLength);
@@ -147,7 +150,7 @@ export class CoordinatorRecords<T extends RecordTable> {
     const type = key.int16();
     const declaration = this.byType[type];
     if (declaration !== undefined) return declaration;
-    throw new UnknownCoordinatorRecordError(`Coordinator record type ${type} is not known`);
+    throw new UnknownCoordinatorRecordError(`Unknown coordinator record type ${type}`);
   }
 
   private decoded(
@@ -158,14 +161,14 @@ export class CoordinatorRecords<T extends RecordTable> {
     if (reader === null) return this.tombstone(name, key as never);
     const version = reader.int16();
     if (version < 0 || version > valueVersionMax) {
-      throw new UnknownCoordinatorRecordError(`${name} version ${version} is not known`);
+      throw new UnknownCoordinatorRecordError(`Unknown ${name} version ${version}`);
     }
     const data = decode(value, version, reader);
     return { type: name, key, value: data, valueVersion: version } as unknown as RecordOf<T>;
   }
 }
 
-/** The declarations of a table as a list, for tools that look at all of them alike. */
+/** Returns a table's declarations as a list, for tools that handle all types uniformly. */
 export function recordTypes(table: RecordTable): CoordinatorRecordType<Message, Message>[] {
   return Object.entries(table).map(([name, { type, key, value }]) => ({
     type,

@@ -13,37 +13,37 @@ const RECORDS: readonly GroupRecord[] = [
   groupRecords.tombstone("LegacyOffsetCommit", key),
 ];
 
-/** Records one behind the other, and where each of them lies. */
-function piece(records: readonly EncodedRecord[]) {
+/** Concatenates records, and returns a reader and the position of each. */
+function concatenated(records: readonly EncodedRecord[]) {
   const bytes: number[] = [];
-  const place = (part: Uint8Array | null) => {
+  const append = (part: Uint8Array | null) => {
     const start = bytes.push(0xff);
     bytes.push(...part ?? []);
     return [start, part?.length ?? -1];
   };
   const spans = records.map(({ key, value }) => {
-    const [keyStart, keyLength] = place(key);
-    const [valueStart, valueLength] = place(value);
+    const [keyStart, keyLength] = append(key);
+    const [valueStart, valueLength] = append(value);
     return { keyStart, keyLength, valueStart, valueLength };
   });
   return { reader: new Reader(Uint8Array.from(bytes)), spans };
 }
 
-Deno.test("coordinator records: what is written is read, alone or within a log", () => {
+Deno.test("coordinator records: round-trip with decode() and decodeAt()", () => {
   const encoded = RECORDS.map((record) => groupRecords.encode(record));
-  const { reader, spans } = piece(encoded);
+  const { reader, spans } = concatenated(encoded);
   RECORDS.forEach((record, i) => {
     const { key, value } = encoded[i];
-    const alone = groupRecords.decode(key, value);
-    assertEquals([alone.type, alone.valueVersion], [record.type, record.valueVersion]);
-    assertEquals(groupRecords.encode(alone), encoded[i]);
-    assertEquals(groupRecords.decodeAt(reader, spans[i]), alone);
+    const decoded = groupRecords.decode(key, value);
+    assertEquals([decoded.type, decoded.valueVersion], [record.type, record.valueVersion]);
+    assertEquals(groupRecords.encode(decoded), encoded[i]);
+    assertEquals(groupRecords.decodeAt(reader, spans[i]), decoded);
   });
 });
 
-Deno.test("coordinator records: neither key nor value is read past its end", () => {
+Deno.test("coordinator records: decodeAt() does not read past the end of the key or value", () => {
   const { key, value } = groupRecords.encode(RECORDS[0]);
-  const { reader, spans: [span] } = piece([{ key, value }, { key, value }]);
+  const { reader, spans: [span] } = concatenated([{ key, value }, { key, value }]);
   const { keyLength, valueLength } = span;
   assertThrows(
     () => groupRecords.decodeAt(reader, { ...span, keyLength: keyLength - 1 }),
@@ -55,7 +55,7 @@ Deno.test("coordinator records: neither key nor value is read past its end", () 
   );
 });
 
-Deno.test("coordinator records: types and versions of a newer Kafka are told apart from damage", () => {
+Deno.test("coordinator records: unknown types and versions are distinguished from corruption", () => {
   const [{ key, value }] = RECORDS.map((record) => groupRecords.encode(record));
   const ofType = Uint8Array.of(0, 99, ...key.subarray(2));
   const ofVersion = Uint8Array.of(0, 5, ...value!.subarray(2));
@@ -64,12 +64,12 @@ Deno.test("coordinator records: types and versions of a newer Kafka are told apa
   assertThrows(() => groupRecords.decode(key, new Uint8Array(1)), DecodeError);
 });
 
-Deno.test("coordinator records: each record may unfold into as many structs as if it was alone", () => {
+Deno.test("coordinator records: the limit on decoded structs applies to each record separately", () => {
   const members = Array.from({ length: 3 }, (_, i) => ({ memberId: `m${i}` }));
   const record = groupRecords.record("GroupMetadata", { group: "g" }, { members }, 4);
   const { key, value } = groupRecords.encode(record);
-  const { spans } = piece([{ key, value }]);
-  const { bytes } = piece([{ key, value }]).reader;
+  const { spans } = concatenated([{ key, value }]);
+  const { bytes } = concatenated([{ key, value }]).reader;
   const reader = new Reader(bytes, 0, bytes.length, members.length);
   for (let i = 0; i < 2; i++) groupRecords.decodeAt(reader, spans[0]);
   const narrow = new Reader(bytes, 0, bytes.length, members.length - 1);

@@ -13,23 +13,23 @@ const TEXT = await Deno.readTextFile(
   new URL("./testdata/kafka_4_3_1_errors.tsv", import.meta.url),
 );
 
-/** Code, name, and whether a client may retry, as Kafka 4.3.1 has them. */
-const FACTS = TEXT.trimEnd().split("\n").slice(1).map((line) => line.split("\t"));
+/** The code, name and retriability of each error in Kafka 4.3.1. */
+const KAFKA_ERRORS = TEXT.trimEnd().split("\n").slice(1).map((line) => line.split("\t"));
 
-Deno.test("errors: every code of Kafka is there, with its name and whether a client may retry", () => {
+Deno.test("errors: codes, names and retriability match Kafka's", () => {
   const declared = Object.entries(ErrorCode).map(([name, code]) => [
     String(code),
     name,
     String(isRetriable(code)),
   ]);
-  assertEquals(declared.sort(), [...FACTS].sort());
+  assertEquals(declared.sort(), [...KAFKA_ERRORS].sort());
 });
 
-Deno.test("errors: name and code stand for each other", () => {
+Deno.test("errors: errorName() is the inverse of ErrorCode", () => {
   for (const [name, code] of Object.entries(ErrorCode)) assertEquals(errorName(code), name);
 });
 
-Deno.test("errors: a code that Kafka does not have is one of the server", () => {
+Deno.test("errors: an unknown code maps to UNKNOWN_SERVER_ERROR", () => {
   for (const code of [-2, 134, 9999]) {
     assertEquals(errorName(code), "UNKNOWN_SERVER_ERROR");
     assertEquals(isRetriable(code), false);
@@ -37,25 +37,25 @@ Deno.test("errors: a code that Kafka does not have is one of the server", () => 
   }
 });
 
-Deno.test("errors: every code is explained in a sentence of its own", () => {
+Deno.test("errors: every code has a unique default message", () => {
   const messages = Object.values(ErrorCode).map(errorMessage);
   for (const message of messages) assertMatch(message, /^[A-Za-z].{5,}\.$/);
   assertEquals(new Set(messages).size, messages.length);
 });
 
-Deno.test("errors: a failure tells its code, its meaning and what there is to say beyond", () => {
+Deno.test("errors: KafkaError carries its code, and a detail replaces the default message", () => {
   const plain = new KafkaError("NOT_CONTROLLER");
   assertEquals([plain.code, plain.errorName, plain.detail], [41, "NOT_CONTROLLER", null]);
   assertEquals(plain.message, errorMessage(41));
-  const detailed = new KafkaError("INVALID_CONFIG", "retention.ms is wrong");
+  const detailed = new KafkaError("INVALID_CONFIG", "retention.ms is invalid");
   assertEquals([detailed.message, detailed.detail], [
-    "retention.ms is wrong",
-    "retention.ms is wrong",
+    "retention.ms is invalid",
+    "retention.ms is invalid",
   ]);
   assertEquals(detailed.name, "KafkaError");
 });
 
-Deno.test("errors: what is no failure of the protocol's is one of the server", () => {
+Deno.test("errors: codeOf() returns UNKNOWN_SERVER_ERROR for anything but a KafkaError", () => {
   const name: ErrorName = "OFFSET_OUT_OF_RANGE";
   assertEquals(codeOf(new KafkaError(name)), 1);
   for (const error of [new Error("unexpected"), "text", null, undefined]) {

@@ -1,6 +1,6 @@
 /**
- * Holds every declaration against the wire facts of Kafka 4.3.1: names, types, versions, tags,
- * nullability, defaults. So a slip in a declaration is found even where no golden line shows it.
+ * Compares every declaration with the message definitions of Kafka 4.3.1: names, types, versions,
+ * tags, nullability and defaults. This catches mistakes that no golden case covers.
  */
 import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { readTestText } from "../lib/testing/testdata.ts";
@@ -8,24 +8,24 @@ import { ALL_MESSAGES, messageByName } from "./all_messages.ts";
 import { APIS } from "./messages/mod.ts";
 import type { Field, Fields, Message } from "./schema/schema.ts";
 
-interface Fact {
+interface FieldSpec {
   name: string;
   type: string;
   options: string[];
-  children: Fact[];
+  children: FieldSpec[];
 }
 
-interface MessageFact {
+interface MessageSpec {
   name: string;
   kind: string;
   attributes: Record<string, string>;
-  fields: Fact[];
-  structs: Map<string, Fact[]>;
+  fields: FieldSpec[];
+  structs: Map<string, FieldSpec[]>;
 }
 
-function parseFacts(text: string): MessageFact[] {
-  const messages: MessageFact[] = [];
-  let parents: Fact[][] = [];
+function parseSpecs(text: string): MessageSpec[] {
+  const messages: MessageSpec[] = [];
+  let parents: FieldSpec[][] = [];
   for (const line of text.split("\n")) {
     if (line.trim() === "" || line.startsWith("#")) continue;
     const words = line.trim().split(/\s+/);
@@ -46,7 +46,7 @@ function parseFacts(text: string): MessageFact[] {
       continue;
     }
     parents.length = depth;
-    const children: Fact[] = [];
+    const children: FieldSpec[] = [];
     if (words[0] === "struct") messages.at(-1)!.structs.set(words[1], children);
     else {parents[depth - 1].push({
         name: words[0],
@@ -59,11 +59,11 @@ function parseFacts(text: string): MessageFact[] {
   return messages;
 }
 
-const facts = parseFacts(await readTestText("kafka_4_3_1/messages.txt.gz"));
+const specs = parseSpecs(await readTestText("kafka_4_3_1/messages.txt.gz"));
 
 const lowerFirst = (name: string) => name[0].toLowerCase() + name.slice(1);
 
-/** A field's line as the facts would have it, from its declaration. */
+/** Formats a declared field like a line of the reference file. */
 function describe(name: string, field: Field): string {
   const type = (f: Field): string => {
     if (f.kind === "array") return `[]${type(f.element!)}`;
@@ -82,11 +82,11 @@ function describe(name: string, field: Field): string {
   ].filter((word) => word !== "").join(" ");
 }
 
-/** The same line from the facts, with defaults that say nothing left out. */
-function normalise(fact: Fact): string {
-  const options = fact.options.filter((word) => word !== "key").flatMap((word) => {
+/** Formats a field of the reference file, omitting redundant defaults. */
+function normalize(spec: FieldSpec): string {
+  const options = spec.options.filter((word) => word !== "key").flatMap((word) => {
     if (!word.startsWith("=")) return [word];
-    // An unquoted null is JSON's, which Kafka's generator takes as "no default".
+    // An unquoted null is a JSON null, which Kafka's generator treats as "no default".
     if (word === "=null") return [];
     const text = word.slice(1).replaceAll('"', "");
     if (["", "0", "false"].includes(text)) return [];
@@ -94,48 +94,53 @@ function normalise(fact: Fact): string {
     if (text === "null" || text === "true" || Number.isNaN(number)) return [`=${text}`];
     return [`=${Number.isSafeInteger(number) ? number : number > 0 ? "Infinity" : "-Infinity"}`];
   });
-  return [lowerFirst(fact.name), fact.type, ...options].join(" ");
+  return [lowerFirst(spec.name), spec.type, ...options].join(" ");
 }
 
-function compare(fields: Fields, wanted: Fact[], structs: Map<string, Fact[]>, path: string) {
+function compare(
+  fields: Fields,
+  expected: FieldSpec[],
+  structs: Map<string, FieldSpec[]>,
+  path: string,
+) {
   assertEquals(
     Object.entries(fields).map(([name, field]) => describe(name, field)),
-    wanted.map(normalise),
+    expected.map(normalize),
     path,
   );
-  for (const fact of wanted) {
-    const field = fields[lowerFirst(fact.name)];
+  for (const spec of expected) {
+    const field = fields[lowerFirst(spec.name)];
     const struct = field.struct ?? field.element?.struct;
     if (struct === undefined) continue;
-    const children = fact.children.length > 0 ? fact.children : structs.get(struct.name);
-    assert(children !== undefined, `${path}.${fact.name}: struct ${struct.name}`);
-    compare(struct.fields, children, structs, `${path}.${fact.name}`);
+    const children = spec.children.length > 0 ? spec.children : structs.get(struct.name);
+    assert(children !== undefined, `${path}.${spec.name}: struct ${struct.name}`);
+    compare(struct.fields, children, structs, `${path}.${spec.name}`);
   }
 }
 
-Deno.test("facts: every message is declared as Kafka 4.3.1 has it", () => {
-  for (const fact of facts) {
-    const named = messageByName(fact.name);
-    assert(named !== undefined, `${fact.name} is not declared`);
+Deno.test("declarations: every message matches its definition in Kafka 4.3.1", () => {
+  for (const spec of specs) {
+    const named = messageByName(spec.name);
+    assert(named !== undefined, `${spec.name} is not declared`);
     const message: Message = named.message;
-    assertEquals(named.type, fact.kind, fact.name);
-    if (fact.attributes.key !== undefined) assertEquals(named.key, Number(fact.attributes.key));
-    assertEquals(message.versions as string, fact.attributes.valid, fact.name);
-    assertEquals(message.flexible as string, fact.attributes.flexible, fact.name);
-    assertEquals(message.latestUnstable, fact.attributes.latestUnstable === "true", fact.name);
-    compare(message.fields, fact.fields, fact.structs, fact.name);
+    assertEquals(named.type, spec.kind, spec.name);
+    if (spec.attributes.key !== undefined) assertEquals(named.key, Number(spec.attributes.key));
+    assertEquals(message.versions as string, spec.attributes.valid, spec.name);
+    assertEquals(message.flexible as string, spec.attributes.flexible, spec.name);
+    assertEquals(message.latestUnstable, spec.attributes.latestUnstable === "true", spec.name);
+    compare(message.fields, spec.fields, spec.structs, spec.name);
   }
 });
 
-Deno.test("facts: nothing is declared that Kafka 4.3.1 does not have", () => {
-  const names = new Set(facts.map(({ name }) => name));
+Deno.test("declarations: every declared message exists in Kafka 4.3.1", () => {
+  const names = new Set(specs.map(({ name }) => name));
   const extra = ALL_MESSAGES.map(({ message }) => message.name).filter((name) => !names.has(name));
   assertEquals(extra, []);
 });
 
-Deno.test("facts: APIs are served on the listeners that Kafka serves them on", () => {
-  for (const fact of facts.filter(({ kind }) => kind === "request")) {
-    const api = APIS.find(({ request }) => request.name === fact.name)!;
-    assertEquals([...api.listeners], fact.attributes.listeners?.split(",") ?? [], fact.name);
+Deno.test("declarations: each API is served on the same listener types as in Kafka", () => {
+  for (const spec of specs.filter(({ kind }) => kind === "request")) {
+    const api = APIS.find(({ request }) => request.name === spec.name)!;
+    assertEquals([...api.listeners], spec.attributes.listeners?.split(",") ?? [], spec.name);
   }
 });

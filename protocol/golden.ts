@@ -1,6 +1,6 @@
 /**
- * Checks the codecs against bytes that Kafka's own classes made, one case a line:
- * `{"name", "version", "hex", "json"}`, JSON in the form of Kafka's converters.
+ * Checks the codecs against bytes serialized by Kafka's own classes. Each line is one case,
+ * `{"name", "version", "hex", "json"}`, with `json` in the format of Kafka's converters.
  */
 import { messageByName } from "./all_messages.ts";
 import { compileDecoder, compileEncoder } from "./codec/compile.ts";
@@ -12,7 +12,6 @@ import type { Message } from "./schema/schema.ts";
 
 type Value = Record<string, unknown>;
 
-/** A codec as the check sees it. */
 interface CodecUnderTest {
   readonly name: string;
   decode(message: Message, version: number, reader: Reader): Value;
@@ -36,8 +35,8 @@ export interface GoldenCase {
 }
 
 /**
- * Checks one line with both codecs: decode `hex` and compare with `json`, encode `json` and
- * compare with `hex`. Returns what is wrong, or null.
+ * Checks one line with both codecs: decodes `hex` and compares it with `json`, then encodes `json`
+ * and compares it with `hex`. Returns the mismatch, or null.
  */
 export function checkGoldenLine(line: string): string | null {
   let golden: GoldenCase;
@@ -49,7 +48,7 @@ export function checkGoldenLine(line: string): string | null {
   return checkGoldenCase(golden);
 }
 
-/** The same for a parsed case. */
+/** Like `checkGoldenLine`, for a parsed case. */
 export function checkGoldenCase(golden: GoldenCase): string | null {
   const { name, version, hex, json } = golden;
   if (typeof name !== "string" || typeof version !== "number" || typeof hex !== "string") {
@@ -89,11 +88,11 @@ function checkCodec(
   }
 }
 
-/** Where two texts part, with some of what follows. */
+/** Describes the first difference between two strings, with some context. */
 function difference(got: string, want: string): string {
   let at = 0;
   while (at < got.length && got[at] === want[at]) at++;
   const from = Math.max(0, at - 20);
-  const part = (text: string) => `"${text.slice(from, at + 40)}"`;
-  return `${part(got)}, expected ${part(want)} (they part at character ${at})`;
+  const excerpt = (text: string) => `"${text.slice(from, at + 40)}"`;
+  return `${excerpt(got)}, expected ${excerpt(want)} (first difference at character ${at})`;
 }

@@ -10,7 +10,7 @@ const text = await readTestText("kafka_4_3_1/golden.jsonl.gz");
 const lines = text.split("\n").filter((line) => line !== "");
 const cases: GoldenCase[] = lines.map((line) => JSON.parse(line));
 
-Deno.test("golden: both codecs read and write what Kafka's classes wrote", () => {
+Deno.test("golden: both codecs match the bytes that Kafka's classes wrote", () => {
   const problems = lines.map(checkGoldenLine).filter((problem) => problem !== null);
   assertEquals(problems, []);
   assertEquals(lines.length, 2124);
@@ -20,7 +20,7 @@ Deno.test("golden: every version of every message has a case", () => {
   const seen = new Set(cases.map(({ name, version }) => `${name} ${version}`));
   const missing: string[] = [];
   for (const { message } of ALL_MESSAGES) {
-    // Kafka keeps the quorum state as JSON text in a file, never in this binary form.
+    // Kafka stores the quorum state as a JSON file, never in this binary format.
     if (message.name === "QuorumStateData") continue;
     const { min, max } = parseVersions(message.versions);
     for (let version = min; version <= max; version++) {
@@ -31,7 +31,7 @@ Deno.test("golden: every version of every message has a case", () => {
   assert(APIS.length === 93);
 });
 
-Deno.test("golden: a mutated byte is noticed", () => {
+Deno.test("golden: a mutated byte is detected", () => {
   const missed: string[] = [];
   let mutated = 0;
   for (let i = 0; i < cases.length; i += 7) {
@@ -49,7 +49,7 @@ Deno.test("golden: a mutated byte is noticed", () => {
   assert(mutated > 250);
 });
 
-Deno.test("golden: a mutated json value is noticed", () => {
+Deno.test("golden: a mutated JSON value is detected", () => {
   const missed: string[] = [];
   let mutated = 0;
   for (let i = 0; i < cases.length; i += 7) {
@@ -73,7 +73,7 @@ Deno.test("golden: an unknown name, an unknown field and a line that is not JSON
   assert(checkGoldenCase({ ...golden, json }) !== null);
 });
 
-/** Changes the leaf that `seed` picks; returns where it stands, or null where there is none. */
+/** Mutates the leaf that `seed` selects. Returns its key, or null if there are no leaves. */
 function mutateOne(json: Json, seed: number): string | null {
   const leaves: { holder: { [key: string]: Json }; key: string }[] = [];
   const walk = (value: Json) => {

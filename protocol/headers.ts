@@ -1,4 +1,4 @@
-/** The headers before every request and response. */
+/** The request and response headers. */
 import { type Decoded, type Draft, int16, int32, message, string } from "./schema/schema.ts";
 
 export const RequestHeader = message("RequestHeader", { versions: "1-2", flexible: "2+" }, {

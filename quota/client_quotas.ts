@@ -1,6 +1,6 @@
 /**
- * The quotas of one kind, such as `producer_byte_rate`, and the sensors of those who fall under them
- * (`ClientQuotaManager`). Nothing is measured while there is no quota of the kind.
+ * The quotas of one type, such as `producer_byte_rate`, and the sensors of the clients that they
+ * apply to (`ClientQuotaManager`). Nothing is measured unless a quota of this type exists.
  */
 import { type EntityQuota, QuotaLimits, type QuotaTags } from "./quota_limits.ts";
 import type { Sensor } from "./rate_sensor.ts";
@@ -10,16 +10,16 @@ export class ClientQuotas<S extends Sensor> {
   private limits = new QuotaLimits();
   private readonly sensors: SensorTable<S>;
 
-  /** `onForget` is called where sensors that somebody may still hold were forgotten. */
+  /** `onEvict` is called after evicting sensors that connections may still reference. */
   constructor(
     private readonly makeSensor: (limit: number, nowMs: number) => S,
-    onForget: () => void,
+    onEvict: () => void,
     sensorsMax?: number,
   ) {
-    this.sensors = new SensorTable(onForget, sensorsMax);
+    this.sensors = new SensorTable(onEvict, sensorsMax);
   }
 
-  /** Whether there is any quota of the kind. */
+  /** Whether any quota of this type exists. */
   get areEnabled(): boolean {
     return this.limits.areThere;
   }
@@ -28,7 +28,7 @@ export class ClientQuotas<S extends Sensor> {
     return this.sensors.size;
   }
 
-  /** Takes other quotas in place of those before; what was measured stays. */
+  /** Replaces the quotas, preserving the measured rates. */
   update(quotas: Iterable<EntityQuota>): void {
     this.limits = new QuotaLimits(quotas);
     for (const [key, sensor] of this.sensors.entries()) {
@@ -37,7 +37,10 @@ export class ClientQuotas<S extends Sensor> {
     }
   }
 
-  /** The sensor of a client, which others may share; null while there is no quota of the kind. */
+  /**
+   * Returns a client's sensor, which other clients may share, or null if no quota of this type
+   * exists.
+   */
   sensorOf(user: string, clientId: string | null, nowMs: number): S | null {
     if (!this.areEnabled) return null;
     const tags: QuotaTags = this.limits.tagsOf(user, clientId);

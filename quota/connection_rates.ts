@@ -1,6 +1,6 @@
 /**
- * How fast connections may be made (KIP-612): to the node and to each of its listeners, which are
- * slowed down, and from each address, whose connections are refused (`ConnectionQuotas`).
+ * Connection creation rate limits (KIP-612, `ConnectionQuotas`). Exceeding the broker-wide or
+ * listener limit delays connections, and exceeding a per-IP limit closes them.
  */
 import { RateSensor } from "./rate_sensor.ts";
 import { SensorTable } from "./sensor_table.ts";
@@ -8,7 +8,10 @@ import type { RateWindows } from "./windowed_rate.ts";
 
 export interface ConnectionRatesOptions {
   readonly windows: RateWindows;
-  /** The listener between brokers where there are others: the node's own limit is not for it. */
+  /**
+   * The inter-broker listener, if there are other listeners. It is exempt from the broker-wide
+   * limit.
+   */
   readonly protectedListener: string | null;
   readonly sensorsMax?: number;
 }
@@ -25,28 +28,33 @@ export class ConnectionRates {
     this.addresses = new SensorTable(() => {}, options.sensorsMax);
   }
 
-  /** A wait is never longer than a window. */
+  /** The throttle time is capped at one window. */
   private sensor(limit: number, nowMs: number): RateSensor {
     const { windows } = this.options;
     return new RateSensor(limit, windows, nowMs, windows.windowMs);
   }
 
-  /** Connections a second to the node (`max.connection.creation.rate`). */
+  /** Sets the broker-wide limit, in connections per second (`max.connection.creation.rate`). */
   limitNode(perSecond: number): void {
     this.node.limit = perSecond;
   }
 
-  /** Connections a second to a listener (the same key with the listener's prefix). */
+  /**
+   * Sets a listener's limit, in connections per second (the same key with the listener's prefix).
+   */
   limitListener(listener: string, perSecond: number, nowMs: number): void {
     const sensor = this.listeners.get(listener);
     if (sensor !== undefined) sensor.limit = perSecond;
     else this.listeners.set(listener, this.sensor(perSecond, nowMs));
   }
 
-  /** Connections a second from each address, and from any other (`connection_creation_rate`). */
-  limitAddresses(byAddress: ReadonlyMap<string, number>, others: number): void {
+  /**
+   * Sets the per-IP limits and their default, in connections per second
+   * (`connection_creation_rate`).
+   */
+  limitAddresses(byAddress: ReadonlyMap<string, number>, defaultLimit: number): void {
     this.limitByAddress = byAddress;
-    this.defaultAddressLimit = others;
+    this.defaultAddressLimit = defaultLimit;
     for (const [address, sensor] of this.addresses.entries()) {
       sensor.limit = this.limitOfAddress(address);
     }
@@ -56,15 +64,16 @@ export class ConnectionRates {
     return this.limitByAddress.get(address) ?? this.defaultAddressLimit;
   }
 
-  /** Counts a connection. Returns how long it is held back, with all after it, in milliseconds. */
+  /** Records a connection. Returns how long to delay it and all later ones, in milliseconds. */
   recordAccepted(listener: string, nowMs: number): number {
     const nodeMs = listener === this.options.protectedListener ? 0 : this.node.record(1, nowMs);
     return Math.max(nodeMs, this.listeners.get(listener)?.record(1, nowMs) ?? 0);
   }
 
   /**
-   * Counts a connection of an address. Returns 0, or that it must be closed, after so many
-   * milliseconds: one that is closed at once would be made anew at once. Then it does not count.
+   * Records a connection from an IP address. Returns 0 if it is allowed, or else the delay in
+   * milliseconds before closing it, because the client would reconnect immediately. A rejected
+   * connection does not count toward any rate.
    */
   recordAddress(listener: string, address: string, nowMs: number): number {
     const limit = this.limitOfAddress(address);

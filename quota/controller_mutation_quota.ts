@@ -1,18 +1,18 @@
 /**
- * How one request's changes to topics and partitions are held against its client's bucket
- * (KIP-599). A strict quota refuses changes while the bucket is overdrawn; a permissive one, for
- * clients that do not know THROTTLING_QUOTA_EXCEEDED, has them made and the client wait.
+ * Charges one request's topic and partition mutations to its client's token bucket (KIP-599). A
+ * strict quota rejects mutations while the bucket is overdrawn. A permissive quota, for clients
+ * that do not support THROTTLING_QUOTA_EXCEEDED, accepts them and throttles the client.
  */
 import type { TokenBucket } from "./token_bucket.ts";
 
 export interface ControllerMutationQuota {
-  /** Takes so many partitions' worth. Returns false where the change must not be made now. */
+  /** Charges a mutation of this many partitions. Returns false if it must be rejected. */
   accepts(partitions: number, nowMs: number): boolean;
-  /** How long the client is to wait from now on, in milliseconds. */
+  /** Returns the remaining throttle time, in milliseconds. */
   throttleMs(nowMs: number): number;
 }
 
-/** Where nothing limits changes. */
+/** Used if no quota applies. */
 export const UNBOUNDED_MUTATIONS: ControllerMutationQuota = {
   accepts: () => true,
   throttleMs: () => 0,
@@ -26,12 +26,14 @@ abstract class BucketQuota implements ControllerMutationQuota {
 
   abstract accepts(partitions: number, nowMs: number): boolean;
 
-  /** Less what has passed since it was found out: the change itself takes time. */
+  /**
+   * Subtracts the time since the violation was detected, because the mutation itself takes time.
+   */
   throttleMs(nowMs: number): number {
     return this.waitMs === 0 ? 0 : Math.max(0, this.waitMs - (nowMs - this.sinceMs));
   }
 
-  /** Notes that the bucket is overdrawn, if it is. */
+  /** Returns whether the bucket is overdrawn, and if so records the throttle time. */
   protected look(nowMs: number): boolean {
     if (!this.bucket.isOverdrawn(nowMs)) return false;
     this.waitMs = this.bucket.overdrawnMs(nowMs);

@@ -4,8 +4,8 @@ import { TokenBucket } from "./token_bucket.ts";
 
 const START_MS = 5;
 
-Deno.test("bucket: it may be overdrawn once, and fills at the quota's rate (KIP-599)", () => {
-  // 5 a second over 100 windows of a second: 500 fit in.
+Deno.test("TokenBucket: can be overdrawn, and refills at the quota rate (KIP-599)", () => {
+  // 5 per second over 100 one-second windows gives a burst of 500.
   const bucket = new TokenBucket(5, { windows: 100, windowMs: 1000 }, START_MS);
   bucket.take(560, START_MS);
   assert(bucket.isOverdrawn(START_MS));
@@ -14,16 +14,16 @@ Deno.test("bucket: it may be overdrawn once, and fills at the quota's rate (KIP-
   assert(!bucket.isOverdrawn(START_MS + 12_000));
 });
 
-Deno.test("bucket: it is full from the beginning, and never more than full", () => {
+Deno.test("TokenBucket: starts full and never exceeds its burst size", () => {
   const bucket = new TokenBucket(2, { windows: 10, windowMs: 1000 }, START_MS);
   const laterMs = START_MS + 3_600_000;
   bucket.take(20, laterMs);
-  assert(!bucket.isOverdrawn(laterMs), "20 fit in");
+  assert(!bucket.isOverdrawn(laterMs), "the burst size is 20");
   bucket.take(1, laterMs);
   assertEquals(bucket.overdrawnMs(laterMs), 500);
 });
 
-Deno.test("bucket: a quota that comes later begins with a full bucket", () => {
+Deno.test("TokenBucket: is full when a quota is first set", () => {
   const bucket = new TokenBucket(Infinity, { windows: 10, windowMs: 1000 }, START_MS);
   bucket.take(1_000_000, START_MS);
   assert(!bucket.isOverdrawn(START_MS));
@@ -40,27 +40,27 @@ Deno.test("bucket: a quota that comes later begins with a full bucket", () => {
   assertEquals(bucket.overdrawnMs(START_MS), 1000);
 });
 
-Deno.test("mutation quota: a strict one lets one change overdraw, and refuses the next", () => {
+Deno.test("StrictMutationQuota: lets one mutation overdraw the bucket, and rejects the next", () => {
   const bucket = new TokenBucket(10, { windows: 11, windowMs: 1000 }, START_MS);
   const quota = new StrictMutationQuota(bucket);
   assert(quota.accepts(150, START_MS));
-  assertEquals(quota.throttleMs(START_MS), 0, "what was accepted is not throttled");
+  assertEquals(quota.throttleMs(START_MS), 0, "an accepted mutation is not throttled");
   assert(!quota.accepts(1, START_MS));
   assertEquals(quota.throttleMs(START_MS), 4000);
-  assertEquals(quota.throttleMs(START_MS + 1500), 2500, "time has passed since");
+  assertEquals(quota.throttleMs(START_MS + 1500), 2500, "elapsed time is subtracted");
   assertEquals(quota.throttleMs(START_MS + 9000), 0);
-  assert(new StrictMutationQuota(bucket).accepts(1, START_MS + 4000), "it is filled again");
+  assert(new StrictMutationQuota(bucket).accepts(1, START_MS + 4000), "the bucket has refilled");
 });
 
-Deno.test("mutation quota: even a moment too early is refused", () => {
+Deno.test("StrictMutationQuota: rejects a mutation even if the throttle time rounds to 0", () => {
   const bucket = new TokenBucket(100_000, { windows: 1, windowMs: 1000 }, START_MS);
   const quota = new StrictMutationQuota(bucket);
   assert(quota.accepts(100_010, START_MS));
   assert(!quota.accepts(1, START_MS));
-  assertEquals(quota.throttleMs(START_MS), 0, "a tenth of a millisecond");
+  assertEquals(quota.throttleMs(START_MS), 0, "0.1 ms rounds to 0");
 });
 
-Deno.test("mutation quota: a permissive one accepts all, and has the client wait", () => {
+Deno.test("PermissiveMutationQuota: accepts every mutation and throttles the client", () => {
   const quota = new PermissiveMutationQuota(
     new TokenBucket(10, { windows: 11, windowMs: 1000 }, START_MS),
   );

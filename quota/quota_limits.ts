@@ -1,44 +1,48 @@
 /**
- * Which quota applies to whom (KIP-13, KIP-55), in Kafka's order of precedence:
+ * Resolves the quota of a client (KIP-13, KIP-55), in Kafka's order of precedence:
  *
- * 1. user and client id
- * 2. user, any client id
+ * 1. user and client ID
+ * 2. user and default client ID
  * 3. user
- * 4. any user, client id
- * 5. any user, any client id
- * 6. any user
- * 7. client id
- * 8. any client id
+ * 4. default user and client ID
+ * 5. default user and default client ID
+ * 6. default user
+ * 7. client ID
+ * 8. default client ID
  *
- * Whoever falls under the same name of the first that is there shares its rate: all connections of a
- * user under 3 and 6, each client id of a user under 1, 2, 4 and 5, a client id under 7 and 8. Where
- * nothing is there for anybody, rates are measured by the kinds of quotas that exist
- * (`DefaultQuotaCallback`).
+ * The first match also determines which connections share a rate: those of a user (3 and 6), of a
+ * user and client ID (1, 2, 4 and 5), or of a client ID (7 and 8). If nothing matches, the sharing
+ * depends on the entity types that have quotas (`DefaultQuotaCallback`).
  */
 
-/** The part of an entity: a name, null for the default, undefined where it has no such part. */
-type Part = string | null | undefined;
+/**
+ * One component of an entity: a name, null for the default, or undefined if the entity lacks it.
+ */
+type EntityComponent = string | null | undefined;
 
-/** A quota of one kind. */
+/** An entity's quota of one type. */
 export interface EntityQuota {
-  readonly user: Part;
-  readonly clientId: Part;
+  readonly user: EntityComponent;
+  readonly clientId: EntityComponent;
   readonly limit: number;
 }
 
-/** Who shares a rate. Empty: whoever it is; a null client id is that of requests without one. */
+/**
+ * Identifies the clients that share a rate. An empty string matches any value, and a null client ID
+ * represents requests without one.
+ */
 export interface QuotaTags {
   readonly user: string;
   readonly clientId: string | null;
 }
 
-/** Which parts the entities have that quotas are set for (`quotaTypesEnabled`). */
+/** Flags for the entity types that have quotas (`quotaTypesEnabled`). */
 const CLIENT_ID = 1;
 const USER = 2;
 const USER_AND_CLIENT_ID = 4;
 
-/** A key for a pair of parts; no two pairs share one. */
-function pairKey(user: Part, clientId: Part): string {
+/** Returns a unique map key for a pair of components. */
+function pairKey(user: EntityComponent, clientId: EntityComponent): string {
   return JSON.stringify([user === undefined ? 0 : user, clientId === undefined ? 0 : clientId]);
 }
 
@@ -57,12 +61,12 @@ export class QuotaLimits {
     }
   }
 
-  /** Whether there is any quota. */
+  /** Whether any quota exists. */
   get areThere(): boolean {
     return this.kinds !== 0;
   }
 
-  /** With whom a client shares its rate. */
+  /** Returns the tags of the rate that a client shares. */
   tagsOf(user: string, clientId: string | null): QuotaTags {
     switch (this.kinds) {
       case 0:
@@ -73,20 +77,20 @@ export class QuotaLimits {
       case USER_AND_CLIENT_ID:
         return { user, clientId };
     }
-    const own = clientId ?? undefined;
-    // Which is looked for first decides: see the order above.
-    if (own !== undefined && this.has(user, own)) return { user, clientId };
+    const namedClientId = clientId ?? undefined;
+    // The checks follow the order of precedence above.
+    if (namedClientId !== undefined && this.has(user, namedClientId)) return { user, clientId };
     if (this.has(user, null)) return { user, clientId };
     if (this.has(user, undefined)) return { user, clientId: "" };
-    if (own !== undefined && this.has(null, own)) return { user, clientId };
+    if (namedClientId !== undefined && this.has(null, namedClientId)) return { user, clientId };
     if (this.has(null, null)) return { user, clientId };
     if (this.has(null, undefined)) return { user, clientId: "" };
     return { user: "", clientId };
   }
 
-  /** What those who share a rate may do, a second; Infinity where nothing limits them. */
+  /** Returns the per-second limit for these tags, or Infinity if no quota applies. */
   limitOf({ user, clientId }: QuotaTags): number {
-    // A request without a client id falls under no quota of client ids.
+    // Client ID quotas do not apply to a request without a client ID.
     if (clientId === null) return Infinity;
     if (user !== "" && clientId !== "") {
       return this.get(user, clientId) ?? this.get(user, null) ?? this.get(null, clientId) ??
@@ -97,11 +101,11 @@ export class QuotaLimits {
     return this.get(undefined, clientId) ?? this.get(undefined, null) ?? Infinity;
   }
 
-  private has(user: Part, clientId: Part): boolean {
+  private has(user: EntityComponent, clientId: EntityComponent): boolean {
     return this.byEntity.has(pairKey(user, clientId));
   }
 
-  private get(user: Part, clientId: Part): number | undefined {
+  private get(user: EntityComponent, clientId: EntityComponent): number | undefined {
     return this.byEntity.get(pairKey(user, clientId));
   }
 }

@@ -7,7 +7,7 @@ const quota = (
   limit: number,
 ): EntityQuota => ({ user, clientId, limit });
 
-/** Every kind of entity, in the order of precedence. */
+/** Every entity type, in order of precedence. */
 const ALL: readonly EntityQuota[] = [
   quota("u", "c", 1),
   quota("u", null, 2),
@@ -26,26 +26,26 @@ function limitOf(quotas: readonly EntityQuota[], user: string, clientId: string 
   return [tags.user, tags.clientId, limits.limitOf(tags)];
 }
 
-Deno.test("limits: the first entity of the order of precedence applies", () => {
+Deno.test("QuotaLimits: the matching entity with the highest precedence applies", () => {
   const shared = [["u", "c"], ["u", "c"], ["u", ""], ["u", "c"], ["u", "c"], ["u", ""], ["", "c"]];
   shared.forEach((tags, i) => assertEquals(limitOf(ALL.slice(i), "u", "c"), [...tags, i + 1]));
   assertEquals(limitOf(ALL.slice(7), "u", "c"), ["", "c", 8]);
 });
 
-Deno.test("limits: clients that nobody named fall under the defaults", () => {
+Deno.test("QuotaLimits: clients without a specific quota get the default", () => {
   assertEquals(limitOf(ALL, "u", "other"), ["u", "other", 2]);
   assertEquals(limitOf(ALL, "other", "c"), ["other", "c", 4]);
   assertEquals(limitOf(ALL, "other", "x"), ["other", "x", 5]);
 });
 
-Deno.test("limits: where kinds are mixed and none applies, client ids are measured", () => {
+Deno.test("QuotaLimits: with mixed entity types and no match, rates are per client ID", () => {
   const quotas = [quota("u", undefined, 3), quota(undefined, "c", 7)];
   assertEquals(limitOf(quotas, "other", "x"), ["", "x", Infinity]);
   assertEquals(limitOf(quotas, "u", "c"), ["u", "", 3]);
   assertEquals(limitOf(quotas, "other", "c"), ["", "c", 7]);
 });
 
-Deno.test("limits: a single kind is measured for everybody by that kind", () => {
+Deno.test("QuotaLimits: with a single entity type, all rates are measured by that type", () => {
   assertEquals(limitOf([], "u", "c"), ["", "c", Infinity]);
   assertEquals(limitOf([quota("u", undefined, 3)], "other", "c"), ["other", "", Infinity]);
   assertEquals(limitOf([quota(null, undefined, 6)], "other", "c"), ["other", "", 6]);
@@ -53,13 +53,13 @@ Deno.test("limits: a single kind is measured for everybody by that kind", () => 
   assertEquals(limitOf([quota(undefined, null, 8)], "u", "x"), ["", "x", 8]);
 });
 
-Deno.test("limits: a request without a client id falls under quotas of users alone", () => {
+Deno.test("QuotaLimits: only user quotas apply to a request without a client ID", () => {
   assertEquals(limitOf([quota(undefined, null, 8)], "u", null), ["", null, Infinity]);
   assertEquals(limitOf([quota("u", null, 2)], "u", null), ["u", null, Infinity]);
   assertEquals(limitOf([quota("u", undefined, 3), quota(null, null, 5)], "u", null), ["u", "", 3]);
 });
 
-Deno.test("limits: a name is never taken for a default", () => {
+Deno.test("QuotaLimits: a literal name is never mistaken for the default entity", () => {
   assertEquals(limitOf([quota("null", "0", 1)], "other", "x"), ["other", "x", Infinity]);
   assertEquals(limitOf([quota(undefined, "<default>", 1)], "u", "x"), ["", "x", Infinity]);
 });

@@ -1,7 +1,7 @@
 /**
- * All quotas of clients: bytes produced and fetched, time of requests (KIP-124), changes to topics
- * and partitions (KIP-599). A connection keeps the sensors of its client, and has them looked up
- * again only when quotas have changed or sensors were forgotten.
+ * All client quotas: produce and fetch byte rates, request time (KIP-124) and controller mutations
+ * (KIP-599). A connection caches its client's sensors, and looks them up again only after a quota
+ * change or an eviction.
  */
 import { ClientQuotas } from "./client_quotas.ts";
 import type { EntityQuota } from "./quota_limits.ts";
@@ -9,10 +9,10 @@ import { RateSensor } from "./rate_sensor.ts";
 import { TokenBucket } from "./token_bucket.ts";
 import type { RateWindows } from "./windowed_rate.ts";
 
-/** A request quota is in percent of a second: this is what a millisecond is. */
+/** Request quotas are a percentage of each second, so one millisecond is 0.1 percent. */
 export const PERCENT_PER_MS = 0.1;
 
-/** A kind of quota, as configs and records name it. */
+/** The quota types, as named in configs and metadata records. */
 export const CLIENT_QUOTA_KEYS = [
   "producer_byte_rate",
   "consumer_byte_rate",
@@ -21,9 +21,9 @@ export const CLIENT_QUOTA_KEYS = [
 ] as const;
 export type ClientQuotaKey = typeof CLIENT_QUOTA_KEYS[number];
 
-/** The sensors of a client; null for what no quota limits. */
+/** A client's sensors. A sensor is null if no quota of its type exists. */
 export interface ClientSensors {
-  /** Valid while the managers have this version. */
+  /** The sensors are valid while `QuotaManagers` has this version. */
   readonly version: number;
   readonly user: string;
   readonly clientId: string | null;
@@ -36,12 +36,12 @@ export interface ClientSensors {
 export interface QuotaManagersOptions {
   readonly windows: RateWindows;
   readonly controllerWindows: RateWindows;
-  /** How many sensors are kept of each kind. */
+  /** The maximum number of sensors per quota type. */
   readonly sensorsMax?: number;
 }
 
 export class QuotaManagers {
-  /** Whether there is any quota of clients: what every request asks first. */
+  /** Whether any client quota exists. Every request checks this first. */
   areEnabled = false;
   private version = 0;
   readonly produce: ClientQuotas<RateSensor>;
@@ -51,25 +51,25 @@ export class QuotaManagers {
 
   constructor(private readonly options: QuotaManagersOptions) {
     const { windows, controllerWindows, sensorsMax } = options;
-    const forget = () => void this.version++;
+    const invalidate = () => void this.version++;
     const rates = (throttleMsMax?: number) =>
       new ClientQuotas(
         (limit, nowMs) => new RateSensor(limit, windows, nowMs, throttleMsMax),
-        forget,
+        invalidate,
         sensorsMax,
       );
     this.produce = rates();
     this.fetch = rates();
-    // Time that was spent cannot be held against a client for longer than the next window.
+    // The throttle time for request quotas is capped at one window.
     this.request = rates(windows.windowMs);
     this.controllerMutation = new ClientQuotas(
       (limit, nowMs) => new TokenBucket(limit, controllerWindows, nowMs),
-      forget,
+      invalidate,
       sensorsMax,
     );
   }
 
-  /** Takes other quotas in place of those before. */
+  /** Replaces all quotas. */
   update(quotas: Readonly<Record<ClientQuotaKey, readonly EntityQuota[]>>): void {
     this.produce.update(quotas.producer_byte_rate);
     this.fetch.update(quotas.consumer_byte_rate);
@@ -79,37 +79,37 @@ export class QuotaManagers {
     this.version++;
   }
 
-  /** The sensors of a client: those that are known, unless they are of another client or time. */
+  /** Returns `cached` if it is still valid for this client, and otherwise looks up the sensors. */
   sensorsOf(
-    known: ClientSensors | null,
+    cached: ClientSensors | null,
     user: string,
     clientId: string | null,
     nowMs: number,
   ): ClientSensors {
-    const same = known?.version === this.version && known.clientId === clientId &&
-      known.user === user;
-    if (same) return known;
+    const same = cached?.version === this.version && cached.clientId === clientId &&
+      cached.user === user;
+    if (same) return cached;
     const produce = this.produce.sensorOf(user, clientId, nowMs);
     const fetch = this.fetch.sensorOf(user, clientId, nowMs);
     const request = this.request.sensorOf(user, clientId, nowMs);
     const controllerMutation = this.controllerMutation.sensorOf(user, clientId, nowMs);
-    // Making room for one of them may have counted the version up.
+    // Adding a sensor may have caused an eviction, which increments the version.
     const { version } = this;
     return { version, user, clientId, produce, fetch, request, controllerMutation };
   }
 
   /**
-   * The most bytes that one fetch may have without being throttled for certain, whatever was fetched
-   * before (`maxValueInQuotaWindow`).
+   * Returns the size above which a fetch is always throttled, regardless of earlier fetches
+   * (`maxValueInQuotaWindow`).
    */
   fetchBytesMax(sensor: RateSensor | null): number {
     const { windows, windowMs } = this.options.windows;
     if (sensor === null || sensor.limit === Infinity) return Infinity;
-    // Of a quota that is no number it is 0, as in Kafka.
+    // A NaN quota gives 0, as in Kafka.
     return Math.trunc(sensor.limit * (windows - 1) * windowMs / 1000) || 0;
   }
 
-  /** Forgets who did nothing for an hour. */
+  /** Evicts sensors that have been idle for an hour. */
   expire(nowMs: number): void {
     this.produce.expire(nowMs);
     this.fetch.expire(nowMs);

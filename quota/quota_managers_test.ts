@@ -28,7 +28,7 @@ const forClient = (clientId: string | null, limit: number) => ({
   limit,
 });
 
-Deno.test("managers: nothing is measured of what has no quota", () => {
+Deno.test("QuotaManagers: creates sensors only for quota types that are in use", () => {
   const quotas = managers();
   assert(!quotas.areEnabled);
   update(quotas, { consumer_byte_rate: [forClient("c", 10)] });
@@ -40,7 +40,7 @@ Deno.test("managers: nothing is measured of what has no quota", () => {
   assert(!quotas.areEnabled);
 });
 
-Deno.test("managers: clients with one name share a rate, and keep it when the quota changes", () => {
+Deno.test("QuotaManagers: clients with the same ID share a rate, which survives a quota change", () => {
   const quotas = managers();
   update(quotas, { producer_byte_rate: [forClient("c", 100)] });
   const first = quotas.sensorsOf(null, "u", "c", NOW_MS);
@@ -50,21 +50,21 @@ Deno.test("managers: clients with one name share a rate, and keep it when the qu
   update(quotas, { producer_byte_rate: [forClient("c", 50)] });
   assertEquals(first.produce!.limit, 50);
   const again = quotas.sensorsOf(first, "u", "c", NOW_MS);
-  assert(again !== first, "quotas have changed");
+  assert(again !== first, "a quota change invalidates cached sensors");
   assertStrictEquals(again.produce, first.produce);
   assertEquals(again.produce!.record(0, NOW_MS), 12_000);
 });
 
-Deno.test("managers: what a connection knows stays valid until something changes", () => {
+Deno.test("QuotaManagers: cached sensors are reused only for the same user and client ID", () => {
   const quotas = managers();
   update(quotas, { producer_byte_rate: [forClient(null, 100)] });
-  const known = quotas.sensorsOf(null, "u", "c", NOW_MS);
-  assertStrictEquals(quotas.sensorsOf(known, "u", "c", NOW_MS), known);
-  assert(quotas.sensorsOf(known, "u", "d", NOW_MS) !== known);
-  assert(quotas.sensorsOf(known, "v", "c", NOW_MS) !== known);
+  const cached = quotas.sensorsOf(null, "u", "c", NOW_MS);
+  assertStrictEquals(quotas.sensorsOf(cached, "u", "c", NOW_MS), cached);
+  assert(quotas.sensorsOf(cached, "u", "d", NOW_MS) !== cached);
+  assert(quotas.sensorsOf(cached, "v", "c", NOW_MS) !== cached);
 });
 
-Deno.test("managers: who did nothing for an hour is forgotten", () => {
+Deno.test("QuotaManagers: evicts sensors that have been idle for an hour", () => {
   const quotas = managers();
   update(quotas, { producer_byte_rate: [forClient(null, 100)] });
   const idle = quotas.sensorsOf(null, "u", "idle", NOW_MS);
@@ -75,10 +75,10 @@ Deno.test("managers: who did nothing for an hour is forgotten", () => {
   const laterMs = NOW_MS + SENSOR_EXPIRY_MS + 1;
   assertStrictEquals(quotas.sensorsOf(busy, "u", "busy", laterMs).produce, busy.produce);
   const renewed = quotas.sensorsOf(idle, "u", "idle", laterMs);
-  assert(renewed.produce !== idle.produce, "a forgotten sensor is not used any more");
+  assert(renewed.produce !== idle.produce, "an evicted sensor is no longer used");
 });
 
-Deno.test("managers: client ids that keep changing take no more than their bound", () => {
+Deno.test("QuotaManagers: the number of sensors stays bounded if client IDs keep changing", () => {
   const quotas = managers(20);
   update(quotas, { producer_byte_rate: [forClient(null, 100)] });
   const busy = quotas.sensorsOf(null, "u", "busy", NOW_MS);
@@ -92,7 +92,7 @@ Deno.test("managers: client ids that keep changing take no more than their bound
   assertStrictEquals(quotas.sensorsOf(last, "u", "c1000", NOW_MS), last);
 });
 
-Deno.test("managers: one fetch may have what ten windows allow", () => {
+Deno.test("QuotaManagers: a fetch is limited to ten windows of quota", () => {
   const quotas = managers();
   update(quotas, { consumer_byte_rate: [forClient("c", 1500)] });
   assertEquals(quotas.fetchBytesMax(quotas.sensorsOf(null, "u", "c", NOW_MS).fetch), 15_000);
@@ -102,7 +102,7 @@ Deno.test("managers: one fetch may have what ten windows allow", () => {
   assertEquals(quotas.fetchBytesMax(quotas.sensorsOf(null, "u", "c", NOW_MS).fetch), 0);
 });
 
-Deno.test("managers: a request waits for one window at most", () => {
+Deno.test("QuotaManagers: request throttling is capped at one window", () => {
   const quotas = managers();
   update(quotas, { request_percentage: [forClient("c", 1)] });
   const { request } = quotas.sensorsOf(null, "u", "c", NOW_MS);
@@ -110,44 +110,46 @@ Deno.test("managers: a request waits for one window at most", () => {
 });
 
 function rates(protectedListener: string | null = null): ConnectionRates {
-  const made = new ConnectionRates({ windows: WINDOWS, protectedListener }, NOW_MS);
-  for (const listener of ["PLAINTEXT", "INTERNAL"]) made.limitListener(listener, Infinity, NOW_MS);
-  return made;
+  const connectionRates = new ConnectionRates({ windows: WINDOWS, protectedListener }, NOW_MS);
+  for (const listener of ["PLAINTEXT", "INTERNAL"]) {
+    connectionRates.limitListener(listener, Infinity, NOW_MS);
+  }
+  return connectionRates;
 }
 
-/** How long each of so many connections in a row is held back. */
-function accept(of: ConnectionRates, listener: string, connections: number): number[] {
-  return Array.from({ length: connections }, () => of.recordAccepted(listener, NOW_MS));
+/** Accepts consecutive connections, and returns the delay of each. */
+function accept(limiter: ConnectionRates, listener: string, connections: number): number[] {
+  return Array.from({ length: connections }, () => limiter.recordAccepted(listener, NOW_MS));
 }
 
-Deno.test("connections: a listener holds back what comes too fast, for a window at most", () => {
+Deno.test("ConnectionRates: a listener delays connections above its rate by at most one window", () => {
   const limited = rates();
   limited.limitListener("PLAINTEXT", 1, NOW_MS);
-  // Ten in ten windows are allowed; the eleventh is 1.1 a second.
+  // Ten connections in ten windows are allowed; the eleventh makes 1.1 per second.
   assertEquals(accept(limited, "PLAINTEXT", 12), [...Array(10).fill(0), 1000, 1000]);
   assertEquals(accept(limited, "INTERNAL", 100), Array(100).fill(0));
 });
 
-Deno.test("connections: the node's limit is for all listeners but that between brokers", () => {
+Deno.test("ConnectionRates: the broker-wide limit exempts the inter-broker listener", () => {
   const limited = rates("INTERNAL");
   limited.limitNode(1);
   assertEquals(accept(limited, "INTERNAL", 100), Array(100).fill(0));
   assertEquals(accept(limited, "PLAINTEXT", 11).at(-1), 1000);
 });
 
-Deno.test("connections: an address that comes too fast is refused, and does not count", () => {
+Deno.test("ConnectionRates: connections above a per-IP limit are rejected and not counted", () => {
   const limited = rates();
   limited.limitNode(2);
   limited.limitAddresses(new Map([["10.0.0.1", 1]]), Infinity);
-  const refused = Array.from({ length: 30 }, () => {
-    const heldMs = limited.recordAccepted("PLAINTEXT", NOW_MS);
-    return [heldMs, limited.recordAddress("PLAINTEXT", "10.0.0.1", NOW_MS)];
+  const delays = Array.from({ length: 30 }, () => {
+    const delayMs = limited.recordAccepted("PLAINTEXT", NOW_MS);
+    return [delayMs, limited.recordAddress("PLAINTEXT", "10.0.0.1", NOW_MS)];
   });
-  assertEquals(refused, [...Array(10).fill([0, 0]), ...Array(20).fill([0, 1000])]);
+  assertEquals(delays, [...Array(10).fill([0, 0]), ...Array(20).fill([0, 1000])]);
   assertEquals(limited.recordAddress("PLAINTEXT", "10.0.0.2", NOW_MS), 0);
 });
 
-Deno.test("connections: addresses without a limit of their own have the default", () => {
+Deno.test("ConnectionRates: an address without a specific limit gets the default", () => {
   const limited = rates();
   limited.limitAddresses(new Map([["10.0.0.1", 1]]), 2);
   const allowed = (address: string) =>

@@ -1,18 +1,18 @@
-/** What an entity does, and for how long it has to wait where that is more than its quota allows. */
+/** Measures an entity's rate, and computes its throttle time if the rate exceeds the quota. */
 import { type RateWindows, WindowedRate } from "./windowed_rate.ts";
 
-/** The longest throttle time that an answer can tell, in milliseconds: an int32. */
+/** The largest throttle time that fits in a response (an int32), in milliseconds. */
 export const THROTTLE_MS_MAX = 0x7fffffff;
 
-/** What a table of sensors knows of each. */
+/** The sensor state that `SensorTable` manages. */
 export interface Sensor {
-  /** When it was used last, in milliseconds. */
+  /** When the sensor was last used, in milliseconds. */
   lastUsedMs: number;
-  /** What is allowed, in whatever is counted a second; Infinity where nothing limits it. */
+  /** The quota in units per second, or Infinity if there is none. */
   limit: number;
 }
 
-/** A throttle time as answers tell it; what is no number (a quota of NaN) is none. */
+/** Rounds and caps a throttle time for a response. NaN, from a NaN quota, becomes 0. */
 export function wholeThrottleMs(ms: number, maxMs = THROTTLE_MS_MAX): number {
   return ms > 0 ? Math.min(Math.round(ms), maxMs) : 0;
 }
@@ -21,7 +21,7 @@ export class RateSensor implements Sensor {
   lastUsedMs: number;
   private readonly rate: WindowedRate;
 
-  /** `throttleMsMax`: requests and connections are held back for one window at most. */
+  /** `throttleMsMax` lets request and connection quotas cap the throttle time at one window. */
   constructor(
     public limit: number,
     windows: RateWindows,
@@ -32,21 +32,20 @@ export class RateSensor implements Sensor {
     this.lastUsedMs = nowMs;
   }
 
-  /** Counts an amount without asking what it leads to. */
+  /** Records an amount without checking the quota. */
   count(amount: number, nowMs: number): void {
     this.lastUsedMs = nowMs;
     this.rate.record(amount, nowMs);
   }
 
   /**
-   * Counts an amount. Returns for how many milliseconds nothing more must come until the rate is
-   * within the limit (`QuotaUtils.throttleTime`): a rate of O over W is brought down to the limit T by
-   * waiting (O - T) / T * W.
+   * Records an amount, and returns the throttle time in milliseconds (`QuotaUtils.throttleTime`).
+   * Waiting (O - T) / T * W brings an observed rate O over a window W down to the limit T.
    */
   record(amount: number, nowMs: number): number {
     this.count(amount, nowMs);
     const rate = this.rate.perSecond(nowMs);
-    // A quota that is no number is never kept, and leads to no wait: Kafka takes it so.
+    // As in Kafka, a NaN quota fails this check but results in no throttling.
     if (rate <= this.limit) return 0;
     const waitMs = (rate - this.limit) / this.limit * this.rate.spanMs(nowMs);
     return wholeThrottleMs(waitMs, this.throttleMsMax);

@@ -1,22 +1,22 @@
 /**
- * Sensors by what they measure. Those that lie idle are forgotten after an hour, as Kafka's are; and
- * since clients choose their ids and come from many addresses, there is a bound on their number.
+ * Sensors by key. As in Kafka, idle sensors expire after an hour. Their number is also bounded,
+ * because clients choose their own IDs and can connect from many addresses.
  */
 import type { Sensor } from "./rate_sensor.ts";
 
 /** `INACTIVE_SENSOR_EXPIRATION_TIME_SECONDS`, in milliseconds. */
 export const SENSOR_EXPIRY_MS = 3_600_000;
 
-/** How many sensors are kept of one kind. */
+/** The maximum number of sensors per quota type. */
 export const SENSORS_MAX = 10_000;
 
-/** What part of them, the longest idle, makes room when the bound is reached. */
-const EVICTED_SHARE = 0.1;
+/** The fraction of sensors to evict, least recently used first, when the table is full. */
+const EVICTION_RATIO = 0.1;
 
 export class SensorTable<S extends Sensor> {
   private readonly sensors = new Map<string, S>();
 
-  /** `onForget` is called after some were forgotten. */
+  /** `onEvict` is called after sensors are removed. */
   constructor(private readonly onForget: () => void, private readonly sensorsMax = SENSORS_MAX) {}
 
   get size(): number {
@@ -37,7 +37,7 @@ export class SensorTable<S extends Sensor> {
     return this.sensors;
   }
 
-  /** Forgets what was not used for an hour. */
+  /** Removes sensors that have been idle for an hour. */
   expire(nowMs: number): void {
     const before = this.sensors.size;
     for (const [key, { lastUsedMs }] of this.sensors) {
@@ -48,7 +48,7 @@ export class SensorTable<S extends Sensor> {
 
   private evict(): void {
     const byUse = [...this.sensors].sort(([, a], [, b]) => a.lastUsedMs - b.lastUsedMs);
-    const count = Math.ceil(this.sensorsMax * EVICTED_SHARE);
+    const count = Math.ceil(this.sensorsMax * EVICTION_RATIO);
     for (const [key] of byUse.slice(0, count)) this.sensors.delete(key);
     this.onForget();
   }

@@ -1,6 +1,6 @@
 /**
- * The quota of changes to topics and partitions (KIP-599): a bucket of tokens that is filled at the
- * rate of the quota, up to what fits into all windows, and may be overdrawn once.
+ * The token bucket of the controller mutation quota (KIP-599). It refills at the quota rate, up to
+ * the total quota of all windows, and can be overdrawn.
  */
 import { type Sensor, wholeThrottleMs } from "./rate_sensor.ts";
 import type { RateWindows } from "./windowed_rate.ts";
@@ -9,7 +9,7 @@ const MS_PER_SECOND = 1000;
 
 export class TokenBucket implements Sensor {
   lastUsedMs: number;
-  /** Below zero where more was taken than there was. */
+  /** Negative if the bucket is overdrawn. */
   private tokens = Infinity;
   private filledMs: number;
 
@@ -18,26 +18,25 @@ export class TokenBucket implements Sensor {
     this.lastUsedMs = nowMs;
   }
 
-  /** Takes tokens, also more than there are. */
+  /** Takes tokens, even if that overdraws the bucket. */
   take(amount: number, nowMs: number): void {
     this.lastUsedMs = nowMs;
     this.fill(nowMs);
     this.tokens = Math.min(this.burst, this.tokens - amount);
   }
 
-  /** Whether more was taken than there was. */
   isOverdrawn(nowMs: number): boolean {
     this.fill(nowMs);
     return this.tokens < 0;
   }
 
-  /** How long it takes until it is not overdrawn any more, in milliseconds. */
+  /** Returns the time until the bucket is no longer overdrawn, in milliseconds. */
   overdrawnMs(nowMs: number): number {
     this.fill(nowMs);
     return wholeThrottleMs(-this.tokens / this.limit * MS_PER_SECOND);
   }
 
-  /** The most that is in it: what the quota allows in all windows. */
+  /** The capacity: the total quota of all windows. */
   private get burst(): number {
     return this.windows.windows * this.windows.windowMs / MS_PER_SECOND * this.limit;
   }
@@ -45,7 +44,7 @@ export class TokenBucket implements Sensor {
   private fill(nowMs: number): void {
     const elapsedMs = nowMs - this.filledMs;
     this.filledMs = nowMs;
-    // Without a limit that is a number it is full, and stays so.
+    // With an infinite or NaN limit, the bucket is always full.
     if (!(this.limit < Infinity)) this.tokens = Infinity;
     else this.tokens = Math.min(this.burst, this.tokens + this.limit * elapsedMs / MS_PER_SECOND);
   }

@@ -1,16 +1,16 @@
 /**
- * A rate over the last few windows of time, as Kafka measures what its quotas limit (`Rate` of a
- * `SampledStat`): amounts are summed up in samples, one a window, and divided by the time that the
+ * A rate over the most recent time windows, as Kafka measures it for quotas (`Rate` of a
+ * `SampledStat`). Amounts are summed into one sample per window, and divided by the time that the
  * samples span.
  *
- * Times are whole milliseconds of one clock that only grows.
+ * Times are integer milliseconds from a monotonic clock.
  */
 
 const MS_PER_SECOND = 1000;
 
-/** Over what a rate is measured (`quota.window.num`, `quota.window.size.seconds`). */
+/** The sample windows of a rate (`quota.window.num`, `quota.window.size.seconds`). */
 export interface RateWindows {
-  /** How many windows are looked at, the current one among them. */
+  /** The number of windows, including the current one. */
   readonly windows: number;
   readonly windowMs: number;
 }
@@ -22,13 +22,15 @@ interface Sample {
 }
 
 export class WindowedRate {
-  /** At most one more than there are windows, since the oldest may still overlap them. */
+  /**
+   * At most one more than the number of windows, because the oldest sample may still overlap them.
+   */
   private readonly samples: Sample[] = [];
   private current = 0;
 
   constructor(private readonly windows: RateWindows) {}
 
-  /** Counts an amount; a negative one takes back what was counted. */
+  /** Records an amount. A negative amount undoes an earlier one. */
   record(amount: number, nowMs: number): void {
     let sample = this.samples[this.current] ?? this.begin(0, nowMs);
     if (nowMs - sample.startMs >= this.windows.windowMs) {
@@ -38,7 +40,7 @@ export class WindowedRate {
     sample.lastEventMs = nowMs;
   }
 
-  /** What was counted in a second, on average. */
+  /** Returns the average rate per second. */
   perSecond(nowMs: number): number {
     this.forgetOld(nowMs);
     let sum = 0;
@@ -47,8 +49,8 @@ export class WindowedRate {
   }
 
   /**
-   * The time that the samples span, in milliseconds: at least all windows but the current one, so
-   * that what has only begun is not taken for a high rate.
+   * Returns the time that the samples span, in milliseconds. It is at least the length of all
+   * windows but the current one, so that initial activity is not mistaken for a high rate.
    */
   spanMs(nowMs: number): number {
     this.forgetOld(nowMs);
@@ -66,7 +68,7 @@ export class WindowedRate {
     return restart(sample, nowMs);
   }
 
-  /** Empties samples in which nothing was counted within the windows. */
+  /** Resets samples whose last event is older than all windows. */
   private forgetOld(nowMs: number): void {
     const { windows, windowMs } = this.windows;
     for (const sample of this.samples) {

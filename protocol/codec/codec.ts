@@ -1,6 +1,6 @@
 /**
- * Encoding and decoding of declared messages: compiled lazily per version, interpreted where the
- * runtime forbids code generation.
+ * Encodes and decodes declared messages. Codecs are compiled lazily per version, or interpreted if
+ * the runtime forbids code generation.
  */
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { Decoded, Draft, Fields, Message } from "../schema/schema.ts";
@@ -31,47 +31,44 @@ const canCompile = (() => {
   try {
     return new Function("return true")() === true;
   } catch {
-    return false; // Code generation from strings is disallowed here: the interpreter takes over.
+    return false; // Code generation from strings is disabled, so fall back to the interpreter.
   }
 })();
 
-function entry(message: object): Compiled {
-  let known = compiled.get(message);
-  if (known === undefined) {
-    known = { decoders: [], decodersInSteps: [], encoders: [], encodersInSteps: [] };
-    compiled.set(message, known);
+function codecsOf(message: object): Compiled {
+  let codecs = compiled.get(message);
+  if (codecs === undefined) {
+    codecs = { decoders: [], decodersInSteps: [], encoders: [], encodersInSteps: [] };
+    compiled.set(message, codecs);
   }
-  return known;
+  return codecs;
 }
 
 function decoderOf(message: Message, version: number): Decode {
-  const { decoders } = entry(message);
+  const { decoders } = codecsOf(message);
   return decoders[version] ??= canCompile
     ? compileDecoder(message, version)
     : (reader) => interpretDecode(message, version, reader);
 }
 
 function encoderOf(message: Message, version: number): Encode {
-  const { encoders } = entry(message);
+  const { encoders } = codecsOf(message);
   return encoders[version] ??= canCompile
     ? compileEncoder(message, version)
     : (writer, value) => interpretEncode(message, version, value, writer);
 }
 
 function encoderInStepsOf(message: Message, version: number): EncodeInSteps {
-  const { encodersInSteps } = entry(message);
+  const { encodersInSteps } = codecsOf(message);
   return encodersInSteps[version] ??= canCompile
     ? compileEncoderInSteps(message, version)
-    // deno-lint-ignore require-yield -- the interpreter does it at once.
+    // deno-lint-ignore require-yield -- the interpreter runs in one step.
     : function* (writer, value) {
       interpretEncode(message, version, value, writer);
     };
 }
 
-/**
- * Decodes a message from the reader's position.
- * Throws `DecodeError` where the bytes are not such a message.
- */
+/** Decodes a message at the reader's position. Throws `DecodeError` if the input is malformed. */
 export function decode<F extends Fields>(
   message: Message<F>,
   version: number,
@@ -87,7 +84,7 @@ export function* decodeInSteps<F extends Fields>(
   reader: Reader,
 ): Steps<Decoded<Message<F>>> {
   if (!canCompile) return decode(message, version, reader);
-  const decoder = entry(message).decodersInSteps[version] ??= compileDecoderInSteps(
+  const decoder = codecsOf(message).decodersInSteps[version] ??= compileDecoderInSteps(
     message,
     version,
   );
@@ -95,8 +92,8 @@ export function* decodeInSteps<F extends Fields>(
 }
 
 /**
- * Encodes a message at the writer's position; what the draft leaves out has its default.
- * Throws `EncodeError` where the version cannot carry the value.
+ * Encodes a message at the writer's position, with defaults for omitted fields. Throws
+ * `EncodeError` if the version cannot represent the value.
  */
 export function encode<F extends Fields>(
   message: Message<F>,
@@ -107,7 +104,9 @@ export function encode<F extends Fields>(
   encoderOf(message, version)(writer, value as Record<string, unknown>);
 }
 
-/** Like `encode`, for what has thousands of items: it yields between them. */
+/**
+ * Like `encode`, but yields between array elements. Use it for messages with thousands of elements.
+ */
 export function* encodeInSteps<F extends Fields>(
   message: Message<F>,
   version: number,
@@ -120,7 +119,7 @@ export function* encodeInSteps<F extends Fields>(
   }
 }
 
-/** Decodes a message that is all of `bytes`; bytes left over are an error. */
+/** Decodes a message that spans all of `bytes`. Trailing bytes are an error. */
 export function decodeBytes<F extends Fields>(
   message: Message<F>,
   version: number,
@@ -134,7 +133,7 @@ export function decodeBytes<F extends Fields>(
   return value;
 }
 
-/** Encodes a message into bytes of its own. */
+/** Encodes a message into a new buffer. */
 export function encodeBytes<F extends Fields>(
   message: Message<F>,
   version: number,

@@ -19,7 +19,7 @@ import { OffsetFetchRequest } from "../messages/09_offset_fetch.ts";
 
 type Value = Record<string, unknown>;
 
-/** Values of one message in one version, unknown tagged fields included. */
+/** Generates arbitrary values of one message version, including unknown tagged fields. */
 function valuesOf(message: Message, version: number): fc.Arbitrary<Value> {
   return structValues(message, version, isFlexible(message, version));
 }
@@ -89,7 +89,7 @@ function kindValues(field: Field, version: number, flexible: boolean): fc.Arbitr
   }
 }
 
-/** Every message with every version it has. */
+/** Every version of every message. */
 const versions = ALL_MESSAGES.flatMap(({ message }) => {
   const { min, max } = parseVersions(message.versions);
   return Array.from({ length: max - min + 1 }, (_, i) => ({ message, version: min + i }));
@@ -121,7 +121,9 @@ Deno.test("codec: compiled and interpreted codecs agree and round-trip in every 
   assert(versions.length > 500);
 });
 
-/** Renders what JSON cannot, and orders keys, so that two values compare. */
+/**
+ * A JSON replacer that handles non-JSON types and sorts keys, so that two values can be compared.
+ */
 function canonical(_key: string, value: unknown): unknown {
   if (typeof value === "bigint" || value === Infinity || value === -Infinity) return String(value);
   if (value instanceof Uint8Array) return value.toHex();
@@ -131,7 +133,7 @@ function canonical(_key: string, value: unknown): unknown {
   return Object.is(value, -0) ? 0 : value;
 }
 
-Deno.test("codec: int64 beyond the safe integers is infinite, and infinite is the extreme", () => {
+Deno.test("codec: an unsafe int64 decodes as infinity, which encodes as the extreme int64", () => {
   const read = (hex: string) => new Reader(Uint8Array.fromHex(hex)).int64();
   assertEquals(read("7fffffffffffffff"), Infinity);
   assertEquals(read("8000000000000000"), -Infinity);
@@ -151,7 +153,7 @@ Deno.test("codec: int64 beyond the safe integers is infinite, and infinite is th
   assertEquals(write(Number.MIN_SAFE_INTEGER), "ffe0000000000001");
 });
 
-Deno.test("codec: a version that lacks a field refuses a value there, unless it is ignorable", () => {
+Deno.test("codec: rejects a value for a field that the version lacks, unless the field is ignorable", () => {
   assertThrows(
     () => encodeBytes(OffsetFetchRequest, 8, { groupId: "old place" }),
     EncodeError,
@@ -160,13 +162,13 @@ Deno.test("codec: a version that lacks a field refuses a value there, unless it 
   assertThrows(
     () => encodeBytes(HeartbeatRequest, 2, { groupInstanceId: "a" }),
     EncodeError,
-    "Version 2 cannot carry groupInstanceId",
+    "Attempted to write a non-default groupInstanceId at version 2",
   );
   const ignorable = encodeBytes(FetchResponse, 4, { errorCode: 5 });
   assertEquals(decodeBytes(FetchResponse, 4, ignorable).errorCode, 0);
 });
 
-Deno.test("codec: null where none may stand is refused both ways", () => {
+Deno.test("codec: rejects null in a non-nullable field when encoding and decoding", () => {
   assertThrows(
     () => encodeBytes(HeartbeatRequest, 0, { groupId: null as never }),
     EncodeError,
@@ -179,7 +181,7 @@ Deno.test("codec: null where none may stand is refused both ways", () => {
   );
 });
 
-Deno.test("codec: a string longer than an int16 can say is refused", () => {
+Deno.test("codec: rejects a string whose length exceeds an int16", () => {
   assertThrows(
     () => encodeBytes(HeartbeatRequest, 4, { groupId: "x".repeat(32768) }),
     EncodeError,
@@ -187,7 +189,7 @@ Deno.test("codec: a string longer than an int16 can say is refused", () => {
   );
 });
 
-Deno.test("codec: records placed by reference leave a slot behind their length", () => {
+Deno.test("codec: records written by reference leave a slot after their length", () => {
   const source = { byteLength: 300, copyTo: () => 0 };
   const writer = new Writer();
   const partition = { partitionIndex: 1, records: source };
@@ -197,15 +199,15 @@ Deno.test("codec: records placed by reference leave a slot behind their length",
   assertEquals(writer.slots.length, 1);
   const { at } = writer.slots[0];
   const inline = new Uint8Array(300).fill(7);
-  const whole = new Uint8Array(writer.pos + 300);
-  whole.set(writer.finish().subarray(0, at));
-  whole.set(inline, at);
-  whole.set(writer.finish().subarray(at), at + 300);
-  const decoded = decodeBytes(FetchResponse, 12, whole);
+  const assembled = new Uint8Array(writer.pos + 300);
+  assembled.set(writer.finish().subarray(0, at));
+  assembled.set(inline, at);
+  assembled.set(writer.finish().subarray(at), at + 300);
+  const decoded = decodeBytes(FetchResponse, 12, assembled);
   assertEquals(decoded.responses[0].partitions[0].records, inline);
 });
 
-Deno.test("codec: unknown tagged fields survive, between known ones and after them", () => {
+Deno.test("codec: unknown tagged fields survive a round trip", () => {
   const unknownTaggedFields = [{ tag: 77, data: new Uint8Array([1, 2, 3]) }];
   const bytes = encodeBytes(ApiVersionsResponse, 4, {
     zkMigrationReady: true,
@@ -216,8 +218,8 @@ Deno.test("codec: unknown tagged fields survive, between known ones and after th
   assertEquals(encodeBytes(ApiVersionsResponse, 4, decoded), bytes);
 });
 
-Deno.test("codec: a tagged struct that is null is a zero, as Kafka's coordinator writes it", () => {
-  // The value of a member of a consumer group as Apache Kafka 4.3.1 has it in its log.
+Deno.test("codec: a null tagged struct is encoded as 0, like Kafka's coordinator does", () => {
+  // A consumer group member record, as Apache Kafka 4.3.1 stores it in its log.
   const member = {
     instanceId: null,
     rackId: null,
@@ -245,7 +247,7 @@ Deno.test("codec: a tagged struct that is null is a zero, as Kafka's coordinator
   ) assertEquals(decoded, { ...member, unknownTaggedFields: undefined });
 });
 
-Deno.test("codec: a tagged field longer than 127 bytes gets a longer size", () => {
+Deno.test("codec: a tagged field longer than 127 bytes gets a multi-byte size", () => {
   const features = Array.from({ length: 40 }, (_, i) => ({
     name: `feature-${i}`,
     minVersion: 0,
@@ -257,7 +259,7 @@ Deno.test("codec: a tagged field longer than 127 bytes gets a longer size", () =
   assertEquals(decoded.supportedFeatures[39].maxVersion, 39);
 });
 
-Deno.test("codec: frames that unfold into too many structs are refused", () => {
+Deno.test("codec: rejects a frame that decodes to too many structs", () => {
   const named = messageByName("MetadataRequest")!;
   // 1,048,577 topics of two bytes each (an empty name, no tags) in a frame of 2 MiB.
   const count = (1 << 20) + 1;
@@ -269,6 +271,6 @@ Deno.test("codec: frames that unfold into too many structs are refused", () => {
   assertThrows(
     () => compileDecoder(named.message, 9)(new Reader(bytes)),
     DecodeError,
-    "It has more than 1048576 elements",
+    "Message has more than 1048576 elements",
   );
 });

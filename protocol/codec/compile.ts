@@ -1,9 +1,10 @@
 /**
- * Compiles a message declaration into an encoder and a decoder per version, as emitted source.
+ * Compiles a message declaration into an encoder and a decoder per version by generating source
+ * code.
  *
- * One function per struct: it reads (or writes) the fields in wire order with calls that are
- * monomorphic at their place, which the JIT inlines, and makes each struct as one object literal
- * with all fields in schema order, so that it keeps one hidden class whatever the version.
+ * Each struct gets one function, which reads or writes the fields in wire order. Its call sites are
+ * monomorphic, so the JIT inlines them. It creates the struct as one object literal with all fields
+ * in schema order, so that every version has the same hidden class.
  */
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { Field, Message, Struct } from "../schema/schema.ts";
@@ -45,7 +46,7 @@ export function compileEncoder(message: Message, version: number): Encode {
   return new Emitter(message, version).encoder();
 }
 
-/** Compiles the encoder of one version that lets other work come in between. */
+/** Compiles an encoder of one version that yields to other work. */
 export function compileEncoderInSteps(message: Message, version: number): EncodeInSteps {
   requireVersion(message, version);
   return new Emitter(message, version, true).encoder() as EncodeInSteps;
@@ -57,7 +58,10 @@ const METHODS: Record<string, string> = {
   records: "Records",
 };
 
-/** The reader's and writer's method for a scalar: `nullableCompactString`, `int32`. */
+/**
+ * Returns the name of the reader and writer method for a scalar, such as `nullableCompactString` or
+ * `int32`.
+ */
 function methodOf(field: Field, nullable: boolean, compact: boolean): string {
   const base = METHODS[field.kind];
   if (base === undefined) return field.kind;
@@ -72,7 +76,7 @@ class Emitter {
   private readonly constants: unknown[] = [];
   private readonly flexible: boolean;
 
-  /** Functions that yield. */
+  /** The names of the emitted functions that are generators. */
   private readonly stepping = new Set<string>();
 
   constructor(
@@ -90,7 +94,7 @@ class Emitter {
 
   encoder(): Encode | EncodeInSteps {
     const root = this.encodeFunction(this.message);
-    // Nothing to interrupt: all of it is one step.
+    // The message has no yield points, so it is encoded in one step.
     if (this.inSteps && !this.stepping.has(root)) {
       this.functions.push(`function* writeAtOnce(w, o) { ${root}(w, o); }`);
       return this.build("writeAtOnce") as EncodeInSteps;
@@ -119,7 +123,10 @@ class Emitter {
     return name;
   }
 
-  /** An expression for a field's default; arrays, bytes and structs are made afresh. */
+  /**
+   * Returns an expression for a field's default. Arrays and structs are allocated on each
+   * evaluation.
+   */
   private defaultExpression(field: Field): string {
     const value = defaultOf(field);
     if (field.kind === "array" && value !== null) return "[]";
@@ -135,8 +142,8 @@ class Emitter {
   }
 
   private decodeFunction(struct: Struct): string {
-    const known = this.names.get(struct);
-    if (known !== undefined) return known;
+    const existing = this.names.get(struct);
+    if (existing !== undefined) return existing;
     const name = this.name("read", struct);
     const shape = this.shape(struct);
     const local = new Map(shape.fields.map((field, i) => [field, `f${i}`]));
@@ -172,13 +179,13 @@ class Emitter {
     return name;
   }
 
-  /** A call that decodes a struct. */
+  /** Returns an expression that decodes a struct. */
   private decodeCall(struct: Struct): string {
     const call = `${this.decodeFunction(struct)}(r)`;
     return this.inSteps ? `(yield* ${call})` : call;
   }
 
-  /** Statements that decode a field into the variable `into`. */
+  /** Returns statements that decode a field into the variable `into`. */
   private decodeField(shape: FieldShape, into: string): string {
     const { field, name, nullable, compact, tag } = shape;
     const label = JSON.stringify(name);
@@ -210,8 +217,8 @@ class Emitter {
   }
 
   private encodeFunction(struct: Struct): string {
-    const known = this.names.get(struct);
-    if (known !== undefined) return known;
+    const existing = this.names.get(struct);
+    if (existing !== undefined) return existing;
     const name = this.name("write", struct);
     const shape = this.shape(struct);
     const body: string[] = [];
@@ -238,7 +245,7 @@ class Emitter {
     return name;
   }
 
-  /** A call that encodes a struct. */
+  /** Returns an expression that encodes a struct. */
   private encodeCall(struct: Struct, value: string): string {
     const name = this.encodeFunction(struct);
     return `${this.stepping.has(name) ? "yield* " : ""}${name}(w, ${value})`;
@@ -268,7 +275,7 @@ class Emitter {
     const { field, name, nullable, compact, tag } = shape;
     const label = JSON.stringify(name);
     const value = `v_${name}`;
-    const take = `const ${value} = o.${name} === undefined ? ${
+    const declaration = `const ${value} = o.${name} === undefined ? ${
       this.defaultExpression(field)
     } : o.${name};`;
     if (field.kind === "array") {
@@ -278,17 +285,17 @@ class Emitter {
       const item = structs
         ? this.encodeCall(element.struct!, `${value}[i]`)
         : this.encodeScalar(element, `${value}[i]`, label, false, compact);
-      const pause = unfolds(element) && this.inSteps ? " yield;" : "";
-      return `{ ${take} const n = w.${length}(${value}, ${nullable}, ${label}); ` +
-        `for (let i = 0; i < n; i++) { ${item};${pause} } }`;
+      const yieldStatement = unfolds(element) && this.inSteps ? " yield;" : "";
+      return `{ ${declaration} const n = w.${length}(${value}, ${nullable}, ${label}); ` +
+        `for (let i = 0; i < n; i++) { ${item};${yieldStatement} } }`;
     }
     if (field.kind === "struct") {
       const write = this.encodeCall(field.struct!, value);
       return nullable
-        ? `{ ${take} if (w.present(${value}, ${tag >= 0})) ${write}; }`
-        : `{ ${take} w.structPresent(${value}, ${label}); ${write}; }`;
+        ? `{ ${declaration} if (w.present(${value}, ${tag >= 0})) ${write}; }`
+        : `{ ${declaration} w.structPresent(${value}, ${label}); ${write}; }`;
     }
-    return `{ ${take} ${this.encodeScalar(field, value, label, nullable, compact)}; }`;
+    return `{ ${declaration} ${this.encodeScalar(field, value, label, nullable, compact)}; }`;
   }
 
   private encodeScalar(

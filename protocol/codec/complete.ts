@@ -1,8 +1,14 @@
-/** Messages that stay in the process: what travelling would have filled in, without the bytes. */
+/**
+ * Fills in defaults for messages that stay in the process, as an encode and decode round trip
+ * would.
+ */
 import type { Decoded, Draft, Field, Fields, Message, Struct } from "../schema/schema.ts";
 import { defaultOf } from "./shape.ts";
 
-/** The draft with the default of every field that it leaves out. Arrays are new, scalars shared. */
+/**
+ * Returns the draft with defaults for all omitted fields. Arrays are copied, and scalars are
+ * shared.
+ */
 export function completed<F extends Fields>(
   message: Message<F>,
   draft: Draft<Message<F>>,
@@ -14,10 +20,10 @@ function completedStruct(
   { fields }: Struct,
   draft: Readonly<Record<string, unknown>>,
 ): Record<string, unknown> {
-  const whole: Record<string, unknown> = {};
-  for (const name in fields) whole[name] = completedValue(fields[name], draft[name]);
-  whole.unknownTaggedFields = draft.unknownTaggedFields;
-  return whole;
+  const result: Record<string, unknown> = {};
+  for (const name in fields) result[name] = completedValue(fields[name], draft[name]);
+  result.unknownTaggedFields = draft.unknownTaggedFields;
+  return result;
 }
 
 function completedValue(field: Field, value: unknown): unknown {

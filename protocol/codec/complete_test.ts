@@ -7,11 +7,11 @@ import { decodeBytes, encodeBytes } from "./codec.ts";
 import { completed } from "./complete.ts";
 
 function check<F extends Fields>(message: Message<F>, version: number, draft: Draft<Message<F>>) {
-  const travelled = decodeBytes(message, version, encodeBytes(message, version, draft));
-  assertEquals(completed(message, draft), travelled);
+  const roundTripped = decodeBytes(message, version, encodeBytes(message, version, draft));
+  assertEquals(completed(message, draft), roundTripped);
 }
 
-Deno.test("completed: a message that stays here is the same as one that has travelled", () => {
+Deno.test("completed: gives the same result as an encode and decode round trip", () => {
   check(BrokerHeartbeatRequest, 2, {});
   check(BrokerHeartbeatRequest, 2, { brokerId: 1, cordonedLogDirs: ["AAAAAAAAAAAAAAAAAAAACg"] });
   const configs = [{ name: "retention.ms", value: null }, { name: "segment.ms" }];

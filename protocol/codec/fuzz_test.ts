@@ -1,6 +1,6 @@
 /**
- * Random, truncated and length-lying input to every decoder ends in a `DecodeError`, and neither
- * takes long nor allocates much more than the input.
+ * Feeds random input, truncated input and false lengths to every decoder. Invalid input must cause
+ * a `DecodeError` quickly, without allocating much more than its own size.
  */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { readTestText } from "../../lib/testing/testdata.ts";
@@ -17,7 +17,7 @@ import { interpretDecode } from "./interpret.ts";
 import { DecodeError, Reader } from "./reader.ts";
 import type { GoldenCase } from "../golden.ts";
 
-/** A small generator with a seed, so that a failure can be had again (xorshift32). */
+/** A small seeded PRNG (xorshift32), so that failures are reproducible. */
 function generator(seed: number): () => number {
   let state = seed | 1;
   return () => {
@@ -28,8 +28,8 @@ function generator(seed: number): () => number {
   };
 }
 
-/** Decodes; returns whether the input was refused. Anything but a `DecodeError` is thrown on. */
-function refused(decodeOnce: () => unknown): boolean {
+/** Returns whether decoding throws a `DecodeError`. Other errors propagate. */
+function isRejected(decodeOnce: () => unknown): boolean {
   try {
     decodeOnce();
     return false;
@@ -40,13 +40,13 @@ function refused(decodeOnce: () => unknown): boolean {
 }
 
 function bothAgree(message: Message, version: number, bytes: Uint8Array): boolean {
-  const compiled = refused(() => compileDecoder(message, version)(new Reader(bytes)));
-  const interpreted = refused(() => interpretDecode(message, version, new Reader(bytes)));
+  const compiled = isRejected(() => compileDecoder(message, version)(new Reader(bytes)));
+  const interpreted = isRejected(() => interpretDecode(message, version, new Reader(bytes)));
   assertEquals(compiled, interpreted, `${message.name} v${version} ${bytes.toHex()}`);
   return compiled;
 }
 
-Deno.test("fuzz: random bytes to every decoder", () => {
+Deno.test("fuzz: both decoders agree on random bytes", () => {
   const random = generator(7);
   let runs = 0;
   for (const { message } of ALL_MESSAGES) {
@@ -66,7 +66,7 @@ Deno.test("fuzz: random bytes to every decoder", () => {
 const golden: GoldenCase[] = (await readTestText("kafka_4_3_1/golden.jsonl.gz"))
   .split("\n").filter((line) => line !== "").map((line) => JSON.parse(line));
 
-Deno.test("fuzz: every truncation of sampled messages is refused", () => {
+Deno.test("fuzz: every truncation of the sampled messages is rejected", () => {
   let runs = 0;
   for (let i = 0; i < golden.length; i += 11) {
     const { name, version, hex } = golden[i];
@@ -83,28 +83,28 @@ Deno.test("fuzz: every truncation of sampled messages is refused", () => {
   assert(runs > 5000, String(runs));
 });
 
-Deno.test("fuzz: lying lengths end in an error and allocate no more than a bound", () => {
+Deno.test("fuzz: false lengths cause an error with bounded allocation", () => {
   const before = Deno.memoryUsage();
   const random = generator(11);
-  let refusals = 0;
+  let rejections = 0;
   for (let i = 0; i < golden.length; i++) {
     const { name, version, hex } = golden[i];
     const bytes = Uint8Array.fromHex(hex);
     if (bytes.length < 8) continue;
     const { message } = messageByName(name)!;
     for (let k = 0; k < 4; k++) {
-      const lying = bytes.slice();
-      const at = random() % (lying.length - 5);
-      lying.set([[0x7f, 0xff, 0xff, 0xff], [0xff, 0xff, 0xff, 0xff, 0x07]][k % 2], at);
-      if (bothAgree(message, version, lying)) refusals++;
+      const mutated = bytes.slice();
+      const at = random() % (mutated.length - 5);
+      mutated.set([[0x7f, 0xff, 0xff, 0xff], [0xff, 0xff, 0xff, 0xff, 0x07]][k % 2], at);
+      if (bothAgree(message, version, mutated)) rejections++;
     }
   }
   const grown = Deno.memoryUsage().external - before.external;
-  assert(refusals > 1500, String(refusals));
-  assert(grown < 64 * 1024 * 1024, `${grown} bytes more outside the heap`);
+  assert(rejections > 1500, String(rejections));
+  assert(grown < 64 * 1024 * 1024, `external memory grew by ${grown} bytes`);
 });
 
-Deno.test("fuzz: damaged batches end in one of the batch errors", () => {
+Deno.test("fuzz: corrupt batches throw only the expected batch errors", () => {
   const random = generator(3);
   const counts = { corrupt: 0, invalid: 0, decompress: 0, read: 0 };
   for (const compression of [0, 1, 2, 3, 4] as const) {
@@ -114,9 +114,9 @@ Deno.test("fuzz: damaged batches end in one of the batch errors", () => {
       value: new Uint8Array(i * 3).fill(i),
       headers: [[new Uint8Array([1]), null]] as [Uint8Array, null][],
     }));
-    const whole = buildBatch(records, { compression });
+    const intact = buildBatch(records, { compression });
     for (let i = 0; i < 600; i++) {
-      const bytes = whole.slice(0, i % 3 === 0 ? random() % whole.length : whole.length);
+      const bytes = intact.slice(0, i % 3 === 0 ? random() % intact.length : intact.length);
       for (let k = 0; k < 3 && bytes.length > 0; k++) bytes[random() % bytes.length] = random();
       try {
         const batch = new BatchView(bytes);

@@ -1,8 +1,8 @@
 /**
- * Encoding and decoding by walking the declaration, field by field.
+ * Encodes and decodes by interpreting the declaration field by field.
  *
- * Slow and plain: the oracle that the compiled codecs are tested against, and the fallback where
- * code generation is off.
+ * It is slow but simple, and serves as the test oracle for the compiled codecs and as the fallback
+ * if code generation is disabled.
  */
 import type { Field, Message, RawTaggedField, Struct } from "../schema/schema.ts";
 import type { Reader } from "./reader.ts";
@@ -67,8 +67,8 @@ function decodeField(shape: FieldShape, version: number, flexible: boolean, r: R
   const { field, name, nullable, compact, tag } = shape;
   if (field.kind === "array") {
     const structs = field.element!.kind === "struct";
-    const areParts = unfolds(field.element!);
-    const length = compact ? r.compactArrayLength(areParts) : r.arrayLength(areParts);
+    const areObjects = unfolds(field.element!);
+    const length = compact ? r.compactArrayLength(areObjects) : r.arrayLength(areObjects);
     if (length < 0) return nullable ? null : r.fail(`${name} must not be null`);
     const items: unknown[] = [];
     for (let i = 0; i < length; i++) {
@@ -167,11 +167,11 @@ function encodeField(
   shape: FieldShape,
   version: number,
   flexible: boolean,
-  given: unknown,
+  input: unknown,
   w: Writer,
 ): void {
   const { field, name, nullable, compact, tag } = shape;
-  const value = given === undefined ? defaultOf(field) : given;
+  const value = input === undefined ? defaultOf(field) : input;
   if (field.kind === "array") {
     const items = value as unknown[] | null;
     if (compact) w.compactArrayLength(items, nullable, name);

@@ -1,7 +1,8 @@
 /**
- * Messages as JSON in the form of Kafka's own JSON converters: camelCase names, bytes and records
- * as base64, uuids as URL-safe base64; a field that the version lacks is absent, and so is a
- * tagged field at its default. An int64 is a decimal string, since JSON numbers lose it.
+ * Converts messages to and from the format of Kafka's JSON converters: camelCase names, base64 for
+ * bytes and records, and URL-safe base64 for UUIDs. Fields that the version lacks are omitted, as
+ * are tagged fields with default values. An int64 is a decimal string, because JSON numbers would
+ * lose precision.
  */
 import type { Field, Message, Struct } from "../schema/schema.ts";
 import { defaultOf, isDefault, isFlexible, requireVersion, shapeOf } from "./shape.ts";
@@ -14,12 +15,12 @@ type Value = Record<string, unknown>;
 const INT64_MAX = "9223372036854775807";
 const INT64_MIN = "-9223372036854775808";
 
-/** JSON that is not of the message's form; the text names the field. */
+/** The JSON does not match the message's schema. The error message names the field. */
 export class JsonFormError extends Error {
   override name = "JsonFormError";
 }
 
-/** Renders a decoded message. */
+/** Converts a decoded message to JSON. */
 export function toJson(message: Message, version: number, value: Value): Json {
   requireVersion(message, version);
   return structToJson(message, version, isFlexible(message, version), value);
@@ -29,8 +30,8 @@ function structToJson(struct: Struct, version: number, flexible: boolean, value:
   const json: { [key: string]: Json } = {};
   for (const { name, field, present, tag } of shapeOf(struct, version, flexible).fields) {
     if (!present || (tag >= 0 && isDefault(field, value[name]))) continue;
-    const given = value[name] === undefined ? defaultOf(field) : value[name];
-    json[name] = fieldToJson(field, version, flexible, given);
+    const input = value[name] === undefined ? defaultOf(field) : value[name];
+    json[name] = fieldToJson(field, version, flexible, input);
   }
   return json;
 }
@@ -59,8 +60,8 @@ function fieldToJson(field: Field, version: number, flexible: boolean, value: un
 }
 
 /**
- * Reads a message from JSON; an absent field has its default.
- * Throws `JsonFormError` for a field that the version does not have or a value of another type.
+ * Converts JSON to a message, with defaults for absent fields. Throws `JsonFormError` for a field
+ * that the version lacks or a value of the wrong type.
  */
 export function fromJson(message: Message, version: number, json: Json): Value {
   requireVersion(message, version);
@@ -75,17 +76,17 @@ function structFromJson(
   path: string,
 ): Value {
   if (json === null || typeof json !== "object" || Array.isArray(json)) {
-    throw new JsonFormError(`${path}: an object is wanted`);
+    throw new JsonFormError(`${path}: expected an object`);
   }
   const value: Value = {};
   const { fields } = shapeOf(struct, version, flexible);
   for (const { name, field, present, nullable } of fields) {
-    const given = json[name];
-    if (given === undefined) value[name] = defaultOf(field);
+    const input = json[name];
+    if (input === undefined) value[name] = defaultOf(field);
     else if (!present) throw new JsonFormError(`${path}.${name} is not in version ${version}`);
-    else if (given === null && !nullable) {
+    else if (input === null && !nullable) {
       throw new JsonFormError(`${path}.${name} must not be null`);
-    } else value[name] = fieldFromJson(field, version, flexible, given, `${path}.${name}`);
+    } else value[name] = fieldFromJson(field, version, flexible, input, `${path}.${name}`);
   }
   for (const name of Object.keys(json)) {
     if (!Object.hasOwn(struct.fields, name)) {
@@ -96,7 +97,7 @@ function structFromJson(
   return value;
 }
 
-const INTEGER_BITS: Record<string, [number, number]> = {
+const INTEGER_RANGES: Record<string, [number, number]> = {
   int8: [-128, 127],
   int16: [-32768, 32767],
   uint16: [0, 65535],
@@ -111,13 +112,13 @@ function fieldFromJson(
   json: Json,
   path: string,
 ): unknown {
-  const wrong = (wanted: string): never => {
-    throw new JsonFormError(`${path}: ${wanted} is wanted, not ${JSON.stringify(json)}`);
+  const fail = (expected: string): never => {
+    throw new JsonFormError(`${path}: expected ${expected}, got ${JSON.stringify(json)}`);
   };
   if (json === null) return null;
   switch (field.kind) {
     case "array":
-      if (!Array.isArray(json)) return wrong("an array");
+      if (!Array.isArray(json)) return fail("an array");
       return json.map((item, i) =>
         fieldFromJson(field.element!, version, flexible, item, `${path}[${i}]`)
       );
@@ -125,34 +126,34 @@ function fieldFromJson(
       return structFromJson(field.struct!, version, flexible, json, path);
     case "bytes":
     case "records":
-      if (typeof json !== "string") return wrong("base64");
+      if (typeof json !== "string") return fail("base64");
       try {
         return Uint8Array.fromBase64(json);
       } catch {
-        return wrong("base64");
+        return fail("base64");
       }
     case "int64":
     case "wideInt64": {
       const text = String(json);
-      if (!/^-?\d+$/.test(text)) return wrong("an integer");
+      if (!/^-?\d+$/.test(text)) return fail("an integer");
       const wide = BigInt(text);
-      if (wide !== BigInt.asIntN(64, wide)) return wrong("an int64");
+      if (wide !== BigInt.asIntN(64, wide)) return fail("an int64");
       if (field.kind === "wideInt64") return wide;
       const narrow = Number(wide);
       return Number.isSafeInteger(narrow) ? narrow : narrow > 0 ? Infinity : -Infinity;
     }
     case "bool":
-      return typeof json === "boolean" ? json : wrong("true or false");
+      return typeof json === "boolean" ? json : fail("true or false");
     case "float64":
-      return typeof json === "number" ? json : nonFinite(json) ?? wrong("a number");
+      return typeof json === "number" ? json : nonFinite(json) ?? fail("a number");
     case "string":
-      return typeof json === "string" ? json : wrong("a string");
+      return typeof json === "string" ? json : fail("a string");
     case "uuid":
-      return typeof json === "string" && isUuid(json) ? json : wrong("a uuid");
+      return typeof json === "string" && isUuid(json) ? json : fail("a UUID");
     default: {
-      const [min, max] = INTEGER_BITS[field.kind];
+      const [min, max] = INTEGER_RANGES[field.kind];
       if (typeof json !== "number" || !Number.isInteger(json) || json < min || json > max) {
-        return wrong(`an integer from ${min} to ${max}`);
+        return fail(`an integer from ${min} to ${max}`);
       }
       return json;
     }

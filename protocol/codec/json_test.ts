@@ -87,7 +87,7 @@ const JSON_FORM: { [key: string]: Json } = {
   extra: "more",
 };
 
-Deno.test("json: a message is shown in the form of Kafka's converters, and read from it", () => {
+Deno.test("json: a message round-trips in the format of Kafka's converters", () => {
   assertEquals(toJson(EveryKind, 2, VALUE), JSON_FORM);
   const read = fromJson(EveryKind, 2, JSON_FORM);
   assertEquals(toJson(EveryKind, 2, read), JSON_FORM);
@@ -95,7 +95,7 @@ Deno.test("json: a message is shown in the form of Kafka's converters, and read 
   assertEquals(read.blob, new Uint8Array([1, 2, 255]));
 });
 
-Deno.test("json: fields that a version lacks are absent, and so is a tagged one at its default", () => {
+Deno.test("json: omits fields that the version lacks, and tagged fields with default values", () => {
   const keys = (version: number, value = VALUE) =>
     Object.keys(toJson(EveryKind, version, value) as object).slice(15);
   assertEquals(keys(0), ["inners"]);
@@ -104,55 +104,65 @@ Deno.test("json: fields that a version lacks are absent, and so is a tagged one 
   assertEquals(keys(2, { ...VALUE, extra: "" }), ["inners", "newer"]);
 });
 
-Deno.test("json: what is left out has its default, in both directions", () => {
-  const shown = toJson(EveryKind, 1, {}) as { [key: string]: Json };
-  assertEquals([shown.flag, shown.medium, shown.large, shown.hash], [false, -1, "0", "0"]);
-  assertEquals([shown.id, shown.text, shown.blob, shown.numbers], [ZERO_UUID, "", "", []]);
-  assertEquals(shown.inner, { id: 0, name: "" });
+Deno.test("json: omitted fields get their defaults in both directions", () => {
+  const rendered = toJson(EveryKind, 1, {}) as { [key: string]: Json };
+  assertEquals([rendered.flag, rendered.medium, rendered.large, rendered.hash], [
+    false,
+    -1,
+    "0",
+    "0",
+  ]);
+  assertEquals([rendered.id, rendered.text, rendered.blob, rendered.numbers], [
+    ZERO_UUID,
+    "",
+    "",
+    [],
+  ]);
+  assertEquals(rendered.inner, { id: 0, name: "" });
   const read = fromJson(EveryKind, 1, {});
   assertEquals([read.flag, read.medium, read.large, read.hash], [false, -1, 0, 0n]);
   assertEquals([read.id, read.text, read.numbers, read.newer], [ZERO_UUID, "", [], 0]);
 });
 
-Deno.test("json: an int64 beyond the safe integers is without limit", () => {
+Deno.test("json: an unsafe int64 maps to infinity and back", () => {
   const large = (text: Json) => fromJson(EveryKind, 0, { large: text }).large;
   assertEquals(large("9223372036854775807"), Infinity);
   assertEquals(large("-9223372036854775808"), -Infinity);
   assertEquals([large(5), large("-5")], [5, -5]);
-  const shown = (value: number) =>
+  const rendered = (value: number) =>
     (toJson(EveryKind, 0, { large: value }) as { large: Json }).large;
-  assertEquals(shown(Infinity), "9223372036854775807");
-  assertEquals(shown(-Infinity), "-9223372036854775808");
+  assertEquals(rendered(Infinity), "9223372036854775807");
+  assertEquals(rendered(-Infinity), "-9223372036854775808");
 });
 
-Deno.test("json: doubles may be no numbers", () => {
+Deno.test("json: doubles can be NaN or infinite", () => {
   const ratio = (json: Json) => fromJson(EveryKind, 0, { ratio: json }).ratio;
   assertEquals(["NaN", "Infinity", "-Infinity"].map(ratio), [NaN, Infinity, -Infinity]);
 });
 
-Deno.test("json: a value of another form is refused, by the field's path", () => {
+Deno.test("json: rejects a value of the wrong type, and reports the field's path", () => {
   const cases: [json: Json, problem: string][] = [
-    [[], "EveryKind: an object is wanted"],
-    [null, "EveryKind: an object is wanted"],
-    [{ flag: 1 }, "EveryKind.flag: true or false is wanted, not 1"],
-    [{ tiny: 128 }, "EveryKind.tiny: an integer from -128 to 127 is wanted, not 128"],
-    [{ small: 0.5 }, "EveryKind.small: an integer"],
-    [{ port: -1 }, "EveryKind.port: an integer from 0"],
-    [{ medium: "1" }, "EveryKind.medium: an integer"],
-    [{ unsigned: 4294967296 }, "EveryKind.unsigned: an integer"],
-    [{ large: "1.5" }, "EveryKind.large: an integer is wanted"],
-    [{ large: "9223372036854775808" }, "EveryKind.large: an int64 is wanted"],
-    [{ hash: true }, "EveryKind.hash: an integer is wanted"],
-    [{ ratio: "half" }, "EveryKind.ratio: a number is wanted"],
-    [{ id: "no-uuid" }, "EveryKind.id: a uuid is wanted"],
-    [{ text: 1 }, "EveryKind.text: a string is wanted"],
+    [[], "EveryKind: expected an object"],
+    [null, "EveryKind: expected an object"],
+    [{ flag: 1 }, "EveryKind.flag: expected true or false, got 1"],
+    [{ tiny: 128 }, "EveryKind.tiny: expected an integer from -128 to 127, got 128"],
+    [{ small: 0.5 }, "EveryKind.small: expected an integer"],
+    [{ port: -1 }, "EveryKind.port: expected an integer from 0"],
+    [{ medium: "1" }, "EveryKind.medium: expected an integer"],
+    [{ unsigned: 4294967296 }, "EveryKind.unsigned: expected an integer"],
+    [{ large: "1.5" }, "EveryKind.large: expected an integer, got"],
+    [{ large: "9223372036854775808" }, "EveryKind.large: expected an int64"],
+    [{ hash: true }, "EveryKind.hash: expected an integer, got"],
+    [{ ratio: "half" }, "EveryKind.ratio: expected a number"],
+    [{ id: "no-uuid" }, "EveryKind.id: expected a UUID"],
+    [{ text: 1 }, "EveryKind.text: expected a string"],
     [{ text: null }, "EveryKind.text must not be null"],
-    [{ blob: 1 }, "EveryKind.blob: base64 is wanted"],
-    [{ blob: "?" }, "EveryKind.blob: base64 is wanted"],
-    [{ numbers: 1 }, "EveryKind.numbers: an array is wanted"],
-    [{ numbers: [1, "2"] }, "EveryKind.numbers[1]: an integer"],
-    [{ inner: 1 }, "EveryKind.inner: an object is wanted"],
-    [{ inners: [{}, { id: "1" }] }, "EveryKind.inners[1].id: an integer"],
+    [{ blob: 1 }, "EveryKind.blob: expected base64"],
+    [{ blob: "?" }, "EveryKind.blob: expected base64"],
+    [{ numbers: 1 }, "EveryKind.numbers: expected an array"],
+    [{ numbers: [1, "2"] }, "EveryKind.numbers[1]: expected an integer"],
+    [{ inner: 1 }, "EveryKind.inner: expected an object"],
+    [{ inners: [{}, { id: "1" }] }, "EveryKind.inners[1].id: expected an integer"],
     [{ newer: 1 }, "EveryKind.newer is not in version 1"],
     [{ unknown: 1 }, "EveryKind.unknown is not declared"],
     [{ constructor: 1 } as unknown as Json, "EveryKind.constructor is not declared"],
@@ -162,7 +172,7 @@ Deno.test("json: a value of another form is refused, by the field's path", () =>
   }
 });
 
-Deno.test("json: a version that the message does not have is refused", () => {
+Deno.test("json: rejects an unsupported message version", () => {
   for (const version of [-1, 3, undefined as unknown as number]) {
     assertThrows(() => toJson(EveryKind, version, {}), Error, "EveryKind has no version");
     assertThrows(() => fromJson(EveryKind, version, {}), Error, "EveryKind has no version");

@@ -1,16 +1,16 @@
 /**
- * A bounded cursor over received bytes: the primitives from which decoders are built.
+ * A bounds-checked cursor over received bytes, with the primitives that decoders are built from.
  *
- * Every read checks what remains, every length is checked before anything is allocated for it,
- * and the number of parts that one frame may unfold into is bounded, so that random, truncated or
- * lying input ends in a `DecodeError` and nothing worse. Wire types: Kafka's protocol guide,
- * compact forms and tagged fields: KIP-482.
+ * Every read checks the remaining input, every length is checked before memory is allocated for it,
+ * and the number of objects that one frame can decode to is bounded. Random, truncated or malicious
+ * input therefore causes a `DecodeError` and nothing worse. See Kafka's protocol guide for the wire
+ * types, and KIP-482 for compact types and tagged fields.
  */
 import type { RawTaggedField } from "../schema/schema.ts";
 import { textFromUtf8 } from "./text.ts";
 import { uuidFromBytes } from "./uuid.ts";
 
-/** The input is not what its declaration says. `offset` is where, in bytes from the beginning. */
+/** The input does not match its declaration. `offset` is the position of the error, in bytes. */
 export class DecodeError extends Error {
   override name = "DecodeError";
   constructor(problem: string, readonly offset: number) {
@@ -18,7 +18,10 @@ export class DecodeError extends Error {
   }
 }
 
-/** How many parts one frame may unfold into: structs and texts in lists, and unknown tagged fields. */
+/**
+ * The maximum number of objects in one frame: structs and strings in arrays, and unknown tagged
+ * fields.
+ */
 export const DECODED_PARTS_MAX = 1 << 20;
 
 /** V8 hashes longer strings by their length alone, so a set of them takes quadratic time to build. */
@@ -27,7 +30,7 @@ const HASHED_LENGTH_MAX = 16_383;
 /** Decoding 2^8 bytes of a string counts as one unit of work, like one array element. */
 const WORK_BYTES_SHIFT = 8;
 
-/** Further limits for input from clients. */
+/** Additional limits for input from clients. */
 export interface InputLimits {
   /** The maximum number of numbers and UUIDs in arrays. */
   readonly numbersMax: number;
@@ -52,12 +55,12 @@ export class WorkLimitError extends Error {
 }
 
 const TWO_32 = 4294967296;
-/** High words from here on (or below the negative of it) lie outside the safe integers. */
+/** A high word at or above this value, or below its negative, is outside the safe integer range. */
 const SAFE_HIGH = 2097152;
 
 /**
- * Names repeat from request to request, so short strings are looked up before they are made:
- * a lookup allocates nothing and is three to five times faster than decoding.
+ * Names repeat across requests, so short strings are interned. A lookup allocates nothing and is
+ * three to five times faster than decoding.
  */
 const INTERNED_STRINGS = 1024;
 const INTERNED_LENGTH_MAX = 64;
@@ -65,9 +68,9 @@ const interned: string[] = new Array<string>(INTERNED_STRINGS).fill("");
 
 export class Reader {
   readonly view: DataView;
-  /** Where the next read begins; an index into `bytes`. */
+  /** The index in `bytes` of the next read. */
   pos: number;
-  /** Where reading must stop; an index into `bytes`. */
+  /** The index in `bytes` at which the input ends (exclusive). */
   end: number;
   private partsLeft: number;
   private numbers = 0;
@@ -87,7 +90,7 @@ export class Reader {
     this.partsLeft = partsMax;
   }
 
-  /** Begins anew with other bytes of the same piece: for many small messages in one. */
+  /** Resets the reader to another range of the same buffer, for decoding many small messages. */
   within(start: number, end: number): this {
     this.pos = start;
     this.end = end;
@@ -107,7 +110,7 @@ export class Reader {
   private take(length: number): number {
     const at = this.pos;
     if (length > this.end - at) {
-      this.fail(`Input ends early: ${length} bytes wanted, ${this.end - at} left`);
+      this.fail(`Unexpected end of input: need ${length} bytes, but only ${this.end - at} remain`);
     }
     this.pos = at + length;
     return at;
@@ -137,7 +140,9 @@ export class Reader {
     return this.view.getUint32(this.take(4));
   }
 
-  /** An int64 as a number; beyond the safe integers it is plus or minus Infinity. */
+  /**
+   * Reads an int64 as a number. Values outside the safe integer range become Infinity or -Infinity.
+   */
   int64(): number {
     const at = this.take(8);
     const high = this.view.getInt32(at);
@@ -159,7 +164,7 @@ export class Reader {
     return uuidFromBytes(this.view, this.take(16));
   }
 
-  /** An unsigned varint of at most 32 bits (five bytes). */
+  /** Reads an unsigned varint of at most 32 bits (five bytes). */
   uvarint(): number {
     const first = this.bytes[this.take(1)];
     if (first < 0x80) return first;
@@ -174,13 +179,16 @@ export class Reader {
     return value + last * 268435456;
   }
 
-  /** A zigzag varint of at most 32 bits, as the records of a batch use it. */
+  /** Reads a zigzag varint of at most 32 bits, as used in records. */
   varint(): number {
     const raw = this.uvarint();
     return (raw >>> 1) ^ -(raw & 1);
   }
 
-  /** A zigzag varint of at most 64 bits; beyond the safe integers plus or minus Infinity. */
+  /**
+   * Reads a zigzag varint of at most 64 bits. Values outside the safe integer range become Infinity
+   * or -Infinity.
+   */
   varlong(): number {
     let low = 0;
     let high = 0;
@@ -205,7 +213,7 @@ export class Reader {
     return this.fail("Varint is longer than 64 bits");
   }
 
-  /** The length before a compact value: -1 stands for null. */
+  /** Reads the length prefix of a compact value; -1 means null. */
   private compactLength(): number {
     return this.uvarint() - 1;
   }
@@ -226,7 +234,7 @@ export class Reader {
       if (i === length) return known;
     }
     const text = textFromUtf8(bytes.subarray(at, at + length));
-    // Only ASCII can be compared with bytes.
+    // Only ASCII strings can be compared with their bytes directly.
     if (text.length === length) interned[slot] = text;
     return text;
   }
@@ -234,7 +242,9 @@ export class Reader {
   private longText(at: number, length: number): string {
     const { longStringsMax } = this.limits;
     if (length > HASHED_LENGTH_MAX && ++this.longStrings > longStringsMax) {
-      this.fail(`It has more than ${longStringsMax} strings of over ${HASHED_LENGTH_MAX} bytes`);
+      this.fail(
+        `Message has more than ${longStringsMax} strings of over ${HASHED_LENGTH_MAX} bytes`,
+      );
     }
     this.countWork(length >> WORK_BYTES_SHIFT);
     return textFromUtf8(this.bytes.subarray(at, at + length));
@@ -264,7 +274,7 @@ export class Reader {
     return this.bytes.subarray(at, at + length);
   }
 
-  /** Bytes copied out of the frame. */
+  /** Reads bytes as a copy. */
   byteArray(field: string): Uint8Array {
     return this.blob(this.int32(), field).slice();
   }
@@ -283,7 +293,7 @@ export class Reader {
     return length < 0 ? null : this.blob(length, field).slice();
   }
 
-  /** Record batches as a view into the frame. */
+  /** Reads record batches as a view into the frame. */
   records(field: string): Uint8Array {
     return this.blob(this.int32(), field);
   }
@@ -302,11 +312,11 @@ export class Reader {
     return length < 0 ? null : this.blob(length, field);
   }
 
-  private elements(length: number, areParts: boolean): number {
+  private elements(length: number, areObjects: boolean): number {
     if (length > this.end - this.pos) {
-      this.fail(`Array of ${length} elements announced, ${this.end - this.pos} bytes left`);
+      this.fail(`Array length ${length} exceeds the ${this.end - this.pos} bytes remaining`);
     }
-    if (areParts) this.countParts(length);
+    if (areObjects) this.countParts(length);
     else if (length > 0) this.countNumbers(length);
     return length;
   }
@@ -315,7 +325,7 @@ export class Reader {
     if (count <= 0) return; // A null array must not raise the limit.
     this.partsLeft -= count;
     if (this.partsLeft < 0) {
-      this.fail(`It has more than ${this.partsMax} elements; ask for fewer at a time`);
+      this.fail(`Message has more than ${this.partsMax} elements; send fewer per request`);
     }
     this.countWork(count);
   }
@@ -323,7 +333,7 @@ export class Reader {
   private countNumbers(count: number): void {
     const { numbersMax } = this.limits;
     if ((this.numbers += count) > numbersMax) {
-      this.fail(`It has more than ${numbersMax} numbers in arrays; ask for fewer at a time`);
+      this.fail(`Message has more than ${numbersMax} numbers in arrays; send fewer per request`);
     }
     this.countWork(count);
   }
@@ -332,18 +342,22 @@ export class Reader {
     if ((this.work += units) > this.limits.workMax) throw new WorkLimitError();
   }
 
-  /** The length before an array; negative stands for null. `areParts`: its elements are no mere numbers. */
-  arrayLength(areParts: boolean): number {
-    return this.elements(this.int32(), areParts);
+  /**
+   * Reads an array's length prefix; a negative length means null. `areObjects` is true if the
+   * elements are structs or strings.
+   */
+  arrayLength(areObjects: boolean): number {
+    return this.elements(this.int32(), areObjects);
   }
 
-  compactArrayLength(areParts: boolean): number {
-    return this.elements(this.compactLength(), areParts);
+  compactArrayLength(areObjects: boolean): number {
+    return this.elements(this.compactLength(), areObjects);
   }
 
   /**
-   * What stands before a struct that may be null: whether the struct follows. In its place it is an
-   * int8, -1 or 1; as a tagged field an unsigned varint, 0 or 1, as Kafka's generator has it.
+   * Reads the marker before a nullable struct, and returns whether the struct follows. As in
+   * Kafka's generated code, the marker is an int8 (-1 or 1) in a regular field and an unsigned
+   * varint (0 or 1) in a tagged field.
    */
   present(tagged: boolean): boolean {
     return tagged ? this.uvarint() > 0 : this.int8() >= 0;
@@ -361,10 +375,10 @@ export class Reader {
     return fields;
   }
 
-  /** Checks that a tagged field took exactly the bytes it announced. */
+  /** Checks that decoding a tagged field consumed exactly its declared size. */
   endTaggedField(tag: number, start: number, size: number): void {
     if (this.pos - start !== size) {
-      this.fail(`Tagged field ${tag} announced ${size} bytes and took ${this.pos - start}`);
+      this.fail(`Tagged field ${tag} declares ${size} bytes, but ${this.pos - start} were read`);
     }
   }
 }

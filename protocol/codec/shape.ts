@@ -1,6 +1,4 @@
-/**
- * What a declaration means in one version: the facts that the compiler and the interpreter share.
- */
+/** Resolves a declaration for one version. Shared by the compiler and the interpreter. */
 import {
   type Field,
   type Fields,
@@ -12,19 +10,19 @@ import { hasVersion, parseVersions } from "../schema/versions.ts";
 import { EncodeError } from "./writer.ts";
 import { ZERO_UUID } from "./uuid.ts";
 
-/** Whether the elements of an array cost an object or a text each when they are decoded. */
+/** Whether decoding an array element of this kind allocates an object or a string. */
 export function unfolds({ kind }: Field): boolean {
   return kind === "struct" || kind === "string";
 }
 
-/** A field as one version has it. */
+/** A field resolved for one version. */
 export interface FieldShape {
   readonly name: string;
   readonly field: Field;
-  /** Whether this version carries the field at all. */
+  /** Whether the field exists in this version. */
   readonly present: boolean;
   readonly nullable: boolean;
-  /** The field's tag, or -1 where this version has it in its place. */
+  /** The field's tag, or -1 if it is not a tagged field in this version. */
   readonly tag: number;
   /** Whether lengths are compact. */
   readonly compact: boolean;
@@ -36,13 +34,13 @@ export interface StructShape {
   readonly flexible: boolean;
   /** All declared fields, in schema order. */
   readonly fields: readonly FieldShape[];
-  /** Fields at their place on the wire, in order. */
+  /** The untagged fields, in wire order. */
   readonly plain: readonly FieldShape[];
   /** Tagged fields by ascending tag. */
   readonly tagged: readonly FieldShape[];
 }
 
-/** The shape of `struct` in one version of the message it belongs to. */
+/** Resolves `struct` for one version of its message. */
 export function shapeOf(struct: Struct, version: number, flexible: boolean): StructShape {
   const fields = Object.entries(struct.fields as Fields).map(([name, field]): FieldShape => {
     const present = hasVersion(parseVersions(field.versions), version);
@@ -73,14 +71,14 @@ export function isFlexible(message: Message, version: number): boolean {
   return hasVersion(parseVersions(message.flexible), version);
 }
 
-/** Throws where the message has no such version. */
+/** Throws if the message does not have this version. */
 export function requireVersion(message: Message, version: number): void {
   if (!hasVersion(parseVersions(message.versions), version)) {
     throw new EncodeError(`${message.name} has no version ${version}`);
   }
 }
 
-/** The value that a field has where nothing says otherwise. Arrays and structs are fresh. */
+/** Returns a field's default value. Arrays and structs are newly allocated. */
 export function defaultOf(field: Field): unknown {
   if (field.default !== undefined) return field.default;
   switch (field.kind) {
@@ -130,7 +128,7 @@ export function isDefault(field: Field, value: unknown): boolean {
   }
 }
 
-/** Whether every field of a struct is at its default and nothing unknown came with it. */
+/** Whether every field of a struct has its default value and there are no unknown tagged fields. */
 export function isDefaultStruct(struct: Struct, value: Record<string, unknown>): boolean {
   const unknown = value.unknownTaggedFields as RawTaggedField[] | undefined;
   if (unknown !== undefined && unknown.length > 0) return false;

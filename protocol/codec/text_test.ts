@@ -5,7 +5,7 @@ import { Writer } from "./writer.ts";
 
 const read = (hex: string) => textFromUtf8(Uint8Array.fromHex(hex));
 
-Deno.test("text: a byte order mark stays where it was, as any other character", () => {
+Deno.test("text: a byte order mark is preserved like any other character", () => {
   for (
     const text of ["\ufeffg1", "\ufeff", "\ufeff\ufeffx", "g\ufeff1", "\ufeff" + "long".repeat(40)]
   ) {
@@ -18,7 +18,7 @@ Deno.test("text: a byte order mark stays where it was, as any other character", 
   }
 });
 
-Deno.test("text: ill-formed bytes become what Java makes of them", () => {
+Deno.test("text: malformed UTF-8 is replaced as in Java", () => {
   const cases: [hex: string, text: string][] = [
     ["ff41", "\ufffdA"],
     ["c3", "\ufffd"],
@@ -34,19 +34,20 @@ Deno.test("text: ill-formed bytes become what Java makes of them", () => {
   for (const [hex, text] of cases) assertEquals(read(hex), text, hex);
 });
 
-Deno.test("text: half of a surrogate pair is written as a question mark, as Java does", () => {
+Deno.test("text: an unpaired surrogate is encoded as a question mark, as in Java", () => {
   assertEquals(utf8FromText("a\ud800b\udc00").toHex(), "613f623f");
   assertEquals(utf8FromText("\ud83d\ude00\ud83d").toHex(), "f09f98803f");
 });
 
-Deno.test("text: a name never takes the place of another whose bytes look like it", () => {
+Deno.test("text: interning does not confuse a string with one whose bytes equal its code units", () => {
   const read = (bytes: Uint8Array) => {
     const frame = new Uint8Array(2 + bytes.length);
     frame[1] = bytes.length;
     frame.set(bytes, 2);
     return new Reader(frame).string("name");
   };
-  // The first one's characters are the second one's bytes; both have one place among known names.
+  // The first string's code units equal the second one's bytes, and both map to the same intern
+  // slot.
   const [name, lookalike] = ["\u00d9\u0086s", "\u0646s"];
   assertEquals(read(utf8FromText(name)), name);
   assertEquals(read(utf8FromText(lookalike)), lookalike);

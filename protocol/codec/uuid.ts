@@ -1,5 +1,5 @@
 /**
- * Uuids in Kafka's text form: the 16 bytes as URL-safe base64 without padding (22 characters).
+ * UUIDs in Kafka's string format: the 16 bytes as URL-safe base64 without padding (22 characters).
  */
 
 import type { Random } from "../../lib/random.ts";
@@ -12,10 +12,7 @@ const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789
 const VALUES = new Int8Array(128).fill(-1);
 for (let i = 0; i < 64; i++) VALUES[ALPHABET.charCodeAt(i)] = i;
 
-/**
- * Topic ids repeat from request to request; a direct-mapped table of those last seen gives their
- * text without building it.
- */
+/** Topic IDs repeat across requests, so a direct-mapped cache avoids rebuilding their strings. */
 const CACHE_SLOTS = 1024;
 const cachedWords = new Int32Array(CACHE_SLOTS * 4);
 const cachedText: string[] = new Array<string>(CACHE_SLOTS).fill(ZERO_UUID);
@@ -51,16 +48,18 @@ export function uuidFromBytes(view: DataView, at: number): string {
   return text;
 }
 
-/** Writes the 16 bytes of `text` at `at`. Throws a `TypeError` when it is not a uuid. */
+/** Writes the 16 bytes of `text` at `at`. Throws a `TypeError` if it is not a valid UUID. */
 export function uuidToBytes(text: string, target: Uint8Array, at: number): void {
-  if (text.length !== 22) throw new TypeError(`Cannot parse uuid "${text}": not 22 characters`);
+  if (text.length !== 22) {
+    throw new TypeError(`Cannot parse UUID "${text}": expected 22 characters`);
+  }
   let bits = 0;
   let count = 0;
   let to = at;
   for (let i = 0; i < 22; i++) {
     const code = text.charCodeAt(i);
     const value = code < 128 ? VALUES[code] : -1;
-    if (value < 0) throw new TypeError(`Cannot parse uuid "${text}": bad character`);
+    if (value < 0) throw new TypeError(`Cannot parse UUID "${text}": invalid character`);
     bits = (bits << 6) | value;
     count += 6;
     if (count >= 8 && to < at + 16) {
@@ -71,19 +70,19 @@ export function uuidToBytes(text: string, target: Uint8Array, at: number): void 
   }
 }
 
-/** Makes a uuid's text from 16 bytes. */
+/** Formats 16 bytes as a UUID string. */
 export function uuidText(bytes: Uint8Array): string {
   return uuidFromBytes(new DataView(bytes.buffer, bytes.byteOffset, 16), 0);
 }
 
-/** Whether the text is a uuid in Kafka's form. */
+/** Whether the string is a UUID in Kafka's format. */
 export function isUuid(text: string): boolean {
   return /^[A-Za-z0-9_-]{22}$/.test(text);
 }
 
 /**
- * A random uuid. Like Kafka's, it never begins with a dash, which command lines would take for an
- * option.
+ * Generates a random UUID. As in Kafka, it never starts with a dash, which a command line would
+ * parse as an option.
  */
 export function randomUuid(random: Random): string {
   for (;;) {

@@ -11,7 +11,7 @@ function bytesOf(text: string): Uint8Array {
 
 const uuids = fc.uint8Array({ minLength: 16, maxLength: 16 });
 
-Deno.test("uuids: text is URL-safe base64 without padding, and reads back", () => {
+Deno.test("uuid: the string is unpadded URL-safe base64, and round-trips", () => {
   fc.assert(
     fc.property(uuids, (bytes) => {
       const text = uuidText(bytes);
@@ -24,7 +24,7 @@ Deno.test("uuids: text is URL-safe base64 without padding, and reads back", () =
   );
 });
 
-Deno.test("uuids: they are read and written in the midst of other bytes", () => {
+Deno.test("uuid: reads and writes at an offset without touching adjacent bytes", () => {
   const bytes = Uint8Array.from({ length: 20 }, (_, i) => i);
   const text = uuidFromBytes(new DataView(bytes.buffer), 2);
   const target = new Uint8Array(20).fill(0xff);
@@ -33,7 +33,7 @@ Deno.test("uuids: they are read and written in the midst of other bytes", () => 
   assertEquals([target[0], target[1], target[18], target[19]], [0xff, 0xff, 0xff, 0xff]);
 });
 
-Deno.test("uuids: those that share a place in the cache are told apart", () => {
+Deno.test("uuid: values that share a cache slot are not confused", () => {
   const first = new Uint8Array(16);
   const second = new Uint8Array(16);
   first[0] = 1;
@@ -44,15 +44,15 @@ Deno.test("uuids: those that share a place in the cache are told apart", () => {
   assertEquals(uuidText(new Uint8Array(16)), ZERO_UUID);
 });
 
-Deno.test("uuids: what is none is refused", () => {
+Deno.test("uuid: rejects invalid strings", () => {
   for (const text of ["", "AAAA", `${ZERO_UUID}A`, "A".repeat(21) + "=", "A".repeat(21) + "ä"]) {
     assertEquals(isUuid(text), false, text);
-    assertThrows(() => bytesOf(text), TypeError, "Cannot parse uuid");
+    assertThrows(() => bytesOf(text), TypeError, "Cannot parse UUID");
   }
-  assertThrows(() => bytesOf("+".repeat(22)), TypeError, "bad character");
+  assertThrows(() => bytesOf("+".repeat(22)), TypeError, "invalid character");
 });
 
-Deno.test("uuids: random ones are of version 4 and never begin with a dash", () => {
+Deno.test("uuid: random UUIDs are version 4 and never start with a dash", () => {
   const random = new SeededRandom(1);
   const texts = Array.from({ length: 2000 }, () => randomUuid(random));
   assertEquals(new Set(texts).size, texts.length);

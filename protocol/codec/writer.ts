@@ -1,28 +1,28 @@
 /**
- * A growing buffer with the primitives from which encoders are built.
+ * A growable buffer with the primitives that encoders are built from.
  *
- * Record data can be placed by reference: `records` with a `RecordsSource` writes only the length
- * and notes a slot, and whoever sends the message puts the source's bytes there. So a Fetch
- * answer's records go from the log straight to their place on the wire.
+ * Record data can be written by reference: given a `RecordsSource`, `records` writes only the
+ * length and adds a slot, which the sender fills with the source's bytes. This lets the records of
+ * a Fetch response go directly from the log to the socket.
  */
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { RawTaggedField, RecordsSource } from "../schema/schema.ts";
 import { utf8FromText } from "./text.ts";
 import { uuidToBytes } from "./uuid.ts";
 
-/** The value cannot be written as its declaration says. */
+/** The value cannot be encoded according to its declaration. */
 export class EncodeError extends Error {
   override name = "EncodeError";
 }
 
-/** Bytes that belong at `at` of the encoded bytes, before what is encoded there. */
+/** Record data to insert at position `at` of the encoded bytes. */
 export interface RecordsSlot {
   readonly at: number;
   readonly source: RecordsSource;
 }
 
 const TWO_32 = 4294967296;
-/** Twice this is still a safe integer, or the first one after. */
+/** The largest magnitude whose zigzag encoding (twice the value) is exact in a double. */
 const VARLONG_EXACT_MAX = 2 ** 52;
 const INT64_MAX = 2n ** 63n - 1n;
 
@@ -32,11 +32,11 @@ const GROWTH_STEP_BYTES = 256 * 1024;
 export class Writer {
   bytes: Uint8Array;
   private view: DataView;
-  /** How many bytes are written; slots not counted. */
+  /** The number of bytes written, excluding slots. */
   pos = 0;
-  /** Record data placed by reference, by ascending position. */
+  /** Record data written by reference, in ascending order of position. */
   slots: RecordsSlot[] = [];
-  /** The bytes that the slots add. */
+  /** The total size of the slots. */
   slotBytes = 0;
 
   constructor(capacity = 256) {
@@ -45,8 +45,8 @@ export class Writer {
   }
 
   /**
-   * Starts over in the same memory, or in new one where it has grown beyond `bytesMax`. What
-   * `finish` gave before is overwritten.
+   * Clears the writer and reuses its buffer, unless that has grown beyond `bytesMax`. This
+   * invalidates views returned by `finish`.
    */
   reset(bytesMax = Infinity): void {
     this.pos = 0;
@@ -58,17 +58,20 @@ export class Writer {
     this.slotBytes = 0;
   }
 
-  /** A view of what is written. Slots are not in it. */
+  /** Returns a view of the written bytes, excluding slots. */
   finish(): Uint8Array {
     return this.bytes.subarray(0, this.pos);
   }
 
-  /** A copy of what is written. */
+  /** Returns a copy of the written bytes. */
   copy(): Uint8Array {
     return this.bytes.slice(0, this.pos);
   }
 
-  /** Makes room and returns where it begins. It may replace `bytes` and `view`: call it first. */
+  /**
+   * Reserves `length` bytes and returns their position. It may replace `bytes` and `view`, so call
+   * it before reading them.
+   */
   private reserve(length: number): number {
     const at = this.pos;
     const needed = at + length;
@@ -126,7 +129,7 @@ export class Writer {
     this.view.setInt32(at, value);
   }
 
-  /** Writes an int32 over what stands at `at` already. */
+  /** Overwrites the int32 at `at`. */
   setInt32(at: number, value: number): void {
     this.view.setInt32(at, value);
   }
@@ -136,7 +139,7 @@ export class Writer {
     this.view.setUint32(at, value);
   }
 
-  /** Infinity and -Infinity are the largest and smallest int64. */
+  /** Infinity and -Infinity are encoded as the largest and smallest int64. */
   int64(value: number): void {
     const at = this.reserve(8);
     if (value === Infinity) {
@@ -176,12 +179,15 @@ export class Writer {
     this.bytes[at] = value;
   }
 
-  /** A zigzag varint of at most 32 bits. */
+  /** Writes a zigzag varint of at most 32 bits. */
   varint(value: number): void {
     this.uvarint(((value << 1) ^ (value >> 31)) >>> 0);
   }
 
-  /** A zigzag varint of at most 64 bits; plus or minus Infinity is the largest or smallest one. */
+  /**
+   * Writes a zigzag varint of at most 64 bits. Infinity and -Infinity are encoded as the largest
+   * and smallest int64.
+   */
   varlong(value: number): void {
     if (Math.abs(value) <= VARLONG_EXACT_MAX) {
       return this.uvarint(value >= 0 ? value * 2 : -value * 2 - 1);
@@ -192,7 +198,7 @@ export class Writer {
     this.int8(Number(rest));
   }
 
-  /** Raw bytes without a length. */
+  /** Writes bytes without a length prefix. */
   raw(value: Uint8Array): void {
     const at = this.reserve(value.length);
     this.bytes.set(value, at);
@@ -210,7 +216,9 @@ export class Writer {
     if (!ascii) {
       const encoded = utf8FromText(value);
       if (encoded.length > 0x7fff) {
-        throw new EncodeError(`${field} is too long: ${encoded.length} bytes, 32767 allowed`);
+        throw new EncodeError(
+          `${field} is too long: ${encoded.length} bytes, but the maximum is 32767`,
+        );
       }
       if (compact) this.uvarint(encoded.length + 1);
       else this.int16(encoded.length);
@@ -300,7 +308,7 @@ export class Writer {
     else this.place(value, true);
   }
 
-  /** The length before an array; null is refused unless it may stand there. */
+  /** Writes an array's length prefix. Rejects null unless the field is nullable. */
   arrayLength(value: ArrayLike<unknown> | null, nullable: boolean, field: string): number {
     if (value === null && !nullable) this.refuseNull(field);
     this.int32(value === null ? -1 : value.length);
@@ -313,7 +321,10 @@ export class Writer {
     return value === null ? 0 : value.length;
   }
 
-  /** What stands before a struct that may be null (`Reader.present`). Returns whether it follows. */
+  /**
+   * Writes the marker before a nullable struct (see `Reader.present`). Returns whether the struct
+   * follows.
+   */
   present(value: unknown, tagged: boolean): boolean {
     if (tagged) this.uvarint(value === null ? 0 : 1);
     else this.int8(value === null ? -1 : 1);
@@ -324,10 +335,13 @@ export class Writer {
     if (value === null) this.refuseNull(field);
   }
 
-  /** Begins a tagged field; `endTaggedField` fills in its size. Returns where it begins. */
+  /**
+   * Starts a tagged field and returns the position of its data. `endTaggedField` fills in the size.
+   */
   beginTaggedField(tag: number): number {
     this.uvarint(tag);
-    // One byte is kept for the size: tagged fields are nearly always shorter than 128 bytes.
+    // Reserve one byte for the size, because tagged fields are almost always shorter than 128
+    // bytes.
     return this.reserve(1) + 1;
   }
 
@@ -348,8 +362,8 @@ export class Writer {
   }
 
   /**
-   * Writes the unknown tagged fields of `fields` with tags in `from .. to - 1`. An encoder calls it
-   * between the known ones, since tags ascend on the wire (KIP-482).
+   * Writes the unknown tagged fields with tags in `from .. to - 1`. Encoders call it between known
+   * tagged fields, because tags must ascend on the wire (KIP-482).
    */
   unknownTaggedFields(
     fields: readonly RawTaggedField[] | undefined,
@@ -365,8 +379,8 @@ export class Writer {
     }
   }
 
-  /** Refuses a value in a version that cannot carry it. */
+  /** Rejects a non-default value for a field that the version lacks. */
   unsupported(field: string, version: number): never {
-    throw new EncodeError(`Version ${version} cannot carry ${field}: it has a non-default value`);
+    throw new EncodeError(`Attempted to write a non-default ${field} at version ${version}`);
   }
 }

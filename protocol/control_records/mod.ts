@@ -1,5 +1,5 @@
 /**
- * Control records: what a control batch carries. A key is an int16 version (0) and an int16 type;
+ * The records of control batches. The key is an int16 version (0) followed by an int16 type, and
  * the value is the message of that type.
  */
 import { decodeBytes } from "../codec/codec.ts";
@@ -45,9 +45,9 @@ const RAFT_MESSAGES: ReadonlyMap<number, Message> = new Map<number, Message>(
 );
 
 /**
- * What a control record of the metadata log says, with the declaration and version that it was decoded
- * by; undefined for one of another log. Such records begin with their own version.
- * Throws `DecodeError` for damage.
+ * Decodes a KRaft control record, whose value starts with its version. Returns the data with its
+ * declaration and version, or undefined for other control records. Throws `DecodeError` if it is
+ * corrupt.
  */
 export function decodeRaftControlRecord(type: number, value: Uint8Array) {
   const message = RAFT_MESSAGES.get(type);

@@ -31,7 +31,7 @@ export const ConsumerGroupMemberMetadataValue = message("ConsumerGroupMemberMeta
   subscribedTopicRegex: string("0+", { nullable: "0+" }),
   rebalanceTimeoutMs: int32("0+", { default: -1 }),
   serverAssignor: string("0+", { nullable: "0+" }),
-  // Kafka's source says JSON null for the default, which its generator takes as none: empty.
+  // Kafka's definition has a JSON null default, which its generator treats as no default (empty).
   classicMemberMetadata: of(
     "0+",
     struct("ClassicMemberMetadata", {

@@ -23,7 +23,7 @@ export const ConsumerGroupCurrentMemberAssignmentKey = message(
 const TopicPartitions = struct("TopicPartitions", {
   topicId: uuid("0+"),
   partitions: list("0+", int32),
-  // Kafka's source says JSON null for the default, which its generator takes as none: empty.
+  // Kafka's definition has a JSON null default, which its generator treats as no default (empty).
   assignmentEpochs: list("0+", int32, { nullable: "0+", tag: 0, tagged: "0+" }),
 });
 

@@ -28,7 +28,7 @@ export const StreamsGroupMetadataValue = message("StreamsGroupMetadataValue", {
   epoch: int32("0+"),
   metadataHash: wideInt64("0+"),
   validatedTopologyEpoch: int32("0+", { tag: 0, tagged: "0+", default: -1 }),
-  // Kafka's source says JSON null for the default, which its generator takes as none: empty.
+  // Kafka's definition has a JSON null default, which its generator treats as no default (empty).
   lastAssignmentConfigs: array("0+", LastAssignmentConfig, {
     nullable: "0+",
     tag: 1,

@@ -177,8 +177,8 @@ export type GroupRecordType = GroupRecord["type"];
 /** A record of one type: `GroupRecordOf<"OffsetCommit">`. */
 export type GroupRecordOf<K extends GroupRecordType> = Extract<GroupRecord, { type: K }>;
 
-/** Makes, encodes and decodes them. */
+/** Creates, encodes and decodes the records of this topic. */
 export const groupRecords = new CoordinatorRecords(TABLE);
 
-/** All of them as a list. */
+/** The record types of this topic, as a list. */
 export const GROUP_RECORDS = recordTypes(TABLE);

@@ -1,4 +1,4 @@
-/** API 5, StopReplica: removed in Kafka 4.0, kept for its name. */
+/** API 5, StopReplica: removed in Kafka 4.0; declared only to name its key. */
 import { api, type Decoded, type Draft, message } from "../schema/schema.ts";
 
 export const StopReplicaRequest = message("StopReplicaRequest", {

@@ -192,12 +192,12 @@ const ALL = [
   DeleteShareGroupOffsets,
 ];
 
-/** All APIs, by ascending key; removed ones have no version. */
+/** All APIs in ascending order of key. Removed APIs have no versions. */
 export const APIS: readonly Api[] = ALL;
 
 const byKey = new Map(APIS.map((api) => [api.key, api]));
 
-/** The API with this key, if Kafka has one. */
+/** Returns the API with this key, or undefined. */
 export function apiByKey(key: number): Api | undefined {
   return byKey.get(key);
 }

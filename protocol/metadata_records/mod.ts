@@ -128,12 +128,12 @@ const typeByKey = new Map<number, MetadataRecordType>(
 
 const FRAME_VERSION = 1;
 
-/** A record type or version that this program does not know. */
+/** The record's type or version is unknown to this version of Takhin. */
 export class UnknownRecordError extends Error {
   override name = "UnknownRecordError";
 }
 
-/** Makes a record from some of its fields; the others have their defaults. */
+/** Creates a record, with defaults for omitted fields. */
 export function metadataRecord<K extends MetadataRecordType>(
   type: K,
   version: number,
@@ -143,7 +143,7 @@ export function metadataRecord<K extends MetadataRecordType>(
   return { type, version, data: Object.assign(data, fields) } as unknown as MetadataRecord;
 }
 
-/** For one record after the other; no more of it is kept, in bytes. */
+/** Shared by all records. Between records it retains at most `WRITER_BYTES_MAX` bytes. */
 const writer = new Writer();
 const WRITER_BYTES_MAX = 64 * 1024;
 
@@ -159,23 +159,23 @@ export function encodeMetadataRecord(record: MetadataRecord): Uint8Array {
 }
 
 /**
- * Decodes a record's value with its frame.
- * Throws `UnknownRecordError` for a type or version from a newer Kafka, `DecodeError` for damage.
+ * Decodes a framed record value. Throws `UnknownRecordError` for a type or version from a newer
+ * Kafka, and `DecodeError` if it is corrupt.
  */
 export function decodeMetadataRecord(value: Uint8Array): MetadataRecord {
   const reader = new Reader(value);
   const frame = reader.uvarint();
   if (frame !== FRAME_VERSION) {
-    throw new UnknownRecordError(`Metadata record has frame version ${frame}; 1 is known`);
+    throw new UnknownRecordError(`Unknown metadata record frame version ${frame}; expected 1`);
   }
   const key = reader.uvarint();
   const version = reader.uvarint();
   const type = typeByKey.get(key);
-  if (type === undefined) throw new UnknownRecordError(`Metadata record type ${key} is not known`);
+  if (type === undefined) throw new UnknownRecordError(`Unknown metadata record type ${key}`);
   const message = MESSAGES[type];
   const { min, max } = parseVersions(message.versions);
   if (version < min || version > max) {
-    throw new UnknownRecordError(`${type} version ${version} is not known`);
+    throw new UnknownRecordError(`Unknown ${type} version ${version}`);
   }
   const data = decode(message, version, reader);
   if (reader.remaining > 0) reader.fail(`${reader.remaining} bytes left over after ${type}`);

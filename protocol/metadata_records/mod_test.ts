@@ -12,7 +12,7 @@ import {
   UnknownRecordError,
 } from "./mod.ts";
 
-Deno.test("metadata records: Apache Kafka's own are read, and written the same byte for byte", async () => {
+Deno.test("metadata records: records written by Apache Kafka round-trip byte for byte", async () => {
   const archive = await readTestArchive("kafka_4_3_1/logs.tar.gz");
   const log = archive.get("kafka/__cluster_metadata-0/00000000000000000000.log")!;
   const values = [...batchesOf(log)].filter((batch) => !batch.isControl)
@@ -35,19 +35,19 @@ Deno.test("metadata records: every type is framed by its key and version", () =>
   }
 });
 
-Deno.test("metadata records: what a newer Kafka wrote is not misread", () => {
+Deno.test("metadata records: an unknown frame, type or version throws UnknownRecordError", () => {
   const decode = (...bytes: number[]) => () => decodeMetadataRecord(new Uint8Array(bytes));
-  assertThrows(decode(2, 20, 0), UnknownRecordError, "frame version 2; 1 is known");
-  assertThrows(decode(1, 6, 0), UnknownRecordError, "type 6 is not known");
-  assertThrows(decode(1, 99, 0), UnknownRecordError, "type 99 is not known");
-  assertThrows(decode(1, 2, 1), UnknownRecordError, "TopicRecord version 1 is not known");
+  assertThrows(decode(2, 20, 0), UnknownRecordError, "frame version 2; expected 1");
+  assertThrows(decode(1, 6, 0), UnknownRecordError, "Unknown metadata record type 6");
+  assertThrows(decode(1, 99, 0), UnknownRecordError, "Unknown metadata record type 99");
+  assertThrows(decode(1, 2, 1), UnknownRecordError, "Unknown TopicRecord version 1");
 });
 
-Deno.test("metadata records: damaged ones are errors", () => {
-  const whole = encodeMetadataRecord(metadataRecord("TopicRecord", 0, { name: "t" }));
-  for (let length = 0; length < whole.length; length++) {
-    assertThrows(() => decodeMetadataRecord(whole.subarray(0, length)), DecodeError);
+Deno.test("metadata records: truncated or trailing bytes throw DecodeError", () => {
+  const intact = encodeMetadataRecord(metadataRecord("TopicRecord", 0, { name: "t" }));
+  for (let length = 0; length < intact.length; length++) {
+    assertThrows(() => decodeMetadataRecord(intact.subarray(0, length)), DecodeError);
   }
-  const longer = new Uint8Array([...whole, 0]);
+  const longer = new Uint8Array([...intact, 0]);
   assertThrows(() => decodeMetadataRecord(longer), DecodeError, "1 bytes left over");
 });

@@ -1,17 +1,17 @@
 /**
- * A record batch of magic 2 as a view over its bytes: header getters and setters, nothing copied.
+ * A zero-copy view of a record batch (magic 2), with getters and setters for its header.
  *
- * Layout (KIP-98, Kafka's "Record Batch"): base offset and partition leader epoch lie outside the
- * checksum, so a leader sets both in place; everything from the attributes on is covered by it.
+ * The CRC covers everything from the attributes onward (KIP-98). The base offset and partition
+ * leader epoch are outside it, so the leader can set both in place.
  */
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 
 export const BATCH_HEADER_BYTES = 61;
-/** Base offset and length: what stands before the length counts. */
+/** The base offset and length fields, which the batch length does not include. */
 export const LOG_OVERHEAD_BYTES = 12;
 export const MAGIC_V2 = 2;
 
-/** Smallest length field that Kafka reads on (the overhead of a magic 0 record). */
+/** The smallest length that Kafka accepts (the overhead of a magic 0 record). */
 const LENGTH_MIN = 14;
 
 const LENGTH = 8;
@@ -32,7 +32,10 @@ const LOG_APPEND_TIME = 0x08;
 const TRANSACTIONAL = 0x10;
 const CONTROL = 0x20;
 const DELETE_HORIZON = 0x40;
-/** In the high byte, which Kafka has no use for: the batch belongs to a part of a log that is encrypted. */
+/**
+ * Set in the high byte of the attributes, which Kafka does not use, if the batch is in an encrypted
+ * part of a log.
+ */
 const SEALED = 0x80;
 
 export const NO_PRODUCER_ID = -1;
@@ -42,7 +45,9 @@ export const NO_TIMESTAMP = -1;
 
 const TWO_32 = 4294967296;
 
-/** An int64 as a number; beyond the safe integers plus or minus Infinity, as everywhere. */
+/**
+ * Reads an int64 as a number. Values outside the safe integer range become Infinity or -Infinity.
+ */
 export function getInt64(view: DataView, at: number): number {
   const high = view.getInt32(at);
   if (high >= 2097152) return Infinity;
@@ -63,24 +68,24 @@ export function setInt64(view: DataView, at: number, value: number): void {
   }
 }
 
-/** A sequence number `increment` after `sequence`; they wrap at the largest int32 (KIP-98). */
+/** Adds `increment` to a sequence number, wrapping around after the largest int32 (KIP-98). */
 export function incrementSequence(sequence: number, increment: number): number {
   const sum = sequence + increment;
   return sum > 0x7fffffff ? sum - 0x80000000 : sum;
 }
 
-/** The sequence number `decrement` before `sequence`. */
+/** Subtracts `decrement` from a sequence number, wrapping around below 0. */
 export function decrementSequence(sequence: number, decrement: number): number {
   const difference = sequence - decrement;
   return difference < 0 ? difference + 0x80000000 : difference;
 }
 
-/** Bytes that are not a batch where one must be: Kafka's CORRUPT_MESSAGE. */
+/** The bytes are not a valid record batch (Kafka's CORRUPT_MESSAGE). */
 export class CorruptBatchError extends Error {
   override name = "CorruptBatchError";
 }
 
-/** One batch, beginning at `at` of `bytes`. Move it along with `moveTo`. */
+/** The batch at position `at` of `bytes`. Use `moveTo` to reuse the view for another batch. */
 export class BatchView {
   readonly view: DataView;
 
@@ -94,24 +99,28 @@ export class BatchView {
   }
 
   /**
-   * The size of the batch that begins here, or -1 where what is left is not a whole batch.
-   * Throws `CorruptBatchError` for a length or magic that no batch has.
+   * Returns the size of the batch, or -1 if it is incomplete. Throws `CorruptBatchError` if its
+   * length or magic is invalid.
    */
   wholeSize(end = this.bytes.length): number {
     const left = end - this.at;
     if (left < LOG_OVERHEAD_BYTES) return -1;
     const length = this.view.getInt32(this.at + LENGTH);
     if (length < LENGTH_MIN) {
-      throw new CorruptBatchError(`Batch length ${length} is below the smallest possible`);
+      throw new CorruptBatchError(
+        `Batch length ${length} is less than the minimum record overhead`,
+      );
     }
     if (left <= MAGIC) return -1;
     const magic = this.magic;
-    if (magic < 0 || magic > MAGIC_V2) throw new CorruptBatchError(`Magic ${magic} is not known`);
+    if (magic < 0 || magic > MAGIC_V2) {
+      throw new CorruptBatchError(`Invalid magic found in record: ${magic}`);
+    }
     const size = length + LOG_OVERHEAD_BYTES;
     return size > left ? -1 : size;
   }
 
-  /** The size in bytes, header and length field included. */
+  /** The size in bytes, including the header. */
   get size(): number {
     return this.view.getInt32(this.at + LENGTH) + LOG_OVERHEAD_BYTES;
   }
@@ -152,7 +161,7 @@ export class BatchView {
     return this.view.getInt8(this.at + MAGIC);
   }
 
-  /** The checksum that stands in the header. */
+  /** The CRC stored in the header. */
   get crc(): number {
     return this.view.getUint32(this.at + CRC);
   }
@@ -161,7 +170,7 @@ export class BatchView {
     return crc32c(this.bytes, this.at + ATTRIBUTES, this.at + this.size);
   }
 
-  /** Whether the batch is long enough for its header and its checksum is right. */
+  /** Whether the batch has a complete header and a matching CRC. */
   get isValid(): boolean {
     return this.size >= BATCH_HEADER_BYTES && this.crc === this.computeCrc();
   }
@@ -170,7 +179,7 @@ export class BatchView {
     this.view.setUint32(this.at + CRC, this.computeCrc());
   }
 
-  /** Only the low byte is in use. */
+  /** The low byte of the attributes, which is the only one that Kafka uses. */
   get attributes(): number {
     return this.bytes[this.at + ATTRIBUTES + 1];
   }
@@ -196,14 +205,17 @@ export class BatchView {
   }
 
   /**
-   * Whether its records are stored encrypted, or, where it has none of a client, those around it
-   * (`storage/encryption/`). Nobody but other replicas ever gets such a batch.
+   * Whether the batch's records are encrypted or, if it has no client records, those of its
+   * neighbors (`storage/encryption/`). Only other replicas ever receive a sealed batch.
    */
   get isSealed(): boolean {
     return (this.bytes[this.at + ATTRIBUTES] & SEALED) !== 0;
   }
 
-  /** Writes into the header what depends on how the records are stored: they are in place. */
+  /**
+   * Sets the header fields that depend on the stored form: length, sealed flag and CRC. The records
+   * must already be written.
+   */
   setStored(size: number, isSealed: boolean): this {
     this.view.setInt32(this.at + LENGTH, size - LOG_OVERHEAD_BYTES);
     this.markSealed(isSealed);
@@ -216,7 +228,7 @@ export class BatchView {
     else this.bytes[this.at + ATTRIBUTES] &= ~SEALED;
   }
 
-  /** The header without what depends on how the records are stored. */
+  /** Clears the header fields that depend on the stored form: length, sealed flag and CRC. */
   clearStored(): void {
     this.view.setInt32(this.at + LENGTH, 0);
     this.view.setInt32(this.at + CRC, 0);
@@ -227,7 +239,7 @@ export class BatchView {
     return getInt64(this.view, this.at + BASE_TIMESTAMP);
   }
 
-  /** The base timestamp with all of its 64 bits, which a number may not hold. */
+  /** The base timestamp as a bigint, because a number cannot represent every int64. */
   get wideBaseTimestamp(): bigint {
     return this.view.getBigInt64(this.at + BASE_TIMESTAMP);
   }
@@ -241,15 +253,17 @@ export class BatchView {
   }
 
   /**
-   * The largest timestamp that a record of it has; -1 where compaction has left none, though the header
-   * keeps what it was. Time indexes go by this: Kafka's DumpLogSegments finds an entry wrong of which
-   * no record is there.
+   * The largest record timestamp, or -1 if compaction removed all records (the header keeps its old
+   * value). Time indexes use this, because Kafka's DumpLogSegments reports an index entry without a
+   * matching record as an error.
    */
   get recordsMaxTimestamp(): number {
     return this.recordCount === 0 ? NO_TIMESTAMP : this.maxTimestamp;
   }
 
-  /** Sets type and largest timestamp; recomputes the checksum only where something changes. */
+  /**
+   * Sets the timestamp type and the maximum timestamp. Recomputes the CRC only if either changes.
+   */
   setMaxTimestamp(logAppendTime: boolean, timestamp: number): void {
     if (this.isLogAppendTime === logAppendTime && this.maxTimestamp === timestamp) return;
     const attributes = logAppendTime
@@ -285,25 +299,28 @@ export class BatchView {
     return this.view.getInt32(this.at + RECORD_COUNT);
   }
 
-  /** Where the records begin, in `bytes`. */
+  /** The position of the first record in `bytes`. */
   get recordsStart(): number {
     return this.at + BATCH_HEADER_BYTES;
   }
 }
 
-/** What a batch has become whose records were rewritten. */
+/** The header fields that change when a batch's records are rewritten. */
 export interface RewrittenRecords {
   readonly compression: number;
   readonly recordCount: number;
   readonly maxTimestamp: number;
-  /** From when on its tombstones may go (KIP-534), in milliseconds since 1970; null: as it was. */
+  /**
+   * When the batch's tombstones can be removed (KIP-534), as Unix time in milliseconds; null leaves
+   * it unchanged.
+   */
   readonly deleteHorizonMs: number | null;
 }
 
 /**
- * Writes the header of a batch that is all of `bytes` and whose records are in place: `original`'s but
- * for what says otherwise. A new delete horizon takes the place of the base timestamp; an infinite
- * time, one that a number does not hold, stays what it was.
+ * Writes the header of the batch that fills `bytes`, copying the unchanged fields from `original`.
+ * The records must already be written. A new delete horizon replaces the base timestamp. An
+ * infinite `maxTimestamp` (outside the safe integer range) keeps the original value.
  */
 export function rewriteBatchHeader(
   bytes: Uint8Array,
@@ -325,7 +342,10 @@ export function rewriteBatchHeader(
   batch.updateCrc();
 }
 
-/** A batch without records that stands for `original`: offsets, producer and times stay known. */
+/**
+ * Returns an empty batch that preserves the offsets, producer state and maximum timestamp of
+ * `original`.
+ */
 export function emptyBatch(original: BatchView): Uint8Array {
   const bytes = new Uint8Array(BATCH_HEADER_BYTES);
   writeBatchHeader(bytes, {
@@ -346,7 +366,7 @@ export function emptyBatch(original: BatchView): Uint8Array {
   return bytes;
 }
 
-/** Header fields of a batch to be written; `writeBatchHeader` fills in length and checksum. */
+/** The header fields of a new batch. `writeBatchHeader` computes the length and CRC. */
 export interface BatchHeader {
   readonly baseOffset: number;
   readonly leaderEpoch: number;
@@ -363,7 +383,7 @@ export interface BatchHeader {
   readonly recordCount: number;
 }
 
-/** Writes the header of the batch that is all of `bytes`; its records must be in place. */
+/** Writes the header of the batch that fills `bytes`. The records must already be written. */
 export function writeBatchHeader(bytes: Uint8Array, header: BatchHeader): void {
   const batch = new BatchView(bytes);
   const view = batch.view;

@@ -13,7 +13,7 @@ import {
 import { BatchBuilder, buildBatch } from "./builder.ts";
 import { readRecords } from "./read.ts";
 
-Deno.test("getInt64() reads what setInt64() writes, and what is not safe as infinite", () => {
+Deno.test("getInt64() round-trips with setInt64(), and reads unsafe integers as infinite", () => {
   const view = new DataView(new ArrayBuffer(8));
   const roundTrip = (value: number) => {
     setInt64(view, 0, value);
@@ -34,7 +34,7 @@ Deno.test("getInt64() reads what setInt64() writes, and what is not safe as infi
   assertEquals(getInt64(view, 0), -Infinity);
 });
 
-Deno.test("batch: what a producer without idempotence writes", () => {
+Deno.test("batch: a non-idempotent batch has no producer ID, epoch or sequence", () => {
   const bytes = buildBatch([{ timestamp: 5, value: new Uint8Array(3) }]);
   const batch = new BatchView(bytes);
   assertEquals(batch.magic, MAGIC_V2);
@@ -48,13 +48,13 @@ Deno.test("batch: what a producer without idempotence writes", () => {
   assert(!batch.isLogAppendTime && !batch.hasDeleteHorizon);
 });
 
-Deno.test("batch: the delete horizon of a compacted batch is seen", () => {
+Deno.test("batch: reads the delete horizon flag", () => {
   const bytes = buildBatch([{ timestamp: 5 }]);
   bytes[22] |= 0x40;
   assert(new BatchView(bytes).hasDeleteHorizon);
 });
 
-Deno.test("batch: it is whole once all its bytes are there", () => {
+Deno.test("batch: its size is -1 until all bytes are present", () => {
   const bytes = buildBatch([{ timestamp: 5, value: new Uint8Array(30) }]);
   for (let length = 0; length < bytes.length; length++) {
     assertEquals(new BatchView(bytes.subarray(0, length)).wholeSize(), -1, `${length} bytes`);
@@ -63,21 +63,25 @@ Deno.test("batch: it is whole once all its bytes are there", () => {
   assertEquals(new BatchView(bytes).wholeSize(bytes.length - 1), -1);
 });
 
-Deno.test("batch: a magic below zero and a length below the smallest are corrupt", () => {
+Deno.test("batch: a negative magic or a length below the minimum is corrupt", () => {
   const bytes = buildBatch([{ timestamp: 5 }]);
   bytes[16] = 0xff;
-  assertThrows(() => new BatchView(bytes).wholeSize(), CorruptBatchError, "Magic -1");
+  assertThrows(
+    () => new BatchView(bytes).wholeSize(),
+    CorruptBatchError,
+    "Invalid magic found in record: -1",
+  );
   new DataView(bytes.buffer).setInt32(8, -5);
   assertThrows(() => new BatchView(bytes).wholeSize(), CorruptBatchError, "length -5");
 });
 
-Deno.test("batch: one that is shorter than its own header is not valid", () => {
+Deno.test("batch: a batch shorter than its header is invalid", () => {
   const bytes = new Uint8Array(40);
   new DataView(bytes.buffer).setInt32(8, 28);
   assert(!new BatchView(bytes).isValid);
 });
 
-Deno.test("batch builder: log append time counts for all records, their own times stay", () => {
+Deno.test("batch builder: the log append time applies to all records, and the base timestamp is preserved", () => {
   const builder = new BatchBuilder({ logAppendTime: 900 });
   builder.append({ timestamp: 5 });
   builder.append({ timestamp: 7 });

@@ -1,6 +1,4 @@
-/**
- * Builds record batches: for the metadata log, for batches that must be rewritten, for clients.
- */
+/** Builds record batches for the metadata log, for rewriting existing batches, and for clients. */
 import { Writer } from "../codec/writer.ts";
 import {
   BATCH_HEADER_BYTES,
@@ -23,7 +21,7 @@ export interface RecordInput {
   readonly key?: Uint8Array | null;
   readonly value?: Uint8Array | null;
   readonly headers?: readonly (readonly [key: Uint8Array, value: Uint8Array | null])[];
-  /** Milliseconds since 1970; -1 for none. */
+  /** Unix time in milliseconds, or -1 for none. */
   readonly timestamp: number;
 }
 
@@ -32,7 +30,7 @@ export interface BatchOptions {
   readonly leaderEpoch?: number;
   readonly compression?: CompressionId;
   readonly levels?: CompressionLevels;
-  /** Set for log append time: the time that counts for all records. */
+  /** If set, the batch uses LogAppendTime with this timestamp for all records. */
   readonly logAppendTime?: number;
   readonly transactional?: boolean;
   readonly control?: boolean;
@@ -41,7 +39,7 @@ export interface BatchOptions {
   readonly baseSequence?: number;
 }
 
-/** Collects records and makes one batch of them. Record offsets follow each other. */
+/** Collects records into one batch with consecutive offsets. */
 export class BatchBuilder {
   private readonly writer = new Writer(4096);
   private readonly record = new Writer(1024);
@@ -55,7 +53,7 @@ export class BatchBuilder {
     return this.count;
   }
 
-  /** Bytes of the records so far, before compression. */
+  /** The uncompressed size of the records so far, in bytes. */
   get recordBytes(): number {
     return this.writer.pos;
   }
@@ -87,7 +85,7 @@ export class BatchBuilder {
     this.record.raw(bytes);
   }
 
-  /** The finished batch, in bytes of its own. */
+  /** Returns the finished batch in a new buffer. */
   build(): Uint8Array {
     const { options } = this;
     const compression = options.compression ?? Compression.NONE;
@@ -113,7 +111,7 @@ export class BatchBuilder {
   }
 }
 
-/** Makes one batch of the given records. */
+/** Builds one batch from the given records. */
 export function buildBatch(
   records: readonly RecordInput[],
   options: BatchOptions = {},

@@ -1,4 +1,4 @@
-/** The batch that ends a producer's transaction in a partition (KIP-98). */
+/** The control batch that commits or aborts a producer's transaction in a partition (KIP-98). */
 import { controlRecordKey, ControlType } from "../control_records/mod.ts";
 import type { BatchView } from "./batch.ts";
 import { buildBatch } from "./builder.ts";
@@ -7,16 +7,15 @@ import { readRecords } from "./read.ts";
 const VALUE_BYTES = 6;
 const COORDINATOR_EPOCH_AT = 2;
 
-/** What a marker says. */
 export interface EndTxnMarker {
   readonly committed: boolean;
-  /** The epoch in which the coordinator led that decided. */
+  /** The epoch of the transaction coordinator that wrote the marker. */
   readonly coordinatorEpoch: number;
-  /** In milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly timestamp: number;
 }
 
-/** A marker of one producer, as a batch without an offset. */
+/** Builds a producer's marker batch. Its offset is assigned on append. */
 export function endTxnMarkerBatch(
   { committed, coordinatorEpoch, timestamp }: EndTxnMarker,
   producerId: number,
@@ -33,7 +32,10 @@ export function endTxnMarkerBatch(
   });
 }
 
-/** The marker in a control batch, or null where it holds another record or none any more. */
+/**
+ * Returns the marker in a control batch, or null if the batch is empty or contains another control
+ * record.
+ */
 export function endTxnMarkerOf(batch: BatchView): EndTxnMarker | null {
   const [record] = readRecords(batch);
   const { key, value } = record ?? {};

@@ -1,15 +1,15 @@
 /**
- * Reading whole batches into records: for the metadata log, tools and clients. The broker's hot
+ * Decodes batches into record objects, for the metadata log, tools and clients. The broker's hot
  * path uses `BatchView` and `RecordCursor` instead.
  */
 import { BatchView } from "./batch.ts";
 import { type CompressionId, decompress } from "./compression/compression.ts";
 import { RecordCursor } from "./record_cursor.ts";
 
-/** Decompressing one batch to more than this is refused, in bytes. */
+/** The maximum decompressed size of one batch, in bytes. */
 export const MAX_DECOMPRESSED_BATCH_BYTES = 256 * 1024 * 1024;
 
-/** One record, its key, value and headers as views into the batch or its decompressed form. */
+/** A record whose key, value and headers are views into the batch or its decompressed data. */
 export interface Record {
   readonly offset: number;
   readonly timestamp: number;
@@ -19,8 +19,8 @@ export interface Record {
 }
 
 /**
- * The records of one batch, decompressed where needed.
- * Throws `DecompressError` or `InvalidRecordError` for damage.
+ * Returns the records of a batch, decompressing them if necessary. Throws `DecompressError` or
+ * `InvalidRecordError` if the batch is corrupt.
  */
 export function readRecords(
   batch: BatchView,
@@ -31,7 +31,7 @@ export function readRecords(
   return recordsOf(batch, data);
 }
 
-/** The records of a batch whose records part is already decompressed. */
+/** Returns the records of a batch from its already decompressed data. */
 export function recordsOf(batch: BatchView, data: Uint8Array): Record[] {
   const cursor = new RecordCursor().reset(data, 0, data.length, batch.recordCount);
   const { baseOffset, baseTimestamp, isLogAppendTime, maxTimestamp } = batch;
@@ -48,7 +48,7 @@ export function recordsOf(batch: BatchView, data: Uint8Array): Record[] {
   return records;
 }
 
-/** The batches in `bytes`, one view each; an incomplete one at the end is left out. */
+/** Yields a view of each batch in `bytes`, ignoring an incomplete batch at the end. */
 export function* batchesOf(bytes: Uint8Array): Generator<BatchView> {
   for (let at = 0; at < bytes.length;) {
     const batch = new BatchView(bytes, at);

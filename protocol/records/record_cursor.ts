@@ -1,12 +1,13 @@
 /**
- * Walks the records of a batch without allocating: one reused cursor, positions instead of copies.
+ * Iterates over the records of a batch without allocating: the cursor is reusable and exposes
+ * positions instead of copies.
  *
- * A record is a zigzag varint of its length, then attributes, timestamp delta, offset delta, key,
- * value and headers, all lengths zigzag varints (KIP-98). Everything is checked: lengths against
- * the record, the record against the batch, the count against what is there.
+ * A record consists of its length, attributes, timestamp delta, offset delta, key, value and
+ * headers. All lengths are zigzag varints (KIP-98). The cursor checks that fields fit their record,
+ * that records fit the batch, and that the record count is correct.
  */
 
-/** The records of a batch are not what their batch says: Kafka's INVALID_RECORD. */
+/** The records are malformed or inconsistent with the batch header (Kafka's INVALID_RECORD). */
 export class InvalidRecordError extends Error {
   override name = "InvalidRecordError";
 }
@@ -20,24 +21,24 @@ export class RecordCursor {
   private end = 0;
   private left = 0;
 
-  /** Where the present record begins (at its length) and ends. */
+  /** The start (at its length field) and end of the current record. */
   start = 0;
   recordEnd = 0;
   attributes = 0;
   timestampDelta = 0;
-  /** Where what follows the timestamp begins: offset delta, key, value, headers. */
+  /** The position after the timestamp delta, where the offset delta starts. */
   afterTimestamp = 0;
   offsetDelta = 0;
   keyStart = 0;
-  /** -1 where the key is null. */
+  /** -1 if the key is null. */
   keyLength = -1;
   valueStart = 0;
-  /** -1 where the value is null. */
+  /** -1 if the value is null. */
   valueLength = -1;
   headersStart = 0;
   headerCount = 0;
 
-  /** Begins at `start`; `count` records must fill everything up to `end`. */
+  /** Positions the cursor at `start`. Exactly `count` records must fill the range up to `end`. */
   reset(bytes: Uint8Array, start: number, end: number, count: number): this {
     if (count < 0) throw new InvalidRecordError(`Batch has invalid record count ${count}`);
     this.bytes = bytes;
@@ -56,7 +57,9 @@ export class RecordCursor {
     const size = this.varint();
     const end = this.pos + size;
     if (size < 0 || end > this.end) {
-      throw new InvalidRecordError(`Record of ${size} bytes, ${this.end - this.pos} left in batch`);
+      throw new InvalidRecordError(
+        `Invalid record size ${size}: ${this.end - this.pos} bytes remain in the batch`,
+      );
     }
     this.recordEnd = end;
     if (size === 0) throw new InvalidRecordError("Record has no fields");
@@ -83,7 +86,9 @@ export class RecordCursor {
       if (valueLength > 0) this.pos += valueLength;
     }
     if (this.pos !== end) {
-      throw new InvalidRecordError(`Record announces ${size} bytes, ${end - this.pos} are unused`);
+      throw new InvalidRecordError(
+        `Invalid record size ${size}: ${end - this.pos} bytes are unused`,
+      );
     }
     if (this.left === 0 && this.pos !== this.end) {
       throw new InvalidRecordError(
@@ -97,11 +102,11 @@ export class RecordCursor {
     return this.keyLength >= 0;
   }
 
-  /** The timestamp delta with all of its 64 bits, for the few that a number does not hold. */
+  /** The timestamp delta as a bigint, for the rare values outside the safe integer range. */
   get wideTimestampDelta(): bigint {
     let at = this.start;
     while (this.bytes[at] >= 0x80) at++;
-    at += 2; // The last byte of the length, and the attributes.
+    at += 2; // Skip the last byte of the length, and the attributes.
     let raw = 0n;
     for (let shift = 0n;; shift += 7n) {
       const byte = this.bytes[at++];
@@ -143,13 +148,13 @@ export class RecordCursor {
   private blobLength(): number {
     const length = this.varint();
     if (length > this.recordEnd - this.pos) {
-      throw new InvalidRecordError(`Field of ${length} bytes runs past its record`);
+      throw new InvalidRecordError(`Field of ${length} bytes extends past the end of its record`);
     }
     return length < 0 ? -1 : length;
   }
 
   private byte(): number {
-    if (this.pos >= this.recordEnd) throw new InvalidRecordError("Record ends early");
+    if (this.pos >= this.recordEnd) throw new InvalidRecordError("Record is truncated");
     return this.bytes[this.pos++];
   }
 

@@ -5,7 +5,7 @@ import { buildBatch } from "./builder.ts";
 import { BATCH_HEADER_BYTES } from "./batch.ts";
 import { InvalidRecordError, RecordCursor } from "./record_cursor.ts";
 
-/** A record's fields as zigzag varints and bytes, in front of them their length. */
+/** Encodes a length-prefixed record from zigzag varints and raw bytes. */
 function record(...fields: (number | Uint8Array)[]): Uint8Array {
   const body = new Writer();
   body.int8(0);
@@ -17,34 +17,34 @@ function record(...fields: (number | Uint8Array)[]): Uint8Array {
 }
 
 function sized(size: number, body: Uint8Array): Uint8Array {
-  const whole = new Writer();
-  whole.varint(size);
-  whole.raw(body);
-  return whole.finish();
+  const encoded = new Writer();
+  encoded.varint(size);
+  encoded.raw(body);
+  return encoded.finish();
 }
 
 const cursorOver = (bytes: Uint8Array, count = 1) =>
   new RecordCursor().reset(bytes, 0, bytes.length, count);
 
-const refuses = (bytes: Uint8Array, message: string) =>
+const assertInvalid = (bytes: Uint8Array, message: string) =>
   assertThrows(() => cursorOver(bytes).next(), InvalidRecordError, message);
 
 const A = Uint8Array.of(65);
 
-Deno.test("record cursor: all fields of a record, views instead of copies", () => {
+Deno.test("record cursor: exposes all fields of a record as views", () => {
   const bytes = record(-3, 7, 1, A, 2, A, A, 2, 1, A, -1, 0, 1, A);
   const cursor = cursorOver(bytes);
   assertEquals(cursor.next(), true);
   assertEquals([cursor.timestampDelta, cursor.offsetDelta, cursor.hasKey], [-3, 7, true]);
   assertEquals([cursor.key, cursor.value], [A, Uint8Array.of(65, 65)]);
   assertEquals(cursor.headers(), [[A, null], [new Uint8Array(0), A]]);
-  assertEquals(cursor.headers().length, 2, "headers may be read again");
+  assertEquals(cursor.headers().length, 2, "headers can be read repeatedly");
   assertEquals(cursor.key!.buffer, bytes.buffer);
   assertEquals([cursor.start, cursor.recordEnd], [0, bytes.length]);
   assertEquals(cursor.next(), false);
 });
 
-Deno.test("record cursor: null and empty are told apart", () => {
+Deno.test("record cursor: distinguishes null from empty", () => {
   const cursor = cursorOver(record(0, 0, -1, 0, 0));
   cursor.next();
   assertEquals([cursor.hasKey, cursor.key], [false, null]);
@@ -52,11 +52,11 @@ Deno.test("record cursor: null and empty are told apart", () => {
   assertEquals(cursor.headers(), []);
 });
 
-Deno.test("record cursor: no record where none is announced", () => {
+Deno.test("record cursor: a record count of 0 yields no records", () => {
   assertEquals(cursorOver(new Uint8Array(0), 0).next(), false);
 });
 
-Deno.test("record cursor: timestamp deltas of any int64, beyond the safe ones infinite", () => {
+Deno.test("record cursor: reads any int64 timestamp delta, and unsafe ones as infinite", () => {
   const deltas = [
     0,
     -1,
@@ -94,53 +94,58 @@ Deno.test("record cursor: timestamp deltas of any int64, beyond the safe ones in
   assertEquals(record(Infinity, -Infinity), record(largest, smallest));
 });
 
-Deno.test("record cursor: a record must lie within its batch", () => {
-  refuses(sized(20, new Uint8Array(5)), "Record of 20 bytes, 5 left");
-  refuses(sized(-1, new Uint8Array(5)), "Record of -1 bytes");
-  refuses(sized(0, new Uint8Array(0)), "no fields");
-  refuses(new Uint8Array(0), "ends early");
+Deno.test("record cursor: a record must fit in its batch", () => {
+  assertInvalid(sized(20, new Uint8Array(5)), "Invalid record size 20: 5 bytes remain");
+  assertInvalid(sized(-1, new Uint8Array(5)), "Invalid record size -1");
+  assertInvalid(sized(0, new Uint8Array(0)), "no fields");
+  assertInvalid(new Uint8Array(0), "truncated");
 });
 
-Deno.test("record cursor: fields must lie within their record and fill it", () => {
-  refuses(record(0, 0, 9, A, -1, 0), "Field of 9 bytes");
-  refuses(record(0, 0, -1, 9, A, 0), "Field of 9 bytes");
-  refuses(record(0, 0, -1, -1), "ends early");
-  refuses(record(0), "ends early");
-  refuses(record(0, 0, -1, -1, 0, A, A), "2 are unused");
+Deno.test("record cursor: the fields must exactly fill their record", () => {
+  assertInvalid(record(0, 0, 9, A, -1, 0), "Field of 9 bytes");
+  assertInvalid(record(0, 0, -1, 9, A, 0), "Field of 9 bytes");
+  assertInvalid(record(0, 0, -1, -1), "truncated");
+  assertInvalid(record(0), "truncated");
+  assertInvalid(record(0, 0, -1, -1, 0, A, A), "2 bytes are unused");
 });
 
-Deno.test("record cursor: headers must be as many as announced, each with a key", () => {
-  refuses(record(0, 0, -1, -1, -1), "header count -1");
-  refuses(record(0, 0, -1, -1, 9), "header count 9");
-  refuses(record(0, 0, -1, -1, 1, -1), "null key");
-  refuses(record(0, 0, -1, -1, 1, 1, A, 5, A), "Field of 5 bytes");
-  refuses(record(0, 0, -1, -1, 2, 1, A, 0), "ends early");
+Deno.test("record cursor: the header count must be correct, and header keys must not be null", () => {
+  assertInvalid(record(0, 0, -1, -1, -1), "header count -1");
+  assertInvalid(record(0, 0, -1, -1, 9), "header count 9");
+  assertInvalid(record(0, 0, -1, -1, 1, -1), "null key");
+  assertInvalid(record(0, 0, -1, -1, 1, 1, A, 5, A), "Field of 5 bytes");
+  assertInvalid(record(0, 0, -1, -1, 2, 1, A, 0), "truncated");
 });
 
-Deno.test("record cursor: a varint that does not end in time is refused", () => {
+Deno.test("record cursor: rejects an overlong varint", () => {
   const endless = new Uint8Array(11).fill(0x80);
-  refuses(record(endless, 0, -1, -1, 0), "longer than 64 bits");
-  refuses(record(0, endless.subarray(0, 6), -1, -1, 0), "longer than 32 bits");
+  assertInvalid(record(endless, 0, -1, -1, 0), "longer than 64 bits");
+  assertInvalid(record(0, endless.subarray(0, 6), -1, -1, 0), "longer than 32 bits");
 });
 
-Deno.test("record cursor: any damage is refused or read, never run past", () => {
-  const whole = buildBatch([1, 2, 3].map((n) => ({
+Deno.test("record cursor: random corruption throws only InvalidRecordError", () => {
+  const encoded = buildBatch([1, 2, 3].map((n) => ({
     timestamp: n,
     key: A,
     value: new Uint8Array(20).fill(n),
     headers: [[A, A]],
   }))).subarray(BATCH_HEADER_BYTES);
   fc.assert(
-    fc.property(fc.nat(whole.length - 1), fc.nat(255), fc.nat(whole.length), (at, byte, length) => {
-      const damaged = whole.slice(0, length);
-      if (at < length) damaged[at] = byte;
-      const cursor = cursorOver(damaged, 3);
-      try {
-        while (cursor.next()) cursor.headers();
-      } catch (error) {
-        if (!(error instanceof InvalidRecordError)) throw error;
-      }
-    }),
+    fc.property(
+      fc.nat(encoded.length - 1),
+      fc.nat(255),
+      fc.nat(encoded.length),
+      (at, byte, length) => {
+        const corrupt = encoded.slice(0, length);
+        if (at < length) corrupt[at] = byte;
+        const cursor = cursorOver(corrupt, 3);
+        try {
+          while (cursor.next()) cursor.headers();
+        } catch (error) {
+          if (!(error instanceof InvalidRecordError)) throw error;
+        }
+      },
+    ),
     { numRuns: 1000, seed: 5 },
   );
 });

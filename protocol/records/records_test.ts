@@ -19,7 +19,7 @@ const record: fc.Arbitrary<RecordInput> = fc.record({
   headers: fc.array(fc.tuple(fc.uint8Array({ maxLength: 8 }), blob), { maxLength: 3 }),
 });
 
-Deno.test("records: what is built is read back, under every codec", () => {
+Deno.test("records: a built batch round-trips with every codec", () => {
   fc.assert(
     fc.property(
       fc.array(record, { minLength: 1, maxLength: 20 }),
@@ -52,7 +52,7 @@ Deno.test("records: what is built is read back, under every codec", () => {
 const three = () =>
   buildBatch([1, 2, 3].map((n) => ({ timestamp: 100 * n, value: new Uint8Array([n]) })));
 
-Deno.test("records: header fields read back as they were written", () => {
+Deno.test("records: header fields round-trip", () => {
   const bytes = buildBatch([{ timestamp: 5 }, { timestamp: 9 }], {
     baseOffset: 2 ** 40,
     leaderEpoch: 7,
@@ -74,7 +74,7 @@ Deno.test("records: header fields read back as they were written", () => {
   assertEquals(batch.recordCount, 2);
 });
 
-Deno.test("records: offset and leader epoch are outside the checksum, time is inside", () => {
+Deno.test("records: the CRC covers the timestamp, but not the base offset or leader epoch", () => {
   const batch = new BatchView(three());
   const { crc } = batch;
   batch.baseOffset = 12345;
@@ -87,13 +87,13 @@ Deno.test("records: offset and leader epoch are outside the checksum, time is in
   assertEquals(readRecords(batch).map((r) => r.timestamp), [777, 777, 777]);
 });
 
-Deno.test("records: a damaged bit breaks the checksum", () => {
+Deno.test("records: a flipped bit fails the CRC check", () => {
   const bytes = three();
   bytes[BATCH_HEADER_BYTES + 3] ^= 1;
   assert(!new BatchView(bytes).isValid);
 });
 
-Deno.test("records: an incomplete batch at the end is left out", () => {
+Deno.test("records: an incomplete batch at the end is ignored", () => {
   const one = three();
   const bytes = new Uint8Array(one.length * 2 - 1);
   bytes.set(one);
@@ -102,16 +102,20 @@ Deno.test("records: an incomplete batch at the end is left out", () => {
   assertEquals(new BatchView(bytes, one.length).wholeSize(), -1);
 });
 
-Deno.test("records: lengths and magics that no batch has are corrupt", () => {
+Deno.test("records: an invalid length or magic is corrupt", () => {
   const bytes = three();
   new DataView(bytes.buffer).setInt32(8, 13);
   assertThrows(() => new BatchView(bytes).wholeSize(), CorruptBatchError, "length 13");
   const magic = three();
   magic[16] = 3;
-  assertThrows(() => new BatchView(magic).wholeSize(), CorruptBatchError, "Magic 3");
+  assertThrows(
+    () => new BatchView(magic).wholeSize(),
+    CorruptBatchError,
+    "Invalid magic found in record: 3",
+  );
 });
 
-Deno.test("records: a count that is not the number of records is invalid", () => {
+Deno.test("records: an incorrect record count is invalid", () => {
   const walk = (count: number) => {
     const bytes = three();
     const cursor = new RecordCursor().reset(bytes, BATCH_HEADER_BYTES, bytes.length, count);
@@ -125,7 +129,7 @@ Deno.test("records: a count that is not the number of records is invalid", () =>
   assertThrows(() => walk(-1), InvalidRecordError, "record count -1");
 });
 
-Deno.test("records: sequences wrap at the largest int32, both ways", () => {
+Deno.test("records: sequence numbers wrap around in both directions", () => {
   assertEquals(incrementSequence(0x7fffffff, 1), 0);
   assertEquals(incrementSequence(0x7ffffffe, 5), 3);
   assertEquals(decrementSequence(0, 1), 0x7fffffff);

@@ -1,37 +1,38 @@
 /**
- * The declaration language of Kafka's messages.
+ * The schema language for Kafka's messages.
  *
- * A message is data: an object of fields in wire order, each with the versions it exists in.
- * TypeScript types are inferred from it (`Decoded`, `Draft`); `protocol/codec` turns it into
- * encoders and decoders. What a declaration can say is what Kafka 4.3's definitions say:
- * versions, nullability, tags (KIP-482), defaults, whether a field may be dropped silently in
- * versions that lack it (`ignorable`), and the one field that keeps its old string form in
- * flexible versions (`flexible: "none"`, the request header's client id).
+ * A message is declared as data: an object of fields in wire order, each with the versions that
+ * have it. TypeScript types are inferred from it (`Decoded`, `Draft`), and `protocol/codec` turns
+ * it into encoders and decoders. Declarations cover the features of Kafka 4.3's definitions:
+ * versions, nullability, tags (KIP-482), defaults, fields that can be dropped silently in versions
+ * that lack them (`ignorable`), and the one field that keeps its non-compact encoding in flexible
+ * versions (`flexible: "none"`, the request header's client ID).
  */
 import type { VersionRange } from "./versions.ts";
 
-/** Bytes that an encoder places by reference instead of copying them: see `Writer.records`. */
+/** Bytes that an encoder writes by reference instead of copying them; see `Writer.records`. */
 export interface RecordsSource {
   readonly byteLength: number;
   /**
-   * Copies bytes from `from` of the source on into `target`. Returns how many; fewer than there is
-   * room for only where the source has no more.
+   * Copies bytes into `target`, starting at position `from` of the source. Returns the number of
+   * bytes copied, which is less than the size of `target` only at the end of the source.
    */
   copyTo(target: Uint8Array, from: number): number;
   /**
-   * Has `send` send bytes from `from` on, where they lie in a file. Returns how many it took: 0 where
-   * `copyTo` has to do. Not there for a source that never lies in a file.
+   * Sends the bytes starting at `from` with `send`, if they are stored in a file. Returns the
+   * number of bytes sent, or 0 if the caller must use `copyTo`. Absent if the source is never
+   * file-backed.
    */
   sendTo?(send: SendFile, from: number): number;
 }
 
 /**
- * Sends part of an open file, by its descriptor, without a copy. Returns how many bytes were taken, 0
- * where none can be at present.
+ * Sends part of an open file by its descriptor, without copying (sendfile). Returns the number of
+ * bytes sent, or 0 if none can be sent now.
  */
 export type SendFile = (file: number, position: number, length: number) => number;
 
-/** A tagged field that the declaration does not know; kept so that it survives a re-encode. */
+/** An undeclared tagged field, retained so that it survives re-encoding. */
 export interface RawTaggedField {
   readonly tag: number;
   readonly data: Uint8Array;
@@ -55,15 +56,15 @@ export type PrimitiveKind =
 export type FieldKind = PrimitiveKind | "array" | "struct";
 
 export interface FieldOptions {
-  /** Versions in which null may stand on the wire. */
+  /** The versions in which the field is nullable. */
   readonly nullable?: VersionRange;
-  /** Tag number; with `tagged`, the versions in which the field is a tagged one. */
+  /** The tag number. `tagged` gives the versions in which the field is tagged. */
   readonly tag?: number;
   readonly tagged?: VersionRange;
-  /** Taken where a version lacks the field. Absent: 0, false, "", empty, the zero uuid. */
+  /** The value if a version lacks the field. Defaults to 0, false, "", empty or the zero UUID. */
   // deno-lint-ignore no-explicit-any
   readonly default?: any;
-  /** A non-default value is dropped, not refused, in versions that lack the field. */
+  /** In versions that lack the field, a non-default value is dropped instead of rejected. */
   readonly ignorable?: true;
   readonly flexible?: "none";
 }
@@ -71,7 +72,7 @@ export interface FieldOptions {
 declare const DECODED: unique symbol;
 declare const DRAFT: unique symbol;
 
-/** One declared field. `D` is what a decoder gives, `E` what an encoder takes. */
+/** A declared field. `D` is the decoded type, and `E` is the type that an encoder accepts. */
 export interface Field<D = unknown, E = unknown> extends FieldOptions {
   readonly kind: FieldKind;
   readonly versions: VersionRange;
@@ -83,29 +84,32 @@ export interface Field<D = unknown, E = unknown> extends FieldOptions {
 
 export type Fields = { readonly [name: string]: Field };
 
-/** A named group of fields, in wire order. `versions` are those in which the struct exists. */
+/** A named group of fields, in wire order. */
 export interface Struct<F extends Fields = Fields> {
   readonly name: string;
   readonly fields: F;
 }
 
-/** A complete message: what has a version of its own on the wire. */
+/** A top-level struct, which has its own version on the wire. */
 export interface Message<F extends Fields = Fields> extends Struct<F> {
   readonly versions: VersionRange;
-  /** From these versions on: compact lengths and tagged fields (KIP-482). */
+  /** The versions that use compact lengths and tagged fields (KIP-482). */
   readonly flexible: VersionRange;
-  /** Set where the newest declared version is not yet stable and hence not advertised. */
+  /** True if the latest version is unstable and therefore not advertised. */
   readonly latestUnstable: boolean;
 }
 
 type Nullable<T, O> = O extends { nullable: string } ? T | null : T;
 
-/** What decoding gives: every field, in schema order, absent ones filled with their defaults. */
+/**
+ * The result of decoding: all fields in schema order, with defaults for those that the version
+ * lacks.
+ */
 export type DecodedFields<F extends Fields> =
   & { -readonly [K in keyof F]: F[K] extends Field<infer D, infer _E> ? D : never }
   & { unknownTaggedFields?: RawTaggedField[] };
 
-/** What encoding takes: any field may be left out and has its default then. */
+/** The input for encoding: any field can be omitted to use its default. */
 export type DraftFields<F extends Fields> =
   & { [K in keyof F]?: F[K] extends Field<infer _D, infer E> ? E : never }
   & { unknownTaggedFields?: readonly RawTaggedField[] };
@@ -113,7 +117,7 @@ export type DraftFields<F extends Fields> =
 /** The decoded form of a message declaration: `Decoded<typeof HeartbeatRequest>`. */
 export type Decoded<M> = M extends Struct<infer F> ? DecodedFields<F> : never;
 
-/** The form an encoder takes: `Draft<typeof HeartbeatResponse>`. */
+/** The encoder input for a message declaration: `Draft<typeof HeartbeatResponse>`. */
 export type Draft<M> = M extends Struct<infer F> ? DraftFields<F> : never;
 
 type Scalar<T> = <const O extends FieldOptions = Record<never, never>>(
@@ -138,15 +142,18 @@ export const uint32 = scalar<number>("uint32");
  */
 export const int64 = scalar<number>("int64");
 
-/** An int64 in which every bit counts (a hash), as a bigint. Never on a hot path. */
+/**
+ * An int64 as a bigint, for values such as hashes that need all 64 bits. Do not use it on a hot
+ * path.
+ */
 export const wideInt64 = scalar<bigint>("wideInt64");
 export const float64 = scalar<number>("float64");
 
-/** A uuid in Kafka's text form: URL-safe base64 without padding, 22 characters. */
+/** A UUID in Kafka's string format: URL-safe base64 without padding, 22 characters. */
 export const uuid = scalar<string>("uuid");
 export const string = scalar<string>("string");
 
-/** Bytes, copied out of the frame: they may be kept. */
+/** Bytes that are copied out of the frame, so they are safe to retain. */
 export const bytes = scalar<Uint8Array>("bytes");
 
 /** Record batches, as a view into the frame: they are only valid while the frame is. */
@@ -211,7 +218,7 @@ export function message<const F extends Fields>(
 /** The listeners on which Kafka serves an API. */
 export type ListenerRole = "broker" | "controller";
 
-/** One API: its key, both directions, and where it is served. */
+/** An API: its key, request, response and listener types. */
 export interface Api<Q extends Fields = Fields, S extends Fields = Fields> {
   readonly key: number;
   /** Kafka's name, without `Request` or `Response`. */
@@ -221,7 +228,9 @@ export interface Api<Q extends Fields = Fields, S extends Fields = Fields> {
   readonly listeners: readonly ListenerRole[];
 }
 
-/** Joins both directions of an API. Throws where their names or versions disagree. */
+/**
+ * Declares an API from its request and response. Throws if their names or versions do not match.
+ */
 export function api<const Q extends Fields, const S extends Fields>(
   key: number,
   request: Message<Q>,

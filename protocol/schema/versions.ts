@@ -1,5 +1,5 @@
 /**
- * Version ranges as Kafka's message definitions write them: `"3"`, `"0-4"`, `"3+"`, `"none"`.
+ * Version ranges in the notation of Kafka's message definitions: `"3"`, `"0-4"`, `"3+"`, `"none"`.
  */
 
 /** A version range in Kafka's notation; `"none"` is the empty range (a removed message). */
@@ -11,17 +11,17 @@ export interface Versions {
   readonly max: number;
 }
 
-/** The largest version number (int16); what `+` stands for. */
+/** The largest version number (int16), which is the upper bound of a `+` range. */
 export const MAX_VERSION = 32767;
 
 export const NO_VERSIONS: Versions = { min: 0, max: -1 };
 
 const parsed = new Map<string, Versions>();
 
-/** Parses Kafka's notation. Throws a `SyntaxError` that quotes what it was given. */
+/** Parses a version range. Throws a `SyntaxError` that quotes the input if it is invalid. */
 export function parseVersions(text: VersionRange): Versions {
-  const known = parsed.get(text);
-  if (known !== undefined) return known;
+  const cached = parsed.get(text);
+  if (cached !== undefined) return cached;
   const versions = parse(text);
   parsed.set(text, versions);
   return versions;
@@ -35,7 +35,9 @@ function parse(text: string): Versions {
   if (match[2] !== undefined) return { min, max: MAX_VERSION };
   const max = match[3] === undefined ? min : Number(match[3]);
   if (max < min) {
-    throw new SyntaxError(`Cannot parse version range "${text}": it ends before it begins`);
+    throw new SyntaxError(
+      `Cannot parse version range "${text}": the maximum is less than the minimum`,
+    );
   }
   return { min, max };
 }

@@ -7,14 +7,14 @@ import {
   type VersionRange,
 } from "./versions.ts";
 
-Deno.test("version ranges are read in Kafka's notation", () => {
+Deno.test("parseVersions: parses Kafka's notation", () => {
   assertEquals(parseVersions("3"), { min: 3, max: 3 });
   assertEquals(parseVersions("0-4"), { min: 0, max: 4 });
   assertEquals(parseVersions("3+"), { min: 3, max: MAX_VERSION });
   assertEquals(parseVersions("none"), NO_VERSIONS);
 });
 
-Deno.test("a version is in a range or not; none is in an empty one", () => {
+Deno.test("hasVersion: bounds are inclusive, and the empty range has no versions", () => {
   const range = parseVersions("2-4");
   assertEquals([1, 2, 4, 5].map((version) => hasVersion(range, version)), [
     false,
@@ -25,7 +25,7 @@ Deno.test("a version is in a range or not; none is in an empty one", () => {
   assertEquals(hasVersion(NO_VERSIONS, 0), false);
 });
 
-Deno.test("what is no range is refused", () => {
+Deno.test("parseVersions: rejects invalid ranges", () => {
   for (const text of ["", "+", "1-", "-1", "a", "1-2+", "4-3"]) {
     assertThrows(() => parseVersions(text as VersionRange), SyntaxError, `"${text}"`);
   }

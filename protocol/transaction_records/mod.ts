@@ -11,5 +11,5 @@ const TABLE = {
 /** The record types of this topic. */
 export const TRANSACTION_RECORDS = recordTypes(TABLE);
 
-/** Makes, encodes and decodes them. */
+/** Creates, encodes and decodes the records of this topic. */
 export const transactionRecords = new CoordinatorRecords(TABLE);

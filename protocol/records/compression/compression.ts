@@ -1,5 +1,6 @@
 /**
- * The codecs of record batches: Kafka's ids and names, compression, bounded decompression.
+ * Record batch compression: Kafka's codec IDs and names, compression, and size-limited
+ * decompression.
  */
 import { gunzip, gzip, GZIP_DEFAULT_LEVEL } from "../../../lib/compression/gzip.ts";
 import { DecompressError } from "./error.ts";
@@ -10,7 +11,7 @@ import { zstdCompress } from "../../../lib/compression/zstd.ts";
 
 export { DecompressError };
 
-/** The ids that stand in a batch's attributes. */
+/** The codec IDs stored in a batch's attributes. */
 export const Compression = { NONE: 0, GZIP: 1, SNAPPY: 2, LZ4: 3, ZSTD: 4 } as const;
 
 export type CompressionId = (typeof Compression)[keyof typeof Compression];
@@ -19,21 +20,21 @@ const NAMES = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 
 export type CompressionName = (typeof NAMES)[number];
 
-/** The largest id that a batch may carry. */
+/** The largest valid codec ID. */
 export const MAX_COMPRESSION_ID = NAMES.length - 1;
 
-/** The codec's name, as configs and tools write it. */
+/** Returns the codec's name, as used in configs and tools. */
 export function compressionName(id: number): CompressionName {
   return NAMES[id] ?? NAMES[0];
 }
 
-/** The id of a codec's name, or undefined. */
+/** Returns the ID of a codec name, or undefined. */
 export function compressionId(name: string): CompressionId | undefined {
   const id = NAMES.indexOf(name as CompressionName);
   return id < 0 ? undefined : id as CompressionId;
 }
 
-/** Levels by codec, as the topic configs `compression.gzip.level` and so on give them. */
+/** Compression levels by codec, from topic configs such as `compression.gzip.level`. */
 export interface CompressionLevels {
   readonly gzip: number;
   readonly zstd: number;
@@ -63,8 +64,8 @@ export function compress(
 }
 
 /**
- * Decompresses the records part of a batch into at most `bytesMax` bytes.
- * Throws `DecompressError` where the data is damaged, or would be longer.
+ * Decompresses the records of a batch. Throws `DecompressError` if the data is corrupt or the
+ * output would exceed `bytesMax`.
  */
 export function decompress(id: CompressionId, bytes: Uint8Array, bytesMax: number): Uint8Array {
   try {
@@ -86,8 +87,8 @@ export function decompress(id: CompressionId, bytes: Uint8Array, bytesMax: numbe
 }
 
 /**
- * The same for what a client sends: refuses also what only some consumers could read. A log may hold
- * such data, so whoever reads one takes `decompress`.
+ * Like `decompress`, but also rejects data that some consumers cannot read. Use it for produced
+ * batches. A log may already contain such data, so use `decompress` to read logs.
  */
 export function decompressProduced(
   id: CompressionId,
@@ -98,7 +99,7 @@ export function decompressProduced(
   return decompress(id, bytes, bytesMax);
 }
 
-/** The same for clients: what can be done off the event loop is done there. */
+/** Like `decompress`, but runs off the event loop if the codec supports it. For clients. */
 export async function decompressAsync(
   id: CompressionId,
   bytes: Uint8Array,
@@ -114,6 +115,6 @@ export async function decompressAsync(
 
 function asDecompressError(id: CompressionId, error: unknown): DecompressError {
   if (error instanceof DecompressError) return error;
-  const why = (error as Error).message;
-  return new DecompressError(`Cannot decompress ${compressionName(id)}: ${why}`);
+  const reason = (error as Error).message;
+  return new DecompressError(`Cannot decompress ${compressionName(id)}: ${reason}`);
 }

@@ -20,46 +20,46 @@ const text = (length: number) => Uint8Array.from({ length }, (_, i) => 65 + (i *
 for (const id of CODECS) {
   const name = compressionName(id);
 
-  Deno.test(`${name}: what is compressed comes back`, () => {
+  Deno.test(`${name}: compressed data round-trips`, () => {
     for (const length of [0, 1, 100, 70_000, 300_000]) {
       assertEquals(decompress(id, compress(id, text(length)), 300_000), text(length));
     }
   });
 
-  Deno.test(`${name}: streams in a row come back as Kafka's readers take them`, () => {
+  Deno.test(`${name}: concatenated streams decompress as in Kafka's Java client`, () => {
     const bytes = concatenate([compress(id, text(50_000)), compress(id, text(30))]);
     const read = id === Compression.LZ4 ? text(50_000) : concatenate([text(50_000), text(30)]);
     assertEquals(decompress(id, bytes, 100_000), read);
   });
 
-  Deno.test(`${name}: more than the limit is refused before it is allocated`, () => {
+  Deno.test(`${name}: output above the limit is rejected before it is allocated`, () => {
     const zeros = compress(id, new Uint8Array(32 << 20));
     const before = Deno.memoryUsage().external;
     assertThrows(() => decompress(id, zeros, 1 << 20), DecompressError);
     assert(Deno.memoryUsage().external - before < 16 << 20);
-    if (id === Compression.LZ4) return; // Of frames in a row, only the first is read.
-    const row = concatenate([compress(id, text(700)), compress(id, text(700))]);
-    assertThrows(() => decompress(id, row, 1000), DecompressError);
-    assertEquals(decompress(id, row, 1400).length, 1400);
+    if (id === Compression.LZ4) return; // Only the first of several LZ4 frames is read.
+    const concatenated = concatenate([compress(id, text(700)), compress(id, text(700))]);
+    assertThrows(() => decompress(id, concatenated, 1000), DecompressError);
+    assertEquals(decompress(id, concatenated, 1400).length, 1400);
   });
 
-  Deno.test(`${name}: truncated and damaged data is refused`, () => {
-    const whole = compress(id, text(5000));
-    for (const length of [1, 5, 12, whole.length >> 1, whole.length - 1]) {
-      assertThrows(() => decompress(id, whole.subarray(0, length), 5000), DecompressError);
+  Deno.test(`${name}: truncated or corrupt data is rejected`, () => {
+    const intact = compress(id, text(5000));
+    for (const length of [1, 5, 12, intact.length >> 1, intact.length - 1]) {
+      assertThrows(() => decompress(id, intact.subarray(0, length), 5000), DecompressError);
     }
     assertThrows(() => decompress(id, new Uint8Array(40).fill(0xff), 5000), DecompressError);
   });
 
-  Deno.test(`${name}: any damage is refused or read, within the limit`, () => {
-    const whole = concatenate([compress(id, text(3000)), compress(id, text(200))]);
-    const byte = fc.tuple(fc.nat(whole.length - 1), fc.nat(255));
+  Deno.test(`${name}: random corruption is either rejected or decompressed within the limit`, () => {
+    const intact = concatenate([compress(id, text(3000)), compress(id, text(200))]);
+    const byte = fc.tuple(fc.nat(intact.length - 1), fc.nat(255));
     fc.assert(
-      fc.property(fc.array(byte, { maxLength: 4 }), fc.nat(whole.length), (changes, length) => {
-        const damaged = whole.slice();
-        for (const [at, value] of changes) damaged[at] = value;
+      fc.property(fc.array(byte, { maxLength: 4 }), fc.nat(intact.length), (changes, length) => {
+        const corrupt = intact.slice();
+        for (const [at, value] of changes) corrupt[at] = value;
         try {
-          assert(decompress(id, damaged.subarray(0, length), 5000).length <= 5000);
+          assert(decompress(id, corrupt.subarray(0, length), 5000).length <= 5000);
         } catch (error) {
           if (!(error instanceof DecompressError)) throw error;
         }
@@ -69,12 +69,12 @@ for (const id of CODECS) {
   });
 }
 
-Deno.test("snappy: raw data without framing is read", () => {
+Deno.test("snappy: decompresses raw data without framing", () => {
   assertEquals(decompress(Compression.SNAPPY, snappyCompress(text(9000)), 9000), text(9000));
 });
 
-Deno.test("lz4: a frame of many short blocks is bounded by what it really holds", () => {
-  // 200 blocks of 64 KiB at most, each of which holds the same 100 bytes: 20,000, not 12.5 MiB.
+Deno.test("lz4: the limit applies to the actual size of a frame with many short blocks", () => {
+  // 200 blocks with a maximum size of 64 KiB hold 100 bytes each: 20,000 bytes, not 12.5 MiB.
   const block = text(100);
   const stored = new Uint8Array(4 + block.length);
   new DataView(stored.buffer).setUint32(0, (0x80000000 | block.length) >>> 0, true);
@@ -85,22 +85,22 @@ Deno.test("lz4: a frame of many short blocks is bounded by what it really holds"
   assertThrows(() => decompress(Compression.LZ4, frame, 19_999), DecompressError, "20000 bytes");
 });
 
-Deno.test("zstd: skippable frames are passed over", () => {
+Deno.test("zstd: skippable frames are skipped", () => {
   const skippable = new Uint8Array([0x50, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 9, 9]);
   const bytes = concatenate([skippable, compress(Compression.ZSTD, text(10)), skippable]);
   assertEquals(decompress(Compression.ZSTD, bytes, 10), text(10));
 });
 
-Deno.test("zstd: the thread pool's codec and the synchronous one read each other", async () => {
-  const whole = await zstdCompressAsync(text(4000));
-  assertEquals(decompress(Compression.ZSTD, whole, 4000), text(4000));
-  const two = concatenate([whole, compress(Compression.ZSTD, text(10))]);
+Deno.test("zstd: the asynchronous and synchronous codecs are compatible", async () => {
+  const intact = await zstdCompressAsync(text(4000));
+  assertEquals(decompress(Compression.ZSTD, intact, 4000), text(4000));
+  const two = concatenate([intact, compress(Compression.ZSTD, text(10))]);
   const both = await decompressAsync(Compression.ZSTD, two, 1 << 20);
   assertEquals(both.length, 4010);
   await assertRejects(() => decompressAsync(Compression.ZSTD, two, 4000), DecompressError);
 });
 
-Deno.test("compression: names and ids belong together", () => {
+Deno.test("compression: compressionId() is the inverse of compressionName()", () => {
   for (const id of [0, 1, 2, 3, 4]) assertEquals(compressionId(compressionName(id)), id as 0);
   assertEquals(compressionId("brotli"), undefined);
 });

@@ -1,11 +1,12 @@
-/** Compressed data is damaged, or would decompress to more than the limit. */
+/** Compressed data is corrupt, or its decompressed size exceeds the limit. */
 export class DecompressError extends Error {
   override name = "DecompressError";
 }
 
-/** Refuses data that announces or reaches more than the limit. */
+/** Rejects data whose declared or actual decompressed size exceeds the limit. */
 export function refuseLength(codec: string, length: number, bytesMax: number): never {
   throw new DecompressError(
-    `Cannot decompress ${codec}: ${length} bytes or more, ${bytesMax} are allowed`,
+    `Cannot decompress ${codec}: the output has at least ${length} bytes, but the limit is ` +
+      `${bytesMax}`,
   );
 }

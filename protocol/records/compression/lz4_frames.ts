@@ -1,11 +1,10 @@
 /**
- * LZ4 frames (LZ4 Frame Format 1.6.x) as Kafka's clients for Java read them (`Lz4BlockInputStream`):
- * the first frame counts and what follows it is passed over; neither the size nor the checksum of the
- * whole content is looked at.
+ * Reads LZ4 frames (LZ4 Frame Format 1.6.x) like Kafka's Java client (`Lz4BlockInputStream`): only
+ * the first frame is read, and the content size and content checksum are ignored.
  *
- * The binding has no limit, so a frame's decompressed size is bounded before: by its blocks, each of
- * which can be no longer than the frame's block size. Where that estimate is above the limit, the
- * blocks' sequences are added up exactly.
+ * The library has no output limit, so the decompressed size is bounded beforehand as the number of
+ * blocks times the maximum block size. If that estimate exceeds the limit, the exact size is
+ * computed from the blocks' sequences.
  */
 import { concatenate } from "../../../lib/bytes.ts";
 import { lz4Compress, lz4Decompress } from "../../../lib/compression/lz4.ts";
@@ -13,7 +12,7 @@ import { DecompressError, refuseLength } from "./error.ts";
 
 const MAGIC = 0x184d2204;
 const MAGIC_BYTES = 4;
-/** Magic, flags, block size and the checksum of the last two. */
+/** Magic, flags, block size and header checksum. */
 const HEADER_BYTES = 7;
 const CONTENT_SIZE_BYTES = 8;
 const CHECKSUM_BYTES = 4;
@@ -27,16 +26,19 @@ const CONTENT_SIZE = 0x08;
 const BLOCK_CHECKSUM = 0x10;
 const INDEPENDENT_BLOCKS = 0x20;
 
-/** The largest block in bytes, by what the header says; 0 where nothing is. */
+/** The maximum block size in bytes, by block size ID; 0 for invalid IDs. */
 const BLOCK_SIZES = [0, 0, 0, 0, 64 << 10, 256 << 10, 1 << 20, 4 << 20];
 
 export const lz4CompressFrame: (bytes: Uint8Array) => Uint8Array = lz4Compress;
 
 interface Frame {
-  /** Where the blocks begin, and where the last one ends. */
+  /** The start of the first block and the end of the last one. */
   readonly blocksStart: number;
   readonly blocksEnd: number;
-  /** Begin and end of each compressed block; a stored block is given by begin = -length. */
+  /**
+   * The start and end of each compressed block. For an uncompressed block, the start is its negated
+   * length.
+   */
   readonly blocks: readonly (readonly [number, number])[];
 }
 
@@ -52,14 +54,14 @@ export function lz4DecompressFrame(bytes: Uint8Array, bytesMax: number): Uint8Ar
 }
 
 /**
- * Refuses blocks that depend on those before them. The binding reads them, and a log may hold them;
- * Kafka's clients for Java never get beyond such a batch.
+ * Rejects blocks that depend on earlier blocks. The library can read them and a log may contain
+ * them, but Kafka's Java consumer cannot get past such a batch.
  */
 export function requireIndependentBlocks(bytes: Uint8Array): void {
   if (!isFrame(bytes) || (bytes[MAGIC_BYTES] & INDEPENDENT_BLOCKS) !== 0) return;
-  refuse(
-    "the blocks of its frame depend on each other, which Kafka's clients for Java cannot read; " +
-      "compress with independent blocks (block_linked=False in python-lz4)",
+  reject(
+    "the frame uses dependent blocks, which Kafka's Java client cannot read; compress with " +
+      "independent blocks (block_linked=False in python-lz4)",
   );
 }
 
@@ -68,23 +70,23 @@ function isFrame(bytes: Uint8Array): boolean {
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true) === MAGIC;
 }
 
-function refuse(why: string): never {
-  throw new DecompressError(`Cannot decompress lz4: ${why}`);
+function reject(reason: string): never {
+  throw new DecompressError(`Cannot decompress lz4: ${reason}`);
 }
 
-/** Checks the frame's descriptor. Returns where the blocks begin. */
+/** Validates the frame descriptor, and returns the position of the first block. */
 function checkHeader(bytes: Uint8Array): number {
-  if (!isFrame(bytes)) refuse("it does not begin with a frame");
+  if (!isFrame(bytes)) reject("invalid frame magic");
   const flags = bytes[MAGIC_BYTES];
   const blockSize = bytes[MAGIC_BYTES + 1];
-  if (flags >> 6 !== VERSION) refuse(`version ${flags >> 6} of the frame format is not supported`);
-  if ((flags & DICTIONARY) !== 0) refuse("its frame needs a dictionary");
-  if ((flags & RESERVED) !== 0 || (blockSize & 0x8f) !== 0) refuse("reserved bits are set");
-  if (BLOCK_SIZES[blockSize >> 4] === 0) refuse(`there is no block size ${blockSize >> 4}`);
+  if (flags >> 6 !== VERSION) reject(`frame format version ${flags >> 6} is not supported`);
+  if ((flags & DICTIONARY) !== 0) reject("the frame requires a dictionary");
+  if ((flags & RESERVED) !== 0 || (blockSize & 0x8f) !== 0) reject("reserved bits are set");
+  if (BLOCK_SIZES[blockSize >> 4] === 0) reject(`invalid block size ID ${blockSize >> 4}`);
   const end = HEADER_BYTES + ((flags & CONTENT_SIZE) === 0 ? 0 : CONTENT_SIZE_BYTES);
-  if (bytes.length < end) refuse("its frame ends early");
+  if (bytes.length < end) reject("the frame is truncated");
   if (bytes[end - 1] !== headerChecksum(bytes.subarray(MAGIC_BYTES, end - 1))) {
-    refuse("the checksum of its frame's header is wrong");
+    reject("frame header checksum mismatch");
   }
   return end;
 }
@@ -95,30 +97,32 @@ function walkBlocks(bytes: Uint8Array, blocksStart: number, blockBytesMax: numbe
   const checksumBytes = (flags & BLOCK_CHECKSUM) === 0 ? 0 : CHECKSUM_BYTES;
   const blocks: [number, number][] = [];
   for (let at = blocksStart;;) {
-    if (at + 4 > bytes.length) refuse("its frame ends early");
+    if (at + 4 > bytes.length) reject("the frame is truncated");
     const word = view.getUint32(at, true);
     const start = at + 4;
     const length = word & 0x7fffffff;
     if (length === 0) {
       const end = start + ((flags & CONTENT_CHECKSUM) === 0 ? 0 : CHECKSUM_BYTES);
-      if (end > bytes.length) refuse("its frame ends early");
+      if (end > bytes.length) reject("the frame is truncated");
       return { blocksStart, blocksEnd: at, blocks };
     }
     if (length > blockBytesMax) {
-      refuse(`a block has ${length} bytes, ${blockBytesMax} are allowed`);
+      reject(`block size ${length} exceeds the maximum of ${blockBytesMax} bytes`);
     }
     at = start + length + checksumBytes;
-    if (at > bytes.length) refuse("its frame ends early");
+    if (at > bytes.length) reject("the frame is truncated");
     blocks.push(word >= 0x80000000 ? [-length, 0] : [start, start + length]);
   }
 }
 
-/** The frame without size and checksum of its content, which the binding would check. */
+/**
+ * Returns the frame without its content size and content checksum, which the library would verify.
+ */
 function plainFrame(bytes: Uint8Array, { blocksStart, blocksEnd }: Frame): Uint8Array {
   const flags = bytes[MAGIC_BYTES];
   const plainFlags = flags & ~(CONTENT_SIZE | CONTENT_CHECKSUM);
   const frameEnd = blocksEnd + END_MARK.length;
-  // The highest bit of an end mark means nothing, but the binding stumbles over it.
+  // The highest bit of the end mark has no meaning, but the library fails if it is set.
   if (flags === plainFlags && bytes[frameEnd - 1] === 0) return bytes.subarray(0, frameEnd);
   const header = bytes.slice(0, HEADER_BYTES);
   header[MAGIC_BYTES] = plainFlags;
@@ -132,7 +136,10 @@ const PRIME_3 = 0xc2b2ae3d;
 const PRIME_4 = 0x27d4eb2f;
 const PRIME_5 = 0x165667b1;
 
-/** The second byte of the descriptor's xxHash32, which for so few bytes (below 16) is short. */
+/**
+ * Returns the second byte of the descriptor's xxHash32. Implements only the case of inputs under 16
+ * bytes.
+ */
 function headerChecksum(descriptor: Uint8Array): number {
   const { length } = descriptor;
   let hash = (PRIME_5 + length) | 0;

@@ -1,7 +1,8 @@
 /**
- * Snappy as Kafka's clients send it: raw, or in the framing of the xerial library for Java
- * (`SnappyOutputStream`): an 8-byte magic, two int32 versions, then blocks of an int32 length and
- * raw snappy data. Streams may follow each other, each with its own header.
+ * Snappy as Kafka's clients send it: either raw, or in the framing of the xerial Java library
+ * (`SnappyOutputStream`). That framing is an 8-byte magic and two int32 versions, followed by
+ * blocks that each have an int32 length and raw Snappy data. Streams can be concatenated, each with
+ * its own header.
  */
 import { concatenate } from "../../../lib/bytes.ts";
 import { snappyCompress, snappyLength, snappyUncompress } from "../../../lib/compression/snappy.ts";
@@ -11,7 +12,7 @@ const MAGIC = new Uint8Array([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]);
 const HEADER_BYTES = 16;
 const VERSION = 1;
 
-/** What the Java library takes as one block. */
+/** The block size of the Java library. */
 const BLOCK_BYTES = 32 * 1024;
 
 export function snappyCompressXerial(bytes: Uint8Array): Uint8Array {
@@ -40,7 +41,7 @@ export function snappyDecompress(bytes: Uint8Array, bytesMax: number): Uint8Arra
   const parts: Uint8Array[] = [];
   let left = bytesMax;
   let at = HEADER_BYTES;
-  // The Java library passes over what is too short for another block.
+  // The Java library ignores trailing bytes that are too short for another block.
   while (at + 4 <= bytes.length) {
     if (hasMagic(bytes, at)) {
       const compatible = view.getInt32(at + 12);
@@ -54,7 +55,7 @@ export function snappyDecompress(bytes: Uint8Array, bytesMax: number): Uint8Arra
     }
     const length = view.getInt32(at);
     if (length < 0 || length > bytes.length - at - 4) {
-      throw new DecompressError("Cannot decompress snappy: a block ends early");
+      throw new DecompressError("Cannot decompress snappy: a block is truncated");
     }
     const part = uncompress(bytes.subarray(at + 4, at + 4 + length), left);
     left -= part.length;
@@ -70,7 +71,7 @@ function hasMagic(bytes: Uint8Array, at: number): boolean {
 
 function uncompress(raw: Uint8Array, bytesMax: number): Uint8Array {
   const length = snappyLength(raw);
-  if (length < 0) throw new DecompressError("Cannot decompress snappy: no length in front");
+  if (length < 0) throw new DecompressError("Cannot decompress snappy: invalid length prefix");
   if (length > bytesMax) refuseLength("snappy", length, bytesMax);
   return snappyUncompress(raw);
 }

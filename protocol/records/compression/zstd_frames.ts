@@ -1,8 +1,9 @@
 /**
- * Zstandard frames (RFC 8878, section 3), several in a row, skippable ones passed over.
+ * Reads concatenated Zstandard frames (RFC 8878, section 3), ignoring skippable frames.
  *
- * The runtime's decoder takes one frame and answers an incomplete one with nothing instead of an
- * error, so frames are walked block by block first: that finds where each ends, and that it does.
+ * The runtime's decoder handles one frame, and returns empty output instead of an error if it is
+ * incomplete. So each frame is first scanned block by block to find its end and to check that it is
+ * complete.
  */
 import { concatenate } from "../../../lib/bytes.ts";
 import { zstdDecompress, zstdDecompressAsync } from "../../../lib/compression/zstd.ts";
@@ -10,13 +11,13 @@ import { DecompressError, refuseLength } from "./error.ts";
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
-/** A block decompresses to no more than this (RFC 8878, 3.1.1.2.4). */
+/** The maximum decompressed size of a block (RFC 8878, 3.1.1.2.4). */
 const BLOCK_BYTES_MAX = 128 * 1024;
 
 interface Frame {
   readonly start: number;
   readonly end: number;
-  /** An upper bound of the decompressed size, by the number of blocks. */
+  /** An upper bound on the decompressed size, based on the number of blocks. */
   readonly bytesMax: number;
 }
 
@@ -32,7 +33,10 @@ export function zstdDecompressFrames(bytes: Uint8Array, bytesMax: number): Uint8
   return concatenate(parts);
 }
 
-/** The same off the event loop, for clients: refuses frames that might exceed the limit. */
+/**
+ * Decompresses off the event loop, for clients. If the frames might exceed the limit, it falls back
+ * to the synchronous decoder, which enforces it.
+ */
 export async function zstdDecompressFramesAsync(
   bytes: Uint8Array,
   bytesMax: number,
@@ -57,7 +61,7 @@ function walkFrames(bytes: Uint8Array): Frame[] {
       at += 8 + view.getUint32(at + 4, true);
       continue;
     }
-    if (magic !== MAGIC) throw new DecompressError("Cannot decompress zstd: not a frame");
+    if (magic !== MAGIC) throw new DecompressError("Cannot decompress zstd: invalid frame magic");
     const frame = walkFrame(bytes, at);
     frames.push(frame);
     at = frame.end;
@@ -66,8 +70,8 @@ function walkFrames(bytes: Uint8Array): Frame[] {
 }
 
 function walkFrame(bytes: Uint8Array, start: number): Frame {
-  const endsEarly = (): never => {
-    throw new DecompressError("Cannot decompress zstd: a frame ends early");
+  const rejectTruncated = (): never => {
+    throw new DecompressError("Cannot decompress zstd: a frame is truncated");
   };
   const descriptor = bytes[start + 4];
   const singleSegment = (descriptor & 0x20) !== 0;
@@ -78,13 +82,13 @@ function walkFrame(bytes: Uint8Array, start: number): Frame {
   let at = sizeAt + sizeBytes;
   let blocks = 0;
   for (let last = false; !last; blocks++) {
-    if (at + 3 > bytes.length) endsEarly();
+    if (at + 3 > bytes.length) rejectTruncated();
     const header = bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16);
     last = (header & 1) !== 0;
     const runLength = ((header >> 1) & 3) === 1;
     at += 3 + (runLength ? 1 : header >> 3);
   }
   const end = at + (checksum ? 4 : 0);
-  if (end > bytes.length) endsEarly();
+  if (end > bytes.length) rejectTruncated();
   return { start, end, bytesMax: blocks * BLOCK_BYTES_MAX };
 }
