@@ -1,6 +1,6 @@
 /** Metrics and the console of a node with thousands of topics and groups, in a real browser. */
 import { commitOffsets } from "../../client/admin/group_offsets.ts";
-import { AnswerProbe } from "../../tests/support/latency_probe.ts";
+import { AnswerProbe } from "../../tests/support/load/latency_probe.ts";
 import { type Browser, findBrowser, openBrowser, type Page } from "../../tests/web/browser.ts";
 import { cpuSeconds } from "../brokers/process_use.ts";
 import { fillTopic } from "../loads/fill_topic.ts";

@@ -1,7 +1,7 @@
 /** The overload cases. Each runs in a process of its own (`load.ts`), whose exit closes its connections. */
 import { connect as connectHttp2 } from "node:http2";
 import { apiEntry } from "../../broker/dispatch/api_table.ts";
-import { largeRequests } from "../../tests/support/large_requests.ts";
+import { largeRequests } from "../../tests/support/load/large_requests.ts";
 import { WireClient } from "../../tests/support/wire_client.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";

@@ -1,6 +1,6 @@
 /** How long other clients wait while many come under TLS at once, as after a node's restart. */
 import { testdataPath } from "../../lib/testing/testdata.ts";
-import { AnswerProbe } from "../../tests/support/latency_probe.ts";
+import { AnswerProbe } from "../../tests/support/load/latency_probe.ts";
 import { below, Results } from "../results.ts";
 import { overTls } from "./over_tls.ts";
 import { inRounds, type Part, scaled, withBrokers } from "./part.ts";

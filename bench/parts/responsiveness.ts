@@ -6,7 +6,7 @@ import { AlterReplicaLogDirs } from "../../protocol/messages/34_alter_replica_lo
 import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts";
 import { requireNoError } from "../../client/cluster.ts";
 import { joinPath } from "../../lib/fs/files.ts";
-import { AnswerProbe } from "../../tests/support/latency_probe.ts";
+import { AnswerProbe } from "../../tests/support/load/latency_probe.ts";
 import { Broker } from "../brokers/broker.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
 import { below, Results } from "../results.ts";

@@ -5,7 +5,7 @@ import { textBatch } from "../../storage/testing/batches.ts";
 import { valuesIn } from "../../storage/testing/test_log.ts";
 import type { LogSlice } from "../../storage/log/log_slice.ts";
 import { requestOf } from "../../cluster/testing/test_cluster.ts";
-import { ReplicaCluster } from "../../tests/support/replica_cluster.ts";
+import { ReplicaCluster } from "../../tests/support/replication/replica_cluster.ts";
 import { RACK_AWARE_SELECTOR } from "./replica_selector.ts";
 
 const ACKS_ALL = -1;

@@ -9,7 +9,7 @@ import type { FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { valuesIn } from "../../storage/testing/test_log.ts";
 import { deletedEverywhere } from "../handlers/shared/delayed_delete_records.ts";
-import { ReplicaCluster } from "../../tests/support/replica_cluster.ts";
+import { ReplicaCluster } from "../../tests/support/replication/replica_cluster.ts";
 import { REPLICATION_FAULTS } from "../../tests/sim/bugs/replication_bugs.ts";
 
 const ACKS_ALL = -1;

@@ -9,7 +9,7 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Decoded, Draft } from "../../protocol/schema/schema.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { acknowledged } from "../produce/acknowledgement.ts";
-import { ReplicaCluster } from "../../tests/support/replica_cluster.ts";
+import { ReplicaCluster } from "../../tests/support/replication/replica_cluster.ts";
 
 const ACKS_ALL = -1;
 const BY_NAME = 12;

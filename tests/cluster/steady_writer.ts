@@ -1,7 +1,7 @@
 /** A producer that goes on whatever happens to the nodes, and notes for how long it could not. */
 import { mayPass } from "../../client/cluster.ts";
 import { ClientConnection } from "../../peers/connection.ts";
-import type { LoadWriter } from "../support/load_writer.ts";
+import type { LoadWriter } from "../support/load/load_writer.ts";
 import { pause } from "../support/pause.ts";
 import type { Leaders } from "./leaders.ts";
 import type { Address } from "./processes.ts";

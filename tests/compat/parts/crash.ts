@@ -11,7 +11,7 @@ import { createHash } from "node:crypto";
 import { systemRandom } from "../../../lib/random.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
-import { killUnderLoad } from "../../support/kill_rounds.ts";
+import { killUnderLoad } from "../../support/load/kill_rounds.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { makeSite, type NodeSite, type RunningNode, startTakhin } from "../nodes.ts";
 import { dataFolder, emptyFolder } from "../paths.ts";

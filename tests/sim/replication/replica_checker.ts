@@ -6,7 +6,7 @@ import { batchesOf } from "../../../protocol/records/read.ts";
 import type { Partition } from "../../../cluster/replicas/partition.ts";
 import type { PartitionLog } from "../../../storage/log/log.ts";
 import { bytesOf } from "../../../storage/testing/test_log.ts";
-import type { ReplicaCluster } from "../../support/replica_cluster.ts";
+import type { ReplicaCluster } from "../../support/replication/replica_cluster.ts";
 
 /** All batches from an offset up to another one, as texts by their offset. */
 function batchesIn(log: PartitionLog, from: number, to: number): Map<number, string> {

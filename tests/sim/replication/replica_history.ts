@@ -7,7 +7,7 @@ import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { valuesIn } from "../../../storage/testing/test_log.ts";
 import { ReplicaChecker } from "./replica_checker.ts";
-import { ReplicaCluster } from "../../support/replica_cluster.ts";
+import { ReplicaCluster } from "../../support/replication/replica_cluster.ts";
 import { ReplicaProducer } from "./replica_producer.ts";
 
 const STEPS = 30;

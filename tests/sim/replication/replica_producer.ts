@@ -5,7 +5,7 @@
 import { ACKS_ALL, type Partition } from "../../../cluster/replicas/partition.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { textBatch } from "../../../storage/testing/batches.ts";
-import type { ReplicaCluster } from "../../support/replica_cluster.ts";
+import type { ReplicaCluster } from "../../support/replication/replica_cluster.ts";
 
 /** `max.in.flight.requests.per.connection` of Kafka's clients. */
 const IN_FLIGHT_MAX = 5;

@@ -7,8 +7,8 @@ import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { DeleteAcls } from "../../../protocol/messages/31_delete_acls.ts";
 import { NAMED_MAX } from "../../../broker/dispatch/api_handler.ts";
 import { API_TABLE } from "../../../broker/dispatch/api_table.ts";
-import { LargeRequestNode, USERS } from "../../support/large_request_node.ts";
-import { largeRequests, resourceNames } from "../../support/large_requests.ts";
+import { LargeRequestNode, USERS } from "../../support/load/large_request_node.ts";
+import { largeRequests, resourceNames } from "../../support/load/large_requests.ts";
 import { OperationMeter, type Work } from "../../../lib/testing/operation_meter.ts";
 
 const LARGE = Deno.env.get("LARGE_REQUESTS") === "limit" ? NAMED_MAX : 2400;

@@ -4,7 +4,7 @@ import { requireNoError } from "../../../client/cluster.ts";
 import { assert } from "../../../lib/testing/assert.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
-import { AnswerProbe } from "../../support/latency_probe.ts";
+import { AnswerProbe } from "../../support/load/latency_probe.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
 

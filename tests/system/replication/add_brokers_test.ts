@@ -6,7 +6,7 @@ import { errorName } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
-import { guideLines, GuideMachines } from "../../support/cluster_guide.ts";
+import { guideLines, GuideMachines } from "../../support/guides/cluster_guide.ts";
 import { unpackArchive } from "../../support/data_directory.ts";
 import type { NodeProcess } from "../../support/node_process.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";

@@ -1,6 +1,6 @@
 /** Runs the commands of docs/security.md. */
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
-import { guideBlocks, GuideReader } from "../../support/security_guide.ts";
+import { guideBlocks, GuideReader } from "../../support/guides/security_guide.ts";
 
 const ONE_NODE = "Secure one node";
 const THREE_NODES = "Secure three nodes";

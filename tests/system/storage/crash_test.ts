@@ -3,7 +3,7 @@
  * kills more often.
  */
 import { assert } from "../../../lib/testing/assert.ts";
-import { killUnderLoad } from "../../support/kill_rounds.ts";
+import { killUnderLoad } from "../../support/load/kill_rounds.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
 
 const KILLS = 8;

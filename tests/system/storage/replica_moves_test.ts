@@ -16,8 +16,8 @@ import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica
 import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
-import { KeptRecords } from "../../support/acknowledged_records.ts";
-import { LoadWriter } from "../../support/load_writer.ts";
+import { KeptRecords } from "../../support/load/acknowledged_records.ts";
+import { LoadWriter } from "../../support/load/load_writer.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { readPartition } from "../../support/records.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";

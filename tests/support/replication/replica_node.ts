@@ -2,30 +2,30 @@
  * A node of a test's cluster as far as replication goes: its disk, logs and replicas, and what answers the
  * fetches of others. It follows the metadata as far as the test lets it.
  */
-import { applyRecords } from "../../cluster/image/apply.ts";
-import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
-import type { Partition } from "../../cluster/replicas/partition.ts";
-import { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
-import { BrokerConfig } from "../../config/broker_config.ts";
-import type { ManualClock } from "../../lib/testing/manual_clock.ts";
-import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
-import { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import { PeerGoneError } from "../../peers/peer_gone.ts";
-import { codeOf } from "../../protocol/errors.ts";
-import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
-import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
-import { TestManager } from "../../storage/testing/test_manager.ts";
-import type { ApiHandler, RequestContext } from "../../broker/dispatch/api_handler.ts";
-import { FetchSessions } from "../../broker/fetch/fetch_sessions.ts";
-import { WaitingFetches } from "../../broker/fetch/waiting_fetch.ts";
-import { fetch } from "../../broker/handlers/01_fetch.ts";
-import { listOffsets } from "../../broker/handlers/02_list_offsets.ts";
-import { offsetForLeaderEpoch } from "../../broker/handlers/23_offset_for_leader_epoch.ts";
-import { NodeCounts } from "../../broker/metrics/node_counters.ts";
-import { Client } from "../../broker/network/client.ts";
-import type { Services } from "../../broker/dispatch/services.ts";
+import { applyRecords } from "../../../cluster/image/apply.ts";
+import { EMPTY_IMAGE } from "../../../cluster/image/metadata_image.ts";
+import type { Partition } from "../../../cluster/replicas/partition.ts";
+import { ReplicaManager } from "../../../cluster/replicas/replica_manager.ts";
+import { BrokerConfig } from "../../../config/broker_config.ts";
+import type { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import type { LogOutput } from "../../../lib/logging/log_output.ts";
+import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
+import { Pacer } from "../../../lib/async/pacer.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { PeerGoneError } from "../../../peers/peer_gone.ts";
+import { codeOf } from "../../../protocol/errors.ts";
+import type { MetadataRecord } from "../../../protocol/metadata_records/mod.ts";
+import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
+import { TestManager } from "../../../storage/testing/test_manager.ts";
+import type { ApiHandler, RequestContext } from "../../../broker/dispatch/api_handler.ts";
+import { FetchSessions } from "../../../broker/fetch/fetch_sessions.ts";
+import { WaitingFetches } from "../../../broker/fetch/waiting_fetch.ts";
+import { fetch } from "../../../broker/handlers/01_fetch.ts";
+import { listOffsets } from "../../../broker/handlers/02_list_offsets.ts";
+import { offsetForLeaderEpoch } from "../../../broker/handlers/23_offset_for_leader_epoch.ts";
+import { NodeCounts } from "../../../broker/metrics/node_counters.ts";
+import { Client } from "../../../broker/network/client.ts";
+import type { Services } from "../../../broker/dispatch/services.ts";
 
 const HANDLERS: readonly ApiHandler[] = [fetch, listOffsets, offsetForLeaderEpoch];
 

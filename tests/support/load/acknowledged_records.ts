@@ -1,6 +1,6 @@
 /** What was sent to a partition and where it was acknowledged, held against what is read from it. */
-import { assert, assertEquals, assertGreater } from "../../lib/testing/assert.ts";
-import type { ReadRecord } from "./records.ts";
+import { assert, assertEquals, assertGreater } from "../../../lib/testing/assert.ts";
+import type { ReadRecord } from "../records.ts";
 
 /** What a partition has to keep of what was acknowledged. */
 export type Keeping = "everything" | "the end" | "the last of each key";

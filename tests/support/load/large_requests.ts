@@ -2,10 +2,10 @@
  * Large requests for tests and benchmarks, derived from the message schemas: every array of every request
  * gets cases in which it has the given number of elements.
  */
-import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
-import type { Draft, Field, Message, Struct } from "../../protocol/schema/schema.ts";
-import { hasVersion, parseVersions } from "../../protocol/schema/versions.ts";
-import type { ApiEntry } from "../../broker/dispatch/api_handler.ts";
+import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
+import type { Draft, Field, Message, Struct } from "../../../protocol/schema/schema.ts";
+import { hasVersion, parseVersions } from "../../../protocol/schema/versions.ts";
+import type { ApiEntry } from "../../../broker/dispatch/api_handler.ts";
 
 /** The resource names in a request. Index 0 is used wherever a single resource is needed. */
 export interface ResourceNames {

@@ -1,7 +1,7 @@
 /** The worker of `latency_probe.ts`: asks, and notes how long each answer took. */
-import { parseAddress } from "../../client/cluster.ts";
-import { ClientConnection } from "../../peers/connection.ts";
-import { Metadata } from "../../protocol/messages/03_metadata.ts";
+import { parseAddress } from "../../../client/cluster.ts";
+import { ClientConnection } from "../../../peers/connection.ts";
+import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import type { Answers } from "./latency_probe.ts";
 
 /** First the address, which is answered once the node answers, then any number of questions. */

@@ -2,22 +2,22 @@
  * Several nodes that replicate partitions, in one process and on one clock: with a controller that decides at
  * once, and a network that takes its time, loses connections and is cut.
  */
-import { alterPartition } from "../../cluster/controller/alter_partition.ts";
-import type { Decide } from "../../cluster/controller/operation.ts";
-import { requestOf, TestCluster } from "../../cluster/testing/test_cluster.ts";
-import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import type { Random } from "../../lib/random.ts";
-import { PeerGoneError } from "../../peers/peer_gone.ts";
-import { KafkaError } from "../../protocol/errors.ts";
+import { alterPartition } from "../../../cluster/controller/alter_partition.ts";
+import type { Decide } from "../../../cluster/controller/operation.ts";
+import { requestOf, TestCluster } from "../../../cluster/testing/test_cluster.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
+import type { Random } from "../../../lib/random.ts";
+import { PeerGoneError } from "../../../peers/peer_gone.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
 import {
   AlterPartitionRequest,
   AlterPartitionResponse,
-} from "../../protocol/messages/56_alter_partition.ts";
-import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
-import { parseVersions } from "../../protocol/schema/versions.ts";
-import { settle } from "../../storage/testing/settle.ts";
-import { LogRecorder } from "../../lib/testing/log_recorder.ts";
+} from "../../../protocol/messages/56_alter_partition.ts";
+import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
+import { parseVersions } from "../../../protocol/schema/versions.ts";
+import { settle } from "../../../storage/testing/settle.ts";
+import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import { type NodeLinks, ReplicaNode } from "./replica_node.ts";
 
 /** How long a request may take before its connection is given up, in milliseconds. */

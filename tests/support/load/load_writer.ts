@@ -1,12 +1,12 @@
 /** An idempotent producer that writes one partition for as long as its connection lasts. */
-import { ClientConnection } from "../../peers/connection.ts";
-import { requireNoError } from "../../client/cluster.ts";
-import { assertEquals } from "../../lib/testing/assert.ts";
-import type { Random } from "../../lib/random.ts";
-import { ErrorCode } from "../../protocol/errors.ts";
-import { Produce } from "../../protocol/messages/00_produce.ts";
-import { buildBatch } from "../../protocol/records/builder.ts";
-import { Compression } from "../../protocol/records/compression/compression.ts";
+import { ClientConnection } from "../../../peers/connection.ts";
+import { requireNoError } from "../../../client/cluster.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import type { Random } from "../../../lib/random.ts";
+import { ErrorCode } from "../../../protocol/errors.ts";
+import { Produce } from "../../../protocol/messages/00_produce.ts";
+import { buildBatch } from "../../../protocol/records/builder.ts";
+import { Compression } from "../../../protocol/records/compression/compression.ts";
 import { idOf, type KeptRecords, type SentRecord } from "./acknowledged_records.ts";
 
 /** As many as an idempotent producer may have under way. */

@@ -1,14 +1,14 @@
 /** A secured node for the requests of `large_requests.ts`, with users that have no, some and all permissions. */
-import { systemRandom } from "../../lib/random.ts";
-import { ErrorCode } from "../../protocol/errors.ts";
-import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
-import { DescribeGroups } from "../../protocol/messages/15_describe_groups.ts";
-import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
-import type { Api } from "../../protocol/schema/schema.ts";
-import { logInAt } from "../../security/sasl/client_login.ts";
-import { SECURED, SecuredBroker } from "./secured_broker.ts";
-import { createTopic } from "./test_broker.ts";
-import { WireClient } from "./wire_client.ts";
+import { systemRandom } from "../../../lib/random.ts";
+import { ErrorCode } from "../../../protocol/errors.ts";
+import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
+import { DescribeGroups } from "../../../protocol/messages/15_describe_groups.ts";
+import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
+import type { Api } from "../../../protocol/schema/schema.ts";
+import { logInAt } from "../../../security/sasl/client_login.ts";
+import { SECURED, SecuredBroker } from "../secured_broker.ts";
+import { createTopic } from "../test_broker.ts";
+import { WireClient } from "../wire_client.ts";
 
 /** `alice` has no ACLs, `bob` has all permissions on resources with the prefix `even-`, `admin` is a super user. */
 export const USERS = ["alice", "bob", "admin"] as const;

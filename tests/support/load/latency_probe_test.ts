@@ -1,7 +1,7 @@
-import { assert, assertRejects } from "../../lib/testing/assert.ts";
+import { assert, assertRejects } from "../../../lib/testing/assert.ts";
 import { AnswerProbe } from "./latency_probe.ts";
-import { NodeProcess } from "./node_process.ts";
-import { TemporaryFolder } from "./temporary_directory.ts";
+import { NodeProcess } from "../node_process.ts";
+import { TemporaryFolder } from "../temporary_directory.ts";
 
 Deno.test("the probe counts a node's answers, and the time in which it stood still", async () => {
   await using folder = await TemporaryFolder.make();

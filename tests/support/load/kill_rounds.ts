@@ -3,20 +3,20 @@
  * policy, offsets are committed and topics come and go, until the node dies at some moment, be it while
  * it compacts, deletes or recovers. After each start all that was acknowledged must be there.
  */
-import { ClientConnection, ConnectionError } from "../../peers/connection.ts";
-import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
-import { commitOffsets, committedOffsets } from "../../client/admin/group_offsets.ts";
-import { EARLIEST, LATEST, listOffset } from "../../client/consumer/reader.ts";
-import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
-import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
-import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
+import { ClientConnection, ConnectionError } from "../../../peers/connection.ts";
+import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
+import { commitOffsets, committedOffsets } from "../../../client/admin/group_offsets.ts";
+import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
+import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
 import { type Keeping, KeptRecords } from "./acknowledged_records.ts";
 import { LoadWriter } from "./load_writer.ts";
-import { NodeProcess } from "./node_process.ts";
-import { readPartition } from "./records.ts";
+import { NodeProcess } from "../node_process.ts";
+import { readPartition } from "../records.ts";
 
 /** So that segments are rolled many times in a second: by their time, and by full indexes. */
 const ROLLING = {
