@@ -92,7 +92,12 @@ export class QuorumDriver {
     this.quorumLog = new MetadataQuorumLog(log.files, log.history, voters);
     this.syncedOffset = peers === undefined ? 0 : log.endOffset;
     this.quorum = new Quorum({
-      ...{ self, log: this.quorumLog, random, stored, electionTimeoutMs, fetchTimeoutMs },
+      self,
+      log: this.quorumLog,
+      random,
+      stored,
+      electionTimeoutMs,
+      fetchTimeoutMs,
       bootstrapIds: addresses.bootstrapIds,
       nowMs: clock.monotonic(),
     });

@@ -178,13 +178,7 @@ export class RaftNode {
     const stored = readElectionState(files, directory);
     const restored = this.files.takeRestored();
     this.log.replay(restored);
-    this.fixedVoterIds = fixedVoters({
-      nodeId,
-      directory,
-      configured: peers?.voters.map(({ id }) => id) ?? null,
-      stored: stored?.voterIds ?? [],
-      inLog: this.history.latest.voters?.map(({ voterId }) => voterId) ?? null,
-    });
+    this.fixedVoterIds = this.findFixedVoters(stored?.voterIds ?? []);
     // What a killed process wrote need not be on the device: it would count for a majority.
     if (peers !== undefined) await this.files.sync();
     const own = peers?.voters.find(({ id, host }) => id === nodeId && host !== "");
@@ -242,6 +236,18 @@ export class RaftNode {
     if (this.failure !== null) throw this.failure.error;
     this.isStarted = true;
     this.cleaning = every(clock, CLEAN_INTERVAL_MS, () => this.files.clean());
+  }
+
+  /** `stored` are the voter IDs in `quorum-state`. */
+  private findFixedVoters(stored: readonly number[]): readonly number[] {
+    const { nodeId, directory, peers } = this.options;
+    return fixedVoters({
+      nodeId,
+      directory,
+      configured: peers?.voters.map(({ id }) => id) ?? null,
+      stored,
+      inLog: this.history.latest.voters?.map(({ voterId }) => voterId) ?? null,
+    });
   }
 
   /** The name of this member. Whoever has the log of the only voter has its disk, too. */

@@ -59,8 +59,13 @@ interface Candidate {
 
 function candidate({ id, rack, fenced, endpoints }: BrokerImage): Candidate {
   return {
-    ...{ id, rack, fenced, host: endpoints.at(0)?.host },
-    ...{ leaders: 0, replicas: 0, follows: new Map() },
+    id,
+    rack,
+    fenced,
+    host: endpoints.at(0)?.host,
+    leaders: 0,
+    replicas: 0,
+    follows: new Map(),
   };
 }
 

@@ -133,8 +133,14 @@ export class ReplicaMoves {
   private add(log: PartitionLog, directory: LogDirectory): void {
     const sourceId = this.options.logs.directoryIdOf(log);
     this.moves.set(log.name, {
-      ...{ log, directory, sourceId },
-      ...{ told: "no", mayBeAssigned: false, isOver: false, pause: null, problem: "" },
+      log,
+      directory,
+      sourceId,
+      told: "no",
+      mayBeAssigned: false,
+      isOver: false,
+      pause: null,
+      problem: "",
     });
     this.fill();
   }

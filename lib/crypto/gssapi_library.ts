@@ -9,96 +9,98 @@ const LIBRARIES: Partial<Record<typeof Deno.build.os, string>> = {
 
 const CALL = ["buffer"] as const;
 
+const SYMBOLS = {
+  // It reads the key's file, so it runs off the event loop.
+  gss_accept_sec_context: {
+    parameters: [
+      ...CALL, // minor status
+      "buffer", // context
+      "pointer", // credential
+      "buffer", // input token
+      "pointer", // channel bindings
+      "buffer", // source name
+      "pointer", // mechanism
+      "buffer", // output token
+      "pointer", // flags
+      "pointer", // lifetime
+      "pointer", // delegated credential
+    ],
+    result: "u32",
+    nonblocking: true,
+  },
+  // It asks for tickets over the network.
+  gss_init_sec_context: {
+    parameters: [
+      ...CALL,
+      "pointer", // credential
+      "buffer", // context
+      "pointer", // target
+      "pointer", // mechanism
+      "u32", // flags
+      "u32", // lifetime
+      "pointer", // channel bindings
+      "buffer", // input token
+      "pointer", // actual mechanism
+      "buffer", // output token
+      "pointer", // actual flags
+      "pointer", // actual lifetime
+    ],
+    result: "u32",
+    nonblocking: true,
+  },
+  gss_import_name: { parameters: [...CALL, "buffer", "buffer", "buffer"], result: "u32" },
+  gss_acquire_cred_from: {
+    parameters: [
+      ...CALL,
+      "pointer", // name
+      "u32", // lifetime
+      "pointer", // mechanisms
+      "i32", // usage
+      "buffer", // where the key is
+      "buffer", // credential
+      "pointer", // actual mechanisms
+      "pointer", // actual lifetime
+    ],
+    result: "u32",
+    nonblocking: true,
+    optional: true, // Only MIT's library has it.
+  },
+  gss_canonicalize_name: { parameters: [...CALL, "pointer", "buffer", "buffer"], result: "u32" },
+  gss_inquire_context: {
+    parameters: [
+      ...CALL,
+      "pointer", // context
+      "buffer", // initiator name
+      "buffer", // acceptor name
+      "pointer", // lifetime
+      "pointer", // mechanism
+      "pointer", // flags
+      "pointer", // locally initiated
+      "pointer", // open
+    ],
+    result: "u32",
+  },
+  gss_release_cred: { parameters: [...CALL, "buffer"], result: "u32" },
+  gss_display_name: { parameters: [...CALL, "pointer", "buffer", "pointer"], result: "u32" },
+  gss_wrap: {
+    parameters: [...CALL, "pointer", "i32", "u32", "buffer", "pointer", "buffer"],
+    result: "u32",
+  },
+  gss_unwrap: {
+    parameters: [...CALL, "pointer", "buffer", "buffer", "pointer", "pointer"],
+    result: "u32",
+  },
+  gss_release_buffer: { parameters: [...CALL, "buffer"], result: "u32" },
+  gss_release_name: { parameters: [...CALL, "buffer"], result: "u32" },
+  gss_delete_sec_context: { parameters: [...CALL, "buffer", "pointer"], result: "u32" },
+  gss_display_status: {
+    parameters: [...CALL, "u32", "i32", "pointer", "buffer", "buffer"],
+    result: "u32",
+  },
+} as const satisfies Deno.ForeignLibraryInterface;
+
 function load(path: string) {
-  return Deno.dlopen(path, {
-    // It reads the key's file, so it runs off the event loop.
-    gss_accept_sec_context: {
-      parameters: [
-        ...CALL, // minor status
-        "buffer", // context
-        "pointer", // credential
-        "buffer", // input token
-        "pointer", // channel bindings
-        "buffer", // source name
-        "pointer", // mechanism
-        "buffer", // output token
-        "pointer", // flags
-        "pointer", // lifetime
-        "pointer", // delegated credential
-      ],
-      result: "u32",
-      nonblocking: true,
-    },
-    // It asks for tickets over the network.
-    gss_init_sec_context: {
-      parameters: [
-        ...CALL,
-        "pointer", // credential
-        "buffer", // context
-        "pointer", // target
-        "pointer", // mechanism
-        "u32", // flags
-        "u32", // lifetime
-        "pointer", // channel bindings
-        "buffer", // input token
-        "pointer", // actual mechanism
-        "buffer", // output token
-        "pointer", // actual flags
-        "pointer", // actual lifetime
-      ],
-      result: "u32",
-      nonblocking: true,
-    },
-    gss_import_name: { parameters: [...CALL, "buffer", "buffer", "buffer"], result: "u32" },
-    gss_acquire_cred_from: {
-      parameters: [
-        ...CALL,
-        "pointer", // name
-        "u32", // lifetime
-        "pointer", // mechanisms
-        "i32", // usage
-        "buffer", // where the key is
-        "buffer", // credential
-        "pointer", // actual mechanisms
-        "pointer", // actual lifetime
-      ],
-      result: "u32",
-      nonblocking: true,
-      optional: true, // Only MIT's library has it.
-    },
-    gss_canonicalize_name: { parameters: [...CALL, "pointer", "buffer", "buffer"], result: "u32" },
-    gss_inquire_context: {
-      parameters: [
-        ...CALL,
-        "pointer", // context
-        "buffer", // initiator name
-        "buffer", // acceptor name
-        "pointer", // lifetime
-        "pointer", // mechanism
-        "pointer", // flags
-        "pointer", // locally initiated
-        "pointer", // open
-      ],
-      result: "u32",
-    },
-    gss_release_cred: { parameters: [...CALL, "buffer"], result: "u32" },
-    gss_display_name: { parameters: [...CALL, "pointer", "buffer", "pointer"], result: "u32" },
-    gss_wrap: {
-      parameters: [...CALL, "pointer", "i32", "u32", "buffer", "pointer", "buffer"],
-      result: "u32",
-    },
-    gss_unwrap: {
-      parameters: [...CALL, "pointer", "buffer", "buffer", "pointer", "pointer"],
-      result: "u32",
-    },
-    gss_release_buffer: { parameters: [...CALL, "buffer"], result: "u32" },
-    gss_release_name: { parameters: [...CALL, "buffer"], result: "u32" },
-    gss_delete_sec_context: { parameters: [...CALL, "buffer", "pointer"], result: "u32" },
-    gss_display_status: {
-      parameters: [...CALL, "u32", "i32", "pointer", "buffer", "buffer"],
-      result: "u32",
-    },
-  }).symbols;
+  return Deno.dlopen(path, SYMBOLS).symbols;
 }
 
 type Library = ReturnType<typeof load>;

@@ -19,222 +19,216 @@ function codeOf(run: () => unknown): string {
   return errorCodeOf(assertThrows(run, Error));
 }
 
-/** Everything that holds of any file system, in an empty directory of it. */
-function behavesAsAFileSystem(
+/** Registers a test for both file systems. It runs in an empty directory. */
+function test(
   name: string,
-  within: (run: (files: FileSystem, directory: string) => void | Promise<void>) => Promise<void>,
-) {
-  const test = (
-    behaviour: string,
-    run: (files: FileSystem, directory: string) => void | Promise<void>,
-  ) => Deno.test(`${name}: ${behaviour}`, () => within(run));
-
-  test("bytes are written and read at their positions", (files, directory) => {
-    const file = files.openWrite(joinPath(directory, "a"));
-    file.writeAt(bytes("hello world"), 0);
-    file.writeAt(bytes("W"), 6);
-    const target = new Uint8Array(5);
-    assertEquals(file.readAt(target, 6), 5);
-    assertEquals(text(target), "World");
-    assertEquals(file.size(), 11);
-    file.close();
+  run: (files: FileSystem, directory: string) => void | Promise<void>,
+): void {
+  Deno.test(`system files: ${name}`, async () => {
+    const directory = await Deno.makeTempDir();
+    try {
+      await run(systemFiles, directory);
+    } finally {
+      await Deno.remove(directory, { recursive: true });
+    }
   });
-
-  test("a read at the end gives fewer bytes, beyond it none", (files, directory) => {
-    const file = files.openWrite(joinPath(directory, "a"));
-    file.writeAt(bytes("abc"), 0);
-    assertEquals(file.readAt(new Uint8Array(10), 1), 2);
-    assertEquals(file.readAt(new Uint8Array(10), 3), 0);
-    assertEquals(file.readAt(new Uint8Array(10), 50), 0);
-    file.close();
-  });
-
-  test("what lies before a write behind the end is zeros", (files, directory) => {
-    const path = joinPath(directory, "a");
-    const file = files.openWrite(path);
-    file.writeAt(bytes("x"), 3);
-    file.close();
-    assertEquals([...files.readFile(path)], [0, 0, 0, 120]);
-  });
-
-  test("truncating cuts, and lengthens with zeros", (files, directory) => {
-    const path = joinPath(directory, "a");
-    const file = files.openWrite(path);
-    file.writeAt(bytes("abcdef"), 0);
-    file.truncate(2);
-    assertEquals(file.size(), 2);
-    file.truncate(4);
-    file.close();
-    assertEquals([...files.readFile(path)], [97, 98, 0, 0]);
-  });
-
-  test("opening for writing keeps what is there", (files, directory) => {
-    const path = joinPath(directory, "a");
-    files.writeFileAtomic(path, bytes("abc"), false);
-    const file = files.openWrite(path);
-    file.writeAt(bytes("X"), 1);
-    file.close();
-    assertEquals(text(files.readFile(path)), "aXc");
-  });
-
-  test("what a file is longer than was written takes no room", (files, directory) => {
-    const path = `${directory}/sparse`;
-    const file = files.openWrite(path);
-    file.writeAt(Uint8Array.of(1, 2, 3), 0);
-    file.truncate(10_000_000);
-    const { size, allocatedBytes } = files.status(path)!;
-    assertEquals(size, 10_000_000);
-    assert(allocatedBytes >= 3 && allocatedBytes < 100_000, String(allocatedBytes));
-    file.close();
-  });
-
-  test("a missing file has no status and cannot be read", (files, directory) => {
-    const path = joinPath(directory, "none");
-    assertEquals(files.exists(path), false);
-    assertEquals(files.status(path), null);
-    assertEquals(codeOf(() => files.openRead(path)), "ENOENT");
-    assertEquals(codeOf(() => files.readFile(path)), "ENOENT");
-    assertEquals(codeOf(() => files.rename(path, `${path}2`)), "ENOENT");
-    assertEquals(codeOf(() => files.list(path)), "ENOENT");
-    assertEquals(codeOf(() => files.openWrite(joinPath(path, "below"))), "ENOENT");
-    assertEquals(
-      codeOf(() => files.writeFileAtomic(joinPath(path, "b"), bytes(""), true)),
-      "ENOENT",
-    );
-  });
-
-  test("a closed handle is of no use", (files, directory) => {
-    const file = files.openWrite(joinPath(directory, "a"));
-    file.close();
-    assertEquals(codeOf(() => file.writeAt(bytes("x"), 0)), "EBADF");
-    assertEquals(codeOf(() => file.readAt(new Uint8Array(1), 0)), "EBADF");
-  });
-
-  test("an atomic write replaces the file and leaves nothing else", (files, directory) => {
-    const path = joinPath(directory, "a");
-    files.writeFileAtomic(path, bytes("first, and long"), true);
-    files.writeFileAtomic(path, bytes("second"), false);
-    assertEquals(text(files.readFile(path)), "second");
-    assertEquals(files.status(path)?.size, 6);
-    assertEquals(files.list(directory), [{ name: "a", isDirectory: false }]);
-  });
-
-  test("a file is written as a whole, whatever it had before", (files, directory) => {
-    const path = joinPath(directory, "a");
-    files.writeFile(path, bytes("first, and long"));
-    files.writeFile(path, bytes("second"));
-    assertEquals(text(files.readFile(path)), "second");
-  });
-
-  test(
-    "directories are made with those above them, listed, renamed, removed",
-    (files, directory) => {
-      const deep = joinPath(directory, "one/two");
-      files.makeDirectory(deep);
-      files.makeDirectory(deep);
-      files.writeFileAtomic(joinPath(deep, "a"), bytes("a"), false);
-      files.writeFileAtomic(joinPath(directory, "b"), bytes("b"), false);
-      const listed = files.list(directory).sort((a, b) => a.name < b.name ? -1 : 1);
-      assertEquals(listed, [{ name: "b", isDirectory: false }, { name: "one", isDirectory: true }]);
-      files.rename(joinPath(directory, "one"), joinPath(directory, "uno"));
-      assertEquals(text(files.readFile(joinPath(directory, "uno/two/a"))), "a");
-      files.remove(joinPath(directory, "uno"));
-      files.remove(joinPath(directory, "uno"));
-      assertEquals(files.list(directory).map(({ name }) => name), ["b"]);
-      assert(!files.exists(deep));
-    },
-  );
-
-  test(
-    "a file is replaced in the background, unless it is written meanwhile",
-    async (files, directory) => {
-      const path = joinPath(directory, "a");
-      assertEquals(await files.replaceInBackground(path, bytes("one")), true);
-      assertEquals(text(files.readFile(path)), "one");
-      const replaced = files.replaceInBackground(path, bytes("two"));
-      files.writeFileAtomic(path, bytes("three"), true);
-      await replaced;
-      assertEquals(text(files.readFile(path)), "three");
-      assertEquals(files.list(directory).map(({ name }) => name), ["a"]);
-    },
-  );
-
-  test("files are removed in the background, too", async (files, directory) => {
-    files.writeFileAtomic(joinPath(directory, "a"), bytes("a"), false);
-    await files.removeInBackground(joinPath(directory, "a"));
-    await files.removeInBackground(joinPath(directory, "a"));
-    assertEquals(files.list(directory), []);
-  });
-
-  test("when a file was last written can be set", (files, directory) => {
-    const path = joinPath(directory, "a");
-    files.writeFileAtomic(path, bytes("a"), false);
-    files.setModified(path, 1_700_000_000_123);
-    assertEquals(files.status(path)?.modifiedMs, 1_700_000_000_123);
-  });
-
-  test("a file renamed onto another takes its place", (files, directory) => {
-    const [a, b] = ["a", "b"].map((name) => joinPath(directory, name));
-    files.writeFileAtomic(a, bytes("a"), false);
-    files.writeFileAtomic(b, bytes("b"), false);
-    files.rename(a, b);
-    assertEquals(text(files.readFile(b)), "a");
-    assert(!files.exists(a));
-  });
-
-  test("a file with two names is one file, and goes with the last of them", (files, directory) => {
-    const [a, b] = ["a", "b"].map((name) => joinPath(directory, name));
-    files.writeFileAtomic(a, bytes("abc"), false);
-    files.link(a, b);
-    const file = files.openExisting(a);
-    file.writeAt(bytes("d"), 3);
-    file.close();
-    assertEquals(text(files.readFile(b)), "abcd");
-    assertEquals(files.status(b), files.status(a));
-    assertEquals(codeOf(() => files.link(a, b)), "EEXIST");
-    assertEquals(codeOf(() => files.link(joinPath(directory, "none"), `${b}2`)), "ENOENT");
-    files.writeFileAtomic(a, bytes("another"), false);
-    assert(files.status(a)!.inode !== files.status(b)!.inode);
-    files.remove(a);
-    assertEquals(text(files.readFile(b)), "abcd");
-  });
-
-  test("a handle goes on with its file after that is renamed or removed", (files, directory) => {
-    const path = joinPath(directory, "a");
-    const file = files.openWrite(path);
-    file.writeAt(bytes("abc"), 0);
-    files.rename(path, `${path}.moved`);
-    file.writeAt(bytes("def"), 3);
-    assertEquals(text(files.readFile(`${path}.moved`)), "abcdef");
-    files.remove(`${path}.moved`);
-    assertEquals(file.readAt(new Uint8Array(9), 0), 6);
-    assert(!files.exists(path));
-    file.close();
-  });
-
-  test("files are forced to the device, waiting and not waiting", async (files, directory) => {
-    const file = files.openWrite(joinPath(directory, "a"));
-    file.writeAt(bytes("abc"), 0);
-    file.sync();
-    await file.syncData();
-    file.close();
-    await assertRejects(() => file.syncData());
+  Deno.test(`memory files: ${name}`, async () => {
+    const files = new MemoryFiles();
+    files.makeDirectory("/data");
+    await run(files, "/data");
   });
 }
 
-behavesAsAFileSystem("system files", async (run) => {
-  const directory = await Deno.makeTempDir();
-  try {
-    await run(systemFiles, directory);
-  } finally {
-    await Deno.remove(directory, { recursive: true });
-  }
+test("bytes are written and read at their positions", (files, directory) => {
+  const file = files.openWrite(joinPath(directory, "a"));
+  file.writeAt(bytes("hello world"), 0);
+  file.writeAt(bytes("W"), 6);
+  const target = new Uint8Array(5);
+  assertEquals(file.readAt(target, 6), 5);
+  assertEquals(text(target), "World");
+  assertEquals(file.size(), 11);
+  file.close();
 });
 
-behavesAsAFileSystem("memory files", async (run) => {
-  const files = new MemoryFiles();
-  files.makeDirectory("/data");
-  await run(files, "/data");
+test("a read at the end gives fewer bytes, beyond it none", (files, directory) => {
+  const file = files.openWrite(joinPath(directory, "a"));
+  file.writeAt(bytes("abc"), 0);
+  assertEquals(file.readAt(new Uint8Array(10), 1), 2);
+  assertEquals(file.readAt(new Uint8Array(10), 3), 0);
+  assertEquals(file.readAt(new Uint8Array(10), 50), 0);
+  file.close();
+});
+
+test("what lies before a write behind the end is zeros", (files, directory) => {
+  const path = joinPath(directory, "a");
+  const file = files.openWrite(path);
+  file.writeAt(bytes("x"), 3);
+  file.close();
+  assertEquals([...files.readFile(path)], [0, 0, 0, 120]);
+});
+
+test("truncating cuts, and lengthens with zeros", (files, directory) => {
+  const path = joinPath(directory, "a");
+  const file = files.openWrite(path);
+  file.writeAt(bytes("abcdef"), 0);
+  file.truncate(2);
+  assertEquals(file.size(), 2);
+  file.truncate(4);
+  file.close();
+  assertEquals([...files.readFile(path)], [97, 98, 0, 0]);
+});
+
+test("opening for writing keeps what is there", (files, directory) => {
+  const path = joinPath(directory, "a");
+  files.writeFileAtomic(path, bytes("abc"), false);
+  const file = files.openWrite(path);
+  file.writeAt(bytes("X"), 1);
+  file.close();
+  assertEquals(text(files.readFile(path)), "aXc");
+});
+
+test("what a file is longer than was written takes no room", (files, directory) => {
+  const path = `${directory}/sparse`;
+  const file = files.openWrite(path);
+  file.writeAt(Uint8Array.of(1, 2, 3), 0);
+  file.truncate(10_000_000);
+  const { size, allocatedBytes } = files.status(path)!;
+  assertEquals(size, 10_000_000);
+  assert(allocatedBytes >= 3 && allocatedBytes < 100_000, String(allocatedBytes));
+  file.close();
+});
+
+test("a missing file has no status and cannot be read", (files, directory) => {
+  const path = joinPath(directory, "none");
+  assertEquals(files.exists(path), false);
+  assertEquals(files.status(path), null);
+  assertEquals(codeOf(() => files.openRead(path)), "ENOENT");
+  assertEquals(codeOf(() => files.readFile(path)), "ENOENT");
+  assertEquals(codeOf(() => files.rename(path, `${path}2`)), "ENOENT");
+  assertEquals(codeOf(() => files.list(path)), "ENOENT");
+  assertEquals(codeOf(() => files.openWrite(joinPath(path, "below"))), "ENOENT");
+  assertEquals(
+    codeOf(() => files.writeFileAtomic(joinPath(path, "b"), bytes(""), true)),
+    "ENOENT",
+  );
+});
+
+test("a closed handle is of no use", (files, directory) => {
+  const file = files.openWrite(joinPath(directory, "a"));
+  file.close();
+  assertEquals(codeOf(() => file.writeAt(bytes("x"), 0)), "EBADF");
+  assertEquals(codeOf(() => file.readAt(new Uint8Array(1), 0)), "EBADF");
+});
+
+test("an atomic write replaces the file and leaves nothing else", (files, directory) => {
+  const path = joinPath(directory, "a");
+  files.writeFileAtomic(path, bytes("first, and long"), true);
+  files.writeFileAtomic(path, bytes("second"), false);
+  assertEquals(text(files.readFile(path)), "second");
+  assertEquals(files.status(path)?.size, 6);
+  assertEquals(files.list(directory), [{ name: "a", isDirectory: false }]);
+});
+
+test("a file is written as a whole, whatever it had before", (files, directory) => {
+  const path = joinPath(directory, "a");
+  files.writeFile(path, bytes("first, and long"));
+  files.writeFile(path, bytes("second"));
+  assertEquals(text(files.readFile(path)), "second");
+});
+
+test(
+  "directories are made with those above them, listed, renamed, removed",
+  (files, directory) => {
+    const deep = joinPath(directory, "one/two");
+    files.makeDirectory(deep);
+    files.makeDirectory(deep);
+    files.writeFileAtomic(joinPath(deep, "a"), bytes("a"), false);
+    files.writeFileAtomic(joinPath(directory, "b"), bytes("b"), false);
+    const listed = files.list(directory).sort((a, b) => a.name < b.name ? -1 : 1);
+    assertEquals(listed, [{ name: "b", isDirectory: false }, { name: "one", isDirectory: true }]);
+    files.rename(joinPath(directory, "one"), joinPath(directory, "uno"));
+    assertEquals(text(files.readFile(joinPath(directory, "uno/two/a"))), "a");
+    files.remove(joinPath(directory, "uno"));
+    files.remove(joinPath(directory, "uno"));
+    assertEquals(files.list(directory).map(({ name }) => name), ["b"]);
+    assert(!files.exists(deep));
+  },
+);
+
+test(
+  "a file is replaced in the background, unless it is written meanwhile",
+  async (files, directory) => {
+    const path = joinPath(directory, "a");
+    assertEquals(await files.replaceInBackground(path, bytes("one")), true);
+    assertEquals(text(files.readFile(path)), "one");
+    const replaced = files.replaceInBackground(path, bytes("two"));
+    files.writeFileAtomic(path, bytes("three"), true);
+    await replaced;
+    assertEquals(text(files.readFile(path)), "three");
+    assertEquals(files.list(directory).map(({ name }) => name), ["a"]);
+  },
+);
+
+test("files are removed in the background, too", async (files, directory) => {
+  files.writeFileAtomic(joinPath(directory, "a"), bytes("a"), false);
+  await files.removeInBackground(joinPath(directory, "a"));
+  await files.removeInBackground(joinPath(directory, "a"));
+  assertEquals(files.list(directory), []);
+});
+
+test("when a file was last written can be set", (files, directory) => {
+  const path = joinPath(directory, "a");
+  files.writeFileAtomic(path, bytes("a"), false);
+  files.setModified(path, 1_700_000_000_123);
+  assertEquals(files.status(path)?.modifiedMs, 1_700_000_000_123);
+});
+
+test("a file renamed onto another takes its place", (files, directory) => {
+  const [a, b] = ["a", "b"].map((name) => joinPath(directory, name));
+  files.writeFileAtomic(a, bytes("a"), false);
+  files.writeFileAtomic(b, bytes("b"), false);
+  files.rename(a, b);
+  assertEquals(text(files.readFile(b)), "a");
+  assert(!files.exists(a));
+});
+
+test("a file with two names is one file, and goes with the last of them", (files, directory) => {
+  const [a, b] = ["a", "b"].map((name) => joinPath(directory, name));
+  files.writeFileAtomic(a, bytes("abc"), false);
+  files.link(a, b);
+  const file = files.openExisting(a);
+  file.writeAt(bytes("d"), 3);
+  file.close();
+  assertEquals(text(files.readFile(b)), "abcd");
+  assertEquals(files.status(b), files.status(a));
+  assertEquals(codeOf(() => files.link(a, b)), "EEXIST");
+  assertEquals(codeOf(() => files.link(joinPath(directory, "none"), `${b}2`)), "ENOENT");
+  files.writeFileAtomic(a, bytes("another"), false);
+  assert(files.status(a)!.inode !== files.status(b)!.inode);
+  files.remove(a);
+  assertEquals(text(files.readFile(b)), "abcd");
+});
+
+test("a handle goes on with its file after that is renamed or removed", (files, directory) => {
+  const path = joinPath(directory, "a");
+  const file = files.openWrite(path);
+  file.writeAt(bytes("abc"), 0);
+  files.rename(path, `${path}.moved`);
+  file.writeAt(bytes("def"), 3);
+  assertEquals(text(files.readFile(`${path}.moved`)), "abcdef");
+  files.remove(`${path}.moved`);
+  assertEquals(file.readAt(new Uint8Array(9), 0), 6);
+  assert(!files.exists(path));
+  file.close();
+});
+
+test("files are forced to the device, waiting and not waiting", async (files, directory) => {
+  const file = files.openWrite(joinPath(directory, "a"));
+  file.writeAt(bytes("abc"), 0);
+  file.sync();
+  await file.syncData();
+  file.close();
+  await assertRejects(() => file.syncData());
 });
 
 Deno.test("system files: the status has the time of the last write", async () => {

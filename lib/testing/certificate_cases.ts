@@ -111,19 +111,35 @@ function validCases(purpose: "server" | "client"): CertificateCase[] {
   ];
 }
 
-function invalidCases(purpose: "server" | "client"): CertificateCase[] {
+/** Chains that violate a path length or name constraint. `oldIssuer` is a version 1 intermediate. */
+function violatedConstraintCases(oldIssuer: TestCertificate): CertificateCase[] {
   const limited = intermediate({ extensions: [basicConstraints(true, 0)] });
   const limitedRoot = authority({ name: "Limited", extensions: [basicConstraints(true, 0)] });
-  const expiredRoot = authority({ name: "Expired root", ...EXPIRED });
-  const expiredPinned = authority({ name: HOST, ...EXPIRED });
-  const pinned = leaf({ name: "Pinned", issuer: undefined });
-  const pinnedVersion1 = leaf({ version: 1, issuer: undefined });
   const excluding = caWith(nameConstraints("excluded", HOST));
   const oldRoot = certificate({ name: "Old root", version: 1 });
   const excludingBelowOld = intermediate({
     issuer: oldRoot,
     extensions: [basicConstraints(true), nameConstraints("excluded", HOST)],
   });
+  return [
+    bad("path too long", below(intermediate({ name: "Second", issuer: limited }), limited)),
+    bad("path too long for the root", below(intermediate({ issuer: limitedRoot })), {
+      trusted: [limitedRoot],
+    }),
+    bad("name not permitted", below(caWith(nameConstraints("permitted", "example.test")))),
+    bad("name excluded", below(excluding)),
+    bad("name excluded, beside a version 1 certificate", [...below(excluding), oldIssuer]),
+    bad("name excluded, below a version 1 root", below(excludingBelowOld, oldRoot), {
+      trusted: [oldRoot],
+    }),
+  ];
+}
+
+function invalidCases(purpose: "server" | "client"): CertificateCase[] {
+  const expiredRoot = authority({ name: "Expired root", ...EXPIRED });
+  const expiredPinned = authority({ name: HOST, ...EXPIRED });
+  const pinned = leaf({ name: "Pinned", issuer: undefined });
+  const pinnedVersion1 = leaf({ version: 1, issuer: undefined });
   const oldIssuer = intermediate({ version: 1 });
   const wrongKey = { key: leaf().key, hasWrongKey: true };
   const rsa = { trusted: [rsaRoot] };
@@ -159,16 +175,7 @@ function invalidCases(purpose: "server" | "client"): CertificateCase[] {
     bad("issuer is trusted but not a CA", leaf({ issuer: pinned }), { trusted: [pinned] }),
     bad("issuer may not sign certificates", below(caWith(keyUsage(KeyUsage.SIGN)))),
     bad("issuer is for another purpose", below(caWith(extendedKeyUsage("code")))),
-    bad("path too long", below(intermediate({ name: "Second", issuer: limited }), limited)),
-    bad("path too long for the root", below(intermediate({ issuer: limitedRoot })), {
-      trusted: [limitedRoot],
-    }),
-    bad("name not permitted", below(caWith(nameConstraints("permitted", "example.test")))),
-    bad("name excluded", below(excluding)),
-    bad("name excluded, beside a version 1 certificate", [...below(excluding), oldIssuer]),
-    bad("name excluded, below a version 1 root", below(excludingBelowOld, oldRoot), {
-      trusted: [oldRoot],
-    }),
+    ...violatedConstraintCases(oldIssuer),
     bad("expired root", leaf({ issuer: expiredRoot }), { trusted: [expiredRoot] }),
     bad("trusted but expired", expiredPinned, { trusted: [expiredPinned] }),
     bad(

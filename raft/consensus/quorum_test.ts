@@ -183,7 +183,10 @@ Deno.test("quorum: who has lost its leader as well, and has more, stands instead
       from: 3,
       request: fetch,
       response: {
-        ...{ kind: "fetch", epoch: 1, leaderId: 3, highWatermark: 0 },
+        kind: "fetch",
+        epoch: 1,
+        leaderId: 3,
+        highWatermark: 0,
         outcome: { kind: "records", offset: 0 },
       },
     });

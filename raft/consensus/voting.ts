@@ -52,8 +52,13 @@ export class Candidacy {
       kind: "send",
       to: voter.id,
       request: {
-        ...{ kind: "vote", epoch, candidate: this.self, voter, preVote },
-        ...{ lastEpoch, endOffset },
+        kind: "vote",
+        epoch,
+        candidate: this.self,
+        voter,
+        preVote,
+        lastEpoch,
+        endOffset,
       },
     }));
   }

@@ -45,8 +45,10 @@ export function leaderChangeBatch(
       version > 0 ? { voterId, voterDirectoryId } : { voterId }
     );
   const message = {
-    ...{ version, leaderId },
-    ...{ voters: listed(voters), grantingVoters: listed(grantingVoters) },
+    version,
+    leaderId,
+    voters: listed(voters),
+    grantingVoters: listed(grantingVoters),
   };
   const value = encodeBytes(LeaderChangeMessage, version, message);
   return controlBatch([[ControlType.LEADER_CHANGE, value]], place);

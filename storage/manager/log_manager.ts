@@ -80,16 +80,7 @@ export class LogManager {
       onLost: (directory, logs) => this.lose(directory, logs),
     });
     const { within, failedIn, takeOffline } = this.failures;
-    const openFiles = new OpenFiles(options.files, options.openFilesMax);
-    this.environment = {
-      files: openFiles.sparing,
-      openFiles,
-      ...{ clock, random, cipher: options.cipher },
-      tail: new TailCache(options.tailBytesMax),
-      onDirty: (log) => this.flusher.markDirty(log),
-      onFailure: (log, error) => this.failures.logFailed(log, error),
-      report: (message) => options.logger.warn(message),
-    };
+    this.environment = this.createEnvironment();
     this.flusher = new LogFlusher(
       options.defer,
       clock,
@@ -97,7 +88,7 @@ export class LogManager {
       (log, endOffset) => this.flushed.tell(log, endOffset),
     );
     const pacer = this.pacer = new Pacer(clock, (run) => afterSockets(clock, run));
-    const files = openFiles.sparing;
+    const { files } = this.environment;
     const io = this.io = new DirectoryIo({
       ...options,
       files,
@@ -140,15 +131,37 @@ export class LogManager {
       checkpoint: (kind) => io.checkpoint(kind),
       syncIfDue: (log) => this.flusher.syncIfDue(log),
     });
-    this.cleaner = options.cleaner === null ? null : new LogCleaner(options.cleaner, {
+    this.cleaner = options.cleaner === null ? null : this.createCleaner(options.cleaner);
+  }
+
+  private createEnvironment(): LogEnvironment {
+    const { options } = this;
+    const { clock, random } = options;
+    const openFiles = new OpenFiles(options.files, options.openFilesMax);
+    return {
+      files: openFiles.sparing,
+      openFiles,
       clock,
-      logger: options.cleaner.logger ?? options.logger,
+      random,
+      cipher: options.cipher,
+      tail: new TailCache(options.tailBytesMax),
+      onDirty: (log) => this.flusher.markDirty(log),
+      onFailure: (log, error) => this.failures.logFailed(log, error),
+      report: (message) => options.logger.warn(message),
+    };
+  }
+
+  private createCleaner(cleaner: CleanerOptions): LogCleaner {
+    const { options, pacer, io } = this;
+    return new LogCleaner(cleaner, {
+      clock: options.clock,
+      logger: cleaner.logger ?? options.logger,
       pacer,
       logs: () => this.cleanable(),
       directoryOf: (log) => this.futures.of(log.partition) ? undefined : this.directoryOf.get(log),
       checkpointsOf: io.checkpointsOf,
       enforceRetention: (log) => this.work.enforceRetentionOf(log),
-      onDiskFailure: takeOffline,
+      onDiskFailure: this.failures.takeOffline,
       cipher: options.cipher,
     });
   }

@@ -36,90 +36,107 @@ const LITERALS = { t: ["true", true], f: ["false", false], n: ["null", null] } a
 
 /** Throws `SyntaxError` with line and column. */
 export function parseJson(text: string): JsonValue {
-  let at = 0;
+  return new JsonParser(text).parse();
+}
 
-  const fail = (message: string): never => {
-    const before = text.slice(0, at).split("\n");
-    const found = at < text.length ? JSON.stringify(text[at]) : "the end of the text";
+class JsonParser {
+  private at = 0;
+
+  constructor(private readonly text: string) {}
+
+  parse(): JsonValue {
+    const value = this.readValue(0);
+    this.takeBlank();
+    if (this.at < this.text.length) this.fail("expected the end of the text");
+    return value;
+  }
+
+  private fail(message: string): never {
+    const before = this.text.slice(0, this.at).split("\n");
+    const found = this.at < this.text.length
+      ? JSON.stringify(this.text[this.at])
+      : "the end of the text";
     const place = `line ${before.length}, column ${before.at(-1)!.length + 1}`;
     throw new SyntaxError(`${message}, not ${found} (${place})`);
-  };
-  const take = (expression: RegExp): string | undefined => {
-    expression.lastIndex = at;
-    const found = expression.exec(text);
-    if (found === null) return undefined;
-    at = expression.lastIndex;
-    return found[0];
-  };
-  const takeBlank = () => {
-    if (text.charCodeAt(at) <= 32) take(BLANK);
-  };
-  const readString = (): string => {
-    const plain = take(PLAIN_STRING);
-    if (plain !== undefined) return plain.slice(1, -1);
-    const escaped = take(STRING);
-    return escaped === undefined ? fail("expected a string") : JSON.parse(escaped);
-  };
+  }
 
-  const readObject = (depth: number): JsonObject => {
+  private take(expression: RegExp): string | undefined {
+    expression.lastIndex = this.at;
+    const found = expression.exec(this.text);
+    if (found === null) return undefined;
+    this.at = expression.lastIndex;
+    return found[0];
+  }
+
+  private takeBlank(): void {
+    if (this.text.charCodeAt(this.at) <= 32) this.take(BLANK);
+  }
+
+  private readString(): string {
+    const plain = this.take(PLAIN_STRING);
+    if (plain !== undefined) return plain.slice(1, -1);
+    const escaped = this.take(STRING);
+    return escaped === undefined ? this.fail("expected a string") : JSON.parse(escaped);
+  }
+
+  private readObject(depth: number): JsonObject {
     const members = new Map<string, JsonValue>();
-    at++;
-    takeBlank();
-    if (text[at] === "}") at++;
+    this.at++;
+    this.takeBlank();
+    if (this.text[this.at] === "}") this.at++;
     else {
       while (true) {
-        const name = readString();
-        takeBlank();
-        if (text[at] !== ":") fail("expected a colon");
-        at++;
-        members.set(name, readValue(depth + 1));
-        takeBlank();
-        const next = text[at];
-        if (next !== "," && next !== "}") fail("expected a comma or }");
-        at++;
+        const name = this.readString();
+        this.takeBlank();
+        if (this.text[this.at] !== ":") this.fail("expected a colon");
+        this.at++;
+        members.set(name, this.readValue(depth + 1));
+        this.takeBlank();
+        const next = this.text[this.at];
+        if (next !== "," && next !== "}") this.fail("expected a comma or }");
+        this.at++;
         if (next === "}") break;
-        takeBlank();
+        this.takeBlank();
       }
     }
     return members;
-  };
-  const readArray = (depth: number): JsonValue[] => {
+  }
+
+  private readArray(depth: number): JsonValue[] {
     const elements: JsonValue[] = [];
-    at++;
-    takeBlank();
-    if (text[at] === "]") at++;
+    this.at++;
+    this.takeBlank();
+    if (this.text[this.at] === "]") this.at++;
     else {
       while (true) {
-        elements.push(readValue(depth + 1));
-        takeBlank();
-        const next = text[at];
-        if (next !== "," && next !== "]") fail("expected a comma or ]");
-        at++;
+        elements.push(this.readValue(depth + 1));
+        this.takeBlank();
+        const next = this.text[this.at];
+        if (next !== "," && next !== "]") this.fail("expected a comma or ]");
+        this.at++;
         if (next === "]") break;
       }
     }
     return elements;
-  };
-  const readValue = (depth: number): JsonValue => {
+  }
+
+  private readValue(depth: number): JsonValue {
     if (depth > NESTING_MAX) throw new SyntaxError(`it is nested more than ${NESTING_MAX} deep`);
-    takeBlank();
-    const first = text[at];
-    if (first === "{") return readObject(depth);
-    if (first === "[") return readArray(depth);
-    if (first === '"') return readString();
+    this.takeBlank();
+    const first = this.text[this.at];
+    if (first === "{") return this.readObject(depth);
+    if (first === "[") return this.readArray(depth);
+    if (first === '"') return this.readString();
     const literal = LITERALS[first as keyof typeof LITERALS];
-    if (literal !== undefined && text.startsWith(literal[0], at)) {
-      at += literal[0].length;
+    if (literal !== undefined && this.text.startsWith(literal[0], this.at)) {
+      this.at += literal[0].length;
       return literal[1];
     }
-    const number = take(NUMBER);
-    return number === undefined ? fail("expected a value") : new JsonNumber(asJavaNumber(number));
-  };
-
-  const value = readValue(0);
-  takeBlank();
-  if (at < text.length) fail("expected the end of the text");
-  return value;
+    const number = this.take(NUMBER);
+    return number === undefined
+      ? this.fail("expected a value")
+      : new JsonNumber(asJavaNumber(number));
+  }
 }
 
 /** `BigDecimal.toString`, and for whole numbers `BigInteger.toString`. */

@@ -65,17 +65,13 @@ class Parser {
           reader.expect(";");
           break;
         case "import": {
-          const kind = /["']/.test(reader.peek()) ? "" : reader.word();
-          const target = new Map([
-            ["", imports],
-            ["public", publicImports],
-            this.#syntax === "2024" ? ["option", optionImports] : ["weak", weakImports],
-          ]).get(kind);
-          if (target === undefined) {
-            const other = this.#syntax === "2024" ? "option" : "weak";
-            return reader.fail(`expected a string, public or ${other}`, start);
-          }
-          target.push(reader.string());
+          const lists = {
+            plain: imports,
+            public: publicImports,
+            weak: weakImports,
+            option: optionImports,
+          };
+          lists[this.#importKind(start)].push(reader.string());
           reader.expect(";");
           break;
         }
@@ -111,6 +107,16 @@ class Parser {
       extends: extend,
       services,
     };
+  }
+
+  /** Edition 2024 replaces weak imports with option imports. */
+  #importKind(start: number): "plain" | "public" | "weak" | "option" {
+    const reader = this.#reader;
+    const kind = /["']/.test(reader.peek()) ? "" : reader.word();
+    const other = this.#syntax === "2024" ? "option" : "weak";
+    if (kind === "") return "plain";
+    if (kind === "public") return kind;
+    return kind === other ? other : reader.fail(`expected a string, public or ${other}`, start);
   }
 
   #readSyntax(word: string): Syntax {
