@@ -154,7 +154,7 @@ export class ClassicGroup implements Group {
   /**
    * Starts the next generation with the current members. The group becomes Empty if it has none.
    */
-  beginGeneration(nowMs: number): void {
+  startNextGeneration(nowMs: number): void {
     this.generation++;
     const isEmpty = this.membersById.size === 0;
     this.protocolName = isEmpty ? null : this.chosenProtocol();
@@ -227,7 +227,7 @@ export class ClassicGroup implements Group {
       if (member.instanceId !== null) this.memberIdsByInstance.delete(member.instanceId);
     }
     this.joins.answer(memberId, { errorCode: ErrorCode.UNKNOWN_MEMBER_ID });
-    this.syncs.refuse(memberId, "UNKNOWN_MEMBER_ID");
+    this.syncs.fail(memberId, "UNKNOWN_MEMBER_ID");
     this.pendingMembers.delete(memberId);
     this.pendingSyncs.delete(memberId);
     if (this.leaderId === memberId) {
@@ -249,8 +249,8 @@ export class ClassicGroup implements Group {
    */
   replaceStatic(old: ClassicMember, newId: string): ClassicMember {
     const { memberId } = old;
-    this.joins.refuse(memberId, "FENCED_INSTANCE_ID");
-    this.syncs.refuse(memberId, "FENCED_INSTANCE_ID");
+    this.joins.fail(memberId, "FENCED_INSTANCE_ID");
+    this.syncs.fail(memberId, "FENCED_INSTANCE_ID");
     const member = old.withId(newId);
     this.membersById.delete(memberId);
     this.membersById.set(newId, member);
@@ -336,9 +336,9 @@ export class ClassicGroup implements Group {
   }
 
   /** Fails all pending JoinGroup and SyncGroup requests. */
-  refuseAll(error: ErrorName): void {
-    this.joins.refuseAll(error);
-    this.syncs.refuseAll(error);
+  failPendingRequests(error: ErrorName): void {
+    this.joins.failAll(error);
+    this.syncs.failAll(error);
   }
 
   // Offset management and admin APIs.

@@ -266,7 +266,7 @@ export class ClassicGroups {
     const { context, groups } = this.environment;
     for (const group of groups.all) {
       if (!(group instanceof ClassicGroup)) continue;
-      group.refuseAll(toldAs(error).errorName);
+      group.failPendingRequests(toldAs(error).errorName);
       group.transitionTo("Dead", context.now());
     }
   }

@@ -311,14 +311,14 @@ Deno.test("classic group: requests for a non-empty consumer group are rejected u
 
   const calls: unknown[] = [];
   test.classic.consumerGroups = {
-    join(group, _origin, { rebalanceTimeoutMs }, answer) {
+    join(group, _origin, { rebalanceTimeoutMs }, respond) {
       calls.push(["join", group === other, rebalanceTimeoutMs]);
-      answer({ errorCode: 0 });
+      respond({ errorCode: 0 });
       return NOTHING;
     },
-    sync(_group, _origin, _request, answer) {
+    sync(_group, _origin, _request, respond) {
       calls.push("sync");
-      answer({ errorCode: 0 });
+      respond({ errorCode: 0 });
       return NOTHING;
     },
     heartbeat() {

@@ -100,7 +100,7 @@ export class Joins {
     }
     if (origin.version < MEMBER_ID_REQUIRED_VERSION) return this.add(join, newId);
     group.pendingMembers.add(newId);
-    this.rebalances.beginSession(group, newId, sessionTimeoutMs);
+    this.rebalances.scheduleSessionTimeout(group, newId, sessionTimeoutMs);
     respond({ memberId: newId, errorCode: ErrorCode.MEMBER_ID_REQUIRED });
     return NOTHING;
   }
@@ -119,7 +119,7 @@ export class Joins {
     // A new member sends no heartbeats until it gets a response. A client that times out retries as
     // another new member, so abandoned members must expire.
     this.rebalances.keepAlive(group, member, NEW_MEMBER_JOIN_TIMEOUT_MS);
-    return this.rebalances.beginOrGoOn(
+    return this.rebalances.prepareOrContinue(
       group,
       `new member ${memberId} joined: ${reasonOf(request)}`,
     );
@@ -154,7 +154,7 @@ export class Joins {
         return this.rejoin(join, member, "changed its metadata");
       case "Stable":
         // The leader can force a rebalance for changes that its metadata does not reflect.
-        if (group.isLeader(memberId)) return this.rejoin(join, member, "leads");
+        if (group.isLeader(memberId)) return this.rejoin(join, member, "rejoined as the leader");
         if (isUnchanged) return this.answerAtOnce(join, member);
         return this.rejoin(join, member, "changed its metadata");
       default:
@@ -174,7 +174,7 @@ export class Joins {
   ): Result {
     group.update(member, settingsOf(request));
     group.joins.wait(member.memberId, respond);
-    return this.rebalances.beginOrGoOn(
+    return this.rebalances.prepareOrContinue(
       group,
       `member ${member.memberId} ${cause}: ${reasonOf(request)}`,
     );

@@ -81,11 +81,11 @@ Deno.test("JoinGroup: validates protocols before the member ID", () => {
   const test = new TestClassicGroups();
   test.stable({});
   const inconsistent = [["roundrobin", ""]] as const;
-  const rejected = test.join({ memberId: "nobody", protocols: inconsistent }).response;
+  const rejected = test.join({ memberId: "unknown", protocols: inconsistent }).response;
   assertEquals(rejected.errorCode, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
-  assertEquals(rejected.memberId, "nobody");
+  assertEquals(rejected.memberId, "unknown");
   assertEquals(
-    test.join({ memberId: "nobody" }).response.errorCode,
+    test.join({ memberId: "unknown" }).response.errorCode,
     ErrorCode.UNKNOWN_MEMBER_ID,
   );
 });
@@ -121,7 +121,7 @@ Deno.test("JoinGroup: version 0 uses the session timeout as the rebalance timeou
 
 Deno.test("JoinGroup: a missing protocol name is empty before version 7 and null from then on", () => {
   const rejected = (version: number) =>
-    new TestClassicGroups().join({ version, memberId: "nobody" }).response.protocolName;
+    new TestClassicGroups().join({ version, memberId: "unknown" }).response.protocolName;
   assertEquals([rejected(6), rejected(7)], ["", null]);
 });
 

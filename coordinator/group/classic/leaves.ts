@@ -66,7 +66,7 @@ export class Leaves {
       left.push(`${memberId || member.groupInstanceId} (${reason ?? "not provided"})`);
     });
     if (left.length === 0 || group.isEmpty) return { records: [], response };
-    const result = this.rebalances.beginOrGoOn(group, `members left: ${left.join(", ")}`);
+    const result = this.rebalances.prepareOrContinue(group, `members left: ${left.join(", ")}`);
     return { ...result, response };
   }
 

@@ -27,7 +27,7 @@ Deno.test("LeaveGroup: removing the last member bumps the generation and persist
 Deno.test("LeaveGroup: reports an error per member from version 3", () => {
   const test = new TestClassicGroups();
   const [a, b] = test.stable({ instanceId: "a" }, { instanceId: "b" }, {});
-  const { errorCode, members } = test.leave([["", "a"], [a, "b"], ["", "c"], ["nobody"], [""]]);
+  const { errorCode, members } = test.leave([["", "a"], [a, "b"], ["", "c"], ["unknown"], [""]]);
   assertEquals(errorCode, 0);
   assertEquals(members!.map((each) => each.errorCode), [
     0,

@@ -39,9 +39,11 @@ export function checkOffsetDeletion(group: ClassicGroup): void {
  */
 export function offsetExpiry(group: ClassicGroup): OffsetExpiry | null {
   const sinceCommit = (commitTimeMs: number) => commitTimeMs;
-  const keeps = (topic: string) => group.isSubscribedTo(topic);
-  if (group.protocolType === null) return { baseMs: sinceCommit, keeps };
-  if (group.isEmpty) return { baseMs: (commitTimeMs) => group.stateSinceMs ?? commitTimeMs, keeps };
+  const retains = (topic: string) => group.isSubscribedTo(topic);
+  if (group.protocolType === null) return { baseMs: sinceCommit, keeps: retains };
+  if (group.isEmpty) {
+    return { baseMs: (commitTimeMs) => group.stateSinceMs ?? commitTimeMs, keeps: retains };
+  }
   const isKnown = group.isOfConsumers && group.knowsSubscription && group.state === "Stable";
-  return isKnown ? { baseMs: sinceCommit, keeps } : null;
+  return isKnown ? { baseMs: sinceCommit, keeps: retains } : null;
 }

@@ -12,7 +12,7 @@ const NOW = 1_700_000_000_000;
 function check(test: TestClassicGroups, origin: CommitOrigin): string {
   try {
     test.group().checkOffsetCommit(origin);
-    return "taken";
+    return "accepted";
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
     return error.errorName;
@@ -44,19 +44,19 @@ Deno.test("offset commit: an empty group accepts non-member commits with any mem
   const test = new TestClassicGroups();
   const [member] = test.stable({});
   test.leave([[member]]);
-  assertEquals(check(test, commit("", -1)), "taken");
-  assertEquals(check(test, commit("anybody", -1, { instanceId: "i" })), "taken");
+  assertEquals(check(test, commit("", -1)), "accepted");
+  assertEquals(check(test, commit("any", -1, { instanceId: "i" })), "accepted");
   assertEquals(check(test, commit("", 2)), "UNKNOWN_MEMBER_ID");
 });
 
 Deno.test("offset commit: a non-empty group accepts only members of the current generation", () => {
   const test = new TestClassicGroups();
   const [a, b] = test.stable({ instanceId: "a" }, {});
-  assertEquals(check(test, commit(a, 1, { instanceId: "a" })), "taken");
-  assertEquals(check(test, commit(b, 1)), "taken");
+  assertEquals(check(test, commit(a, 1, { instanceId: "a" })), "accepted");
+  assertEquals(check(test, commit(b, 1)), "accepted");
   assertEquals(check(test, commit(b, 1, { instanceId: "a" })), "FENCED_INSTANCE_ID");
   assertEquals(check(test, commit(b, 1, { instanceId: "x" })), "UNKNOWN_MEMBER_ID");
-  assertEquals(check(test, commit("nobody", 1)), "UNKNOWN_MEMBER_ID");
+  assertEquals(check(test, commit("unknown", 1)), "UNKNOWN_MEMBER_ID");
   assertEquals(check(test, commit(b, 2)), "ILLEGAL_GENERATION");
   assertEquals(check(test, commit(b, -1)), "ILLEGAL_GENERATION");
   assertEquals(check(test, commit("", -1)), "UNKNOWN_MEMBER_ID");
@@ -66,19 +66,19 @@ Deno.test("offset commit: is accepted in PreparingRebalance but rejected in Comp
   const test = new TestClassicGroups();
   const ids = test.stable({}, {});
   test.join({ memberId: ids[0] });
-  assertEquals(check(test, commit(ids[1], 1)), "taken");
+  assertEquals(check(test, commit(ids[1], 1)), "accepted");
   test.join({ memberId: ids[1] });
   assertEquals(check(test, commit(ids[1], 1)), "ILLEGAL_GENERATION");
   assertEquals(check(test, commit(ids[1], 2)), "REBALANCE_IN_PROGRESS");
-  assertEquals(check(test, commit(ids[1], 2, { isTransactional: true })), "taken");
+  assertEquals(check(test, commit(ids[1], 2, { isTransactional: true })), "accepted");
   test.syncAll(ids);
-  assertEquals(check(test, commit(ids[1], 2)), "taken");
+  assertEquals(check(test, commit(ids[1], 2)), "accepted");
 });
 
 Deno.test("offset commit: a transactional commit without member information is accepted in any state", () => {
   const test = new TestClassicGroups();
   test.stable({});
-  assertEquals(check(test, commit("", -1, { isTransactional: true })), "taken");
+  assertEquals(check(test, commit("", -1, { isTransactional: true })), "accepted");
 });
 
 Deno.test("deletion: a non-empty group cannot be deleted, and its offsets only with the consumer protocol type", () => {
@@ -113,8 +113,8 @@ Deno.test("subscription: malformed metadata counts as subscribing to every topic
 
 Deno.test("offset expiration: retention starts at the commit if the group never had members", () => {
   const group = new ClassicGroup(GROUP, { stateSinceMs: NOW });
-  const { baseMs, keeps } = group.offsetExpiry()!;
-  assertEquals([baseMs(7), keeps("t")], [7, false]);
+  const { baseMs, keeps: retains } = group.offsetExpiry()!;
+  assertEquals([baseMs(7), retains("t")], [7, false]);
 });
 
 Deno.test("offset expiration: retention starts when the group became empty, or at the commit if that is unknown", () => {
@@ -130,8 +130,8 @@ Deno.test("offset expiration: retention starts when the group became empty, or a
 });
 
 Deno.test("offset expiration: a stable group retains the offsets of subscribed topics", () => {
-  const { baseMs, keeps } = groupOf("consumer", subscription(1, ["a"])).offsetExpiry()!;
-  assertEquals([baseMs(7), keeps("a"), keeps("b")], [7, true, false]);
+  const { baseMs, keeps: retains } = groupOf("consumer", subscription(1, ["a"])).offsetExpiry()!;
+  assertEquals([baseMs(7), retains("a"), retains("b")], [7, true, false]);
 });
 
 Deno.test("offset expiration: nothing expires during a rebalance or in an active non-consumer group", () => {

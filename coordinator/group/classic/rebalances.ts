@@ -33,11 +33,11 @@ export class Rebalances {
     member: ClassicMember,
     timeoutMs = member.sessionTimeoutMs,
   ): void {
-    this.beginSession(group, member.memberId, timeoutMs);
+    this.scheduleSessionTimeout(group, member.memberId, timeoutMs);
   }
 
   /** Like `keepAlive`, but also works for a pending member. */
-  beginSession(group: ClassicGroup, memberId: string, timeoutMs: number): void {
+  scheduleSessionTimeout(group: ClassicGroup, memberId: string, timeoutMs: number): void {
     this.after(
       group,
       sessionKey(group.groupId, memberId),
@@ -94,7 +94,7 @@ export class Rebalances {
   // Join phase.
 
   /** Starts a rebalance, or tries to complete the join phase of the current one. */
-  beginOrGoOn(group: ClassicGroup, reason: string): Result {
+  prepareOrContinue(group: ClassicGroup, reason: string): Result {
     return group.canRebalance ? this.begin(group, reason) : this.goOn(group);
   }
 
@@ -110,7 +110,9 @@ export class Rebalances {
   /** Moves the group to PreparingRebalance and fails pending SyncGroup requests. */
   begin(group: ClassicGroup, reason: string): Result {
     const { context, settings } = this.environment;
-    if (group.state === "CompletingRebalance") this.refuseSyncs(group, "REBALANCE_IN_PROGRESS");
+    if (group.state === "CompletingRebalance") {
+      this.failPendingSyncs(group, "REBALANCE_IN_PROGRESS");
+    }
     group.pendingSyncs.clear();
     context.timers.cancel(syncKey(group.groupId));
     const isInitial = group.isEmpty;
@@ -164,7 +166,7 @@ export class Rebalances {
       this.completeLater(group);
       return NOTHING;
     }
-    group.beginGeneration(context.now());
+    group.startNextGeneration(context.now());
     this.note("started new group generation", group, { members: group.memberCount });
     if (group.isEmpty) return { records: [this.records.of(group)], response: undefined };
     for (const member of group.members.values()) {
@@ -206,10 +208,10 @@ export class Rebalances {
   }
 
   /** Clears this generation's assignments and fails pending SyncGroup requests. */
-  refuseSyncs(group: ClassicGroup, error: ErrorName): void {
+  failPendingSyncs(group: ClassicGroup, error: ErrorName): void {
     group.setAssignments(new Map());
     for (const member of group.members.values()) {
-      if (group.syncs.refuse(member.memberId, error)) this.keepAlive(group, member);
+      if (group.syncs.fail(member.memberId, error)) this.keepAlive(group, member);
     }
   }
 

@@ -77,7 +77,7 @@ export class Syncs {
         if (group.state !== "CompletingRebalance" || group.generation !== generation) return;
         if (error === null) return this.rebalances.assign(group, assigned);
         const { errorName } = toldAs(error);
-        this.rebalances.refuseSyncs(group, errorName);
+        this.rebalances.failPendingSyncs(group, errorName);
         this.rebalances.begin(group, `failed to store the group assignment: ${errorName}`);
       },
     };

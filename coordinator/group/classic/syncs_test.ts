@@ -59,7 +59,7 @@ Deno.test("SyncGroup: an assignment committed after the next rebalance starts is
 Deno.test("SyncGroup: omitted members get an empty assignment, and unknown members are ignored", () => {
   const test = new TestClassicGroups();
   const [leader, a] = joined(test);
-  test.sync({ memberId: leader, generation: 1, assignments: { nobody: "N" } });
+  test.sync({ memberId: leader, generation: 1, assignments: { unknown: "N" } });
   const { errorCode, assignment } = test.sync({ memberId: a, generation: 1 }).response;
   assertEquals([errorCode, assignment!.length, test.group().memberCount], [0, 0, 3]);
 });

@@ -23,7 +23,7 @@ export class WaitingAnswers<R> {
    * abandoned it.
    */
   wait(memberId: string, respond: Answer<R>): void {
-    this.refuse(memberId, "REBALANCE_IN_PROGRESS");
+    this.fail(memberId, "REBALANCE_IN_PROGRESS");
     this.answers.set(memberId, respond);
   }
 
@@ -43,7 +43,7 @@ export class WaitingAnswers<R> {
   }
 
   /** Fails a member's pending request. Returns false if it has none. */
-  refuse(memberId: string, error: ErrorName): boolean {
+  fail(memberId: string, error: ErrorName): boolean {
     return this.answer(memberId, this.refusal(memberId, ErrorCode[error]));
   }
 
@@ -55,7 +55,7 @@ export class WaitingAnswers<R> {
     }
   }
 
-  refuseAll(error: ErrorName): void {
-    for (const memberId of [...this.answers.keys()]) this.refuse(memberId, error);
+  failAll(error: ErrorName): void {
+    for (const memberId of [...this.answers.keys()]) this.fail(memberId, error);
   }
 }

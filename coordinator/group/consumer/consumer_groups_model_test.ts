@@ -9,39 +9,51 @@ const CONSUMERS = 5;
 const TOPICS = ["t0", "t1", "t2", "u0"];
 const PATTERNS = ["", "", "t.*", "t[01]|u0", "u.*"];
 
+const EVENT_KINDS: readonly Event["kind"][] = [
+  "heartbeat",
+  "subscribe",
+  "leave",
+  "crash",
+  "start",
+  "set topic",
+  "delete topic",
+  "advance time",
+  "restart coordinator",
+];
+
+const HEARTBEAT_OUTCOMES = [
+  "told more",
+  "told less",
+  "told the same",
+  "answer lost",
+  "FENCED_MEMBER_EPOCH",
+  "UNKNOWN_MEMBER_ID",
+  "UNRELEASED_INSTANCE_ID",
+];
+
 /** Events that the test must exercise to be meaningful. */
 const REQUIRED_COVERAGE = [
-  ...["heartbeat", "subscribe", "leave", "crash", "start", "set topic", "delete topic"],
-  ...["pass time", "restart coordinator"],
-].map((kind) => `event: ${kind}`).concat(
-  [
-    "told more",
-    "told less",
-    "told the same",
-    "answer lost",
-    "FENCED_MEMBER_EPOCH",
-    "UNKNOWN_MEMBER_ID",
-    "UNRELEASED_INSTANCE_ID",
-  ].map((outcome) => `heartbeat: ${outcome}`),
-);
+  ...EVENT_KINDS.map((kind) => `event: ${kind}`),
+  ...HEARTBEAT_OUTCOMES.map((outcome) => `heartbeat: ${outcome}`),
+];
 
 /** Enough rounds for dead members to expire and patterns to refresh, plus a few heartbeats. */
 const SETTLING_ROUNDS_MAX = 62;
 const ROUND_MS = 1000;
 
-/** One model event. `who` is the index of a consumer. */
+/** One model event. */
 type Event =
-  | { kind: "heartbeat"; who: number; delivery: Delivery }
-  | { kind: "subscribe"; who: number; wants: Wants }
-  | { kind: "leave"; who: number; forGood: boolean }
-  | { kind: "crash"; who: number }
-  | { kind: "start"; who: number }
+  | { kind: "heartbeat"; consumerIndex: number; delivery: Delivery }
+  | { kind: "subscribe"; consumerIndex: number; wants: Wants }
+  | { kind: "leave"; consumerIndex: number; permanently: boolean }
+  | { kind: "crash"; consumerIndex: number }
+  | { kind: "start"; consumerIndex: number }
   | { kind: "set topic"; name: string; partitions: number }
   | { kind: "delete topic"; name: string }
-  | { kind: "pass time"; ms: number }
+  | { kind: "advance time"; ms: number }
   | { kind: "restart coordinator"; compacted: boolean };
 
-const who = fc.nat(CONSUMERS - 1);
+const consumerIndex = fc.nat(CONSUMERS - 1);
 const topic = fc.constantFrom(...TOPICS);
 const wants: fc.Arbitrary<Wants> = fc.record({
   names: fc.subarray([...TOPICS, "missing"]),
@@ -53,17 +65,24 @@ const event: fc.Arbitrary<Event> = fc.oneof(
     weight: 40,
     arbitrary: fc.record({
       kind: fc.constant("heartbeat" as const),
-      who,
+      consumerIndex,
       delivery: fc.constantFrom<Delivery>("taken", "taken", "taken", "late", "lost"),
     }),
   },
-  { weight: 4, arbitrary: fc.record({ kind: fc.constant("subscribe" as const), who, wants }) },
   {
     weight: 4,
-    arbitrary: fc.record({ kind: fc.constant("leave" as const), who, forGood: fc.boolean() }),
+    arbitrary: fc.record({ kind: fc.constant("subscribe" as const), consumerIndex, wants }),
   },
-  { weight: 2, arbitrary: fc.record({ kind: fc.constant("crash" as const), who }) },
-  { weight: 6, arbitrary: fc.record({ kind: fc.constant("start" as const), who }) },
+  {
+    weight: 4,
+    arbitrary: fc.record({
+      kind: fc.constant("leave" as const),
+      consumerIndex,
+      permanently: fc.boolean(),
+    }),
+  },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant("crash" as const), consumerIndex }) },
+  { weight: 6, arbitrary: fc.record({ kind: fc.constant("start" as const), consumerIndex }) },
   {
     weight: 4,
     arbitrary: fc.record({
@@ -76,7 +95,7 @@ const event: fc.Arbitrary<Event> = fc.oneof(
   {
     weight: 10,
     arbitrary: fc.record({
-      kind: fc.constant("pass time" as const),
+      kind: fc.constant("advance time" as const),
       ms: fc.constantFrom(0, 100, 1000, 5000, 11_000, 20_000),
     }),
   },
@@ -123,15 +142,15 @@ class Model {
     const { test } = this;
     switch (event.kind) {
       case "heartbeat":
-        return this.consumers[event.who].heartbeat(event.delivery);
+        return this.consumers[event.consumerIndex].heartbeat(event.delivery);
       case "subscribe":
-        return this.consumers[event.who].subscribe(event.wants);
+        return this.consumers[event.consumerIndex].subscribe(event.wants);
       case "leave":
-        return this.consumers[event.who].leave(event.forGood);
+        return this.consumers[event.consumerIndex].leave(event.permanently);
       case "crash":
-        return this.consumers[event.who].crash();
+        return this.consumers[event.consumerIndex].crash();
       case "start": {
-        const consumer = this.consumers[event.who];
+        const consumer = this.consumers[event.consumerIndex];
         if (!consumer.alive) consumer.start();
         return;
       }
@@ -143,7 +162,7 @@ class Model {
       case "delete topic":
         if (test.topicNames().includes(event.name)) test.deleteTopic(event.name);
         return;
-      case "pass time":
+      case "advance time":
         return test.advance(event.ms);
       case "restart coordinator":
         return this.restart(event.compacted);

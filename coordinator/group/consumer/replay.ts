@@ -45,7 +45,7 @@ export class ConsumerReplay {
 
   /**
    * Returns the group, creating it if needed. An empty classic group is replaced, because a group
-   * that only stores offsets has no record of its own and therefore no tombstone.
+   * that only stores offsets has no group record and therefore no tombstone.
    */
   private knownOrNew(groupId: string): ConsumerGroup | null {
     const { groups, context } = this.env;

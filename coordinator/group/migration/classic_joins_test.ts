@@ -107,7 +107,7 @@ Deno.test("classic join: converts an empty consumer group to a classic group und
 Deno.test("classic join: requires the consumer protocol type and a protocol that all classic members support", () => {
   const test = oneConsumer();
   const client = () =>
-    new ClassicClient(test, { memberId: "misfit", protocols: ["range", "mine"] });
+    new ClassicClient(test, { memberId: "incompatible", protocols: ["range", "mine"] });
   const otherType = { protocolType: "connect" };
   assertEquals(errorOf(() => client().joined(otherType)), "INCONSISTENT_GROUP_PROTOCOL");
   const none = { protocols: [] };
@@ -130,7 +130,7 @@ Deno.test("classic join: a full group rejects new members", () => {
 Deno.test("classic join: a malformed subscription fails with UNKNOWN_SERVER_ERROR", () => {
   const test = oneConsumer();
   const protocols = [{ name: "range", metadata: new Uint8Array([0]) }];
-  const join = () => new ClassicClient(test, { memberId: "odd" }).joined({ protocols });
+  const join = () => new ClassicClient(test, { memberId: "malformed" }).joined({ protocols });
   assertEquals(errorOf(join), "UNKNOWN_SERVER_ERROR");
   assertEquals(test.group().memberCount, 1);
 });
@@ -185,7 +185,7 @@ Deno.test("classic join: a static member rejoins with a new ID and keeps its ass
 
 Deno.test("classic join: a static member's ID must match its instance ID", () => {
   const test = oneConsumer();
-  const unknownMember = new ClassicClient(test, { instanceId: "i", memberId: "stranger" });
+  const unknownMember = new ClassicClient(test, { instanceId: "i", memberId: "unknown" });
   assertEquals(errorOf(() => unknownMember.joined()), "UNKNOWN_MEMBER_ID");
   const first = new ClassicClient(test, { instanceId: "i" });
   first.joined();
@@ -197,8 +197,8 @@ Deno.test("classic join: a consumer can replace a static classic member that has
   const test = oneConsumer();
   const classic = new ClassicClient(test, { instanceId: "i" });
   classic.joined();
-  test.join("heir", { instanceId: "i" });
-  assertEquals(test.group().staticMember("i")!.memberId, "heir");
+  test.join("replacement", { instanceId: "i" });
+  assertEquals(test.group().staticMember("i")!.memberId, "replacement");
   assertEquals(test.group().classicMemberCount, 0);
   assertEquals(classic.heartbeat(), "FENCED_INSTANCE_ID");
 });

@@ -41,7 +41,7 @@ Deno.test("classic member: SyncGroup validates the member ID, generation and pro
   const classic = mixedGroup(test);
   const sync = (fields: Parameters<ClassicClient["sync"]>[0]) =>
     errorOf(() => classic.sync(fields));
-  assertEquals(sync({ memberId: "nobody" }), "UNKNOWN_MEMBER_ID");
+  assertEquals(sync({ memberId: "unknown" }), "UNKNOWN_MEMBER_ID");
   assertEquals(sync({ memberId: "consumer" }), "UNKNOWN_MEMBER_ID");
   assertEquals(sync({ groupInstanceId: "i" }), "UNKNOWN_MEMBER_ID");
   assertEquals(sync({ generationId: classic.generation + 1 }), "ILLEGAL_GENERATION");
@@ -62,7 +62,7 @@ Deno.test("classic member: Heartbeat validates the member ID and generation", ()
   const test = testGroups();
   const classic = mixedGroup(test);
   assertEquals(classic.heartbeat(), "NONE");
-  assertEquals(classic.heartbeat({ memberId: "nobody" }), "UNKNOWN_MEMBER_ID");
+  assertEquals(classic.heartbeat({ memberId: "unknown" }), "UNKNOWN_MEMBER_ID");
   assertEquals(classic.heartbeat({ memberId: "consumer" }), "UNKNOWN_MEMBER_ID");
   assertEquals(classic.heartbeat({ generationId: 99 }), "ILLEGAL_GENERATION");
 });
@@ -120,7 +120,7 @@ Deno.test("LeaveGroup: removes members of both protocols, with an error per memb
   const errors = classic.leave([
     ["another", null],
     ["", "i"],
-    ["nobody", null],
+    ["unknown", null],
     ["", "k"],
     ["another", "j"],
   ]);

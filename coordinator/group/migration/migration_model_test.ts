@@ -35,16 +35,16 @@ const REQUIRED_COVERAGE = [
 const SETTLING_ROUNDS = 150;
 const ROUND_MS = 1000;
 
-/** One model event. `who` is the index of a consumer within its protocol. */
+/** One model event. Each protocol has its own `consumerIndex` range. */
 type Event =
-  | { kind: "heartbeat"; who: number; delivery: Delivery }
-  | { kind: "classic step"; who: number }
-  | { kind: "leave" | "crash" | "start"; classic: boolean; who: number }
+  | { kind: "heartbeat"; consumerIndex: number; delivery: Delivery }
+  | { kind: "classic step"; consumerIndex: number }
+  | { kind: "leave" | "crash" | "start"; classic: boolean; consumerIndex: number }
   | { kind: "set topic"; name: string; partitions: number }
-  | { kind: "pass time"; ms: number }
+  | { kind: "advance time"; ms: number }
   | { kind: "restart coordinator"; compacted: boolean };
 
-const who = fc.nat(CONSUMERS_PER_PROTOCOL - 1);
+const consumerIndex = fc.nat(CONSUMERS_PER_PROTOCOL - 1);
 const classic = fc.boolean();
 
 const event: fc.Arbitrary<Event> = fc.oneof(
@@ -52,14 +52,26 @@ const event: fc.Arbitrary<Event> = fc.oneof(
     weight: 20,
     arbitrary: fc.record({
       kind: fc.constant("heartbeat" as const),
-      who,
+      consumerIndex,
       delivery: fc.constantFrom<Delivery>("taken", "taken", "taken", "late", "lost"),
     }),
   },
-  { weight: 40, arbitrary: fc.record({ kind: fc.constant("classic step" as const), who }) },
-  { weight: 5, arbitrary: fc.record({ kind: fc.constant("leave" as const), classic, who }) },
-  { weight: 2, arbitrary: fc.record({ kind: fc.constant("crash" as const), classic, who }) },
-  { weight: 5, arbitrary: fc.record({ kind: fc.constant("start" as const), classic, who }) },
+  {
+    weight: 40,
+    arbitrary: fc.record({ kind: fc.constant("classic step" as const), consumerIndex }),
+  },
+  {
+    weight: 5,
+    arbitrary: fc.record({ kind: fc.constant("leave" as const), classic, consumerIndex }),
+  },
+  {
+    weight: 2,
+    arbitrary: fc.record({ kind: fc.constant("crash" as const), classic, consumerIndex }),
+  },
+  {
+    weight: 5,
+    arbitrary: fc.record({ kind: fc.constant("start" as const), classic, consumerIndex }),
+  },
   {
     weight: 3,
     arbitrary: fc.record({
@@ -71,7 +83,7 @@ const event: fc.Arbitrary<Event> = fc.oneof(
   {
     weight: 15,
     arbitrary: fc.record({
-      kind: fc.constant("pass time" as const),
+      kind: fc.constant("advance time" as const),
       ms: fc.constantFrom(0, 100, 1000, 3000, 11_000),
     }),
   },
@@ -140,17 +152,17 @@ class Model {
     const { test, consumers, classics } = this;
     switch (event.kind) {
       case "heartbeat":
-        return this.heartbeat(consumers[event.who], event.delivery);
+        return this.heartbeat(consumers[event.consumerIndex], event.delivery);
       case "classic step":
-        return classics[event.who].step();
+        return classics[event.consumerIndex].step();
       case "leave":
-        if (event.classic) classics[event.who].leave();
-        else consumers[event.who].leave(true);
+        if (event.classic) classics[event.consumerIndex].leave();
+        else consumers[event.consumerIndex].leave(true);
         return;
       case "crash":
-        return (event.classic ? classics : consumers)[event.who].crash();
+        return (event.classic ? classics : consumers)[event.consumerIndex].crash();
       case "start": {
-        const each = (event.classic ? classics : consumers)[event.who];
+        const each = (event.classic ? classics : consumers)[event.consumerIndex];
         if (!each.alive) each.start();
         return;
       }
@@ -159,7 +171,7 @@ class Model {
           event.name,
           Math.max(event.partitions, test.partitionCount(event.name)),
         );
-      case "pass time":
+      case "advance time":
         return test.advance(event.ms);
       case "restart coordinator":
         return this.restart(event.compacted);

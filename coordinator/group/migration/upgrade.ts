@@ -37,7 +37,7 @@ export class Upgrades {
    */
   upgrade(group: Group, records: GroupRecord[]): ConsumerGroup {
     const classic = this.requireFit(group);
-    classic.refuseAll("REBALANCE_IN_PROGRESS");
+    classic.failPendingRequests("REBALANCE_IN_PROGRESS");
     const upgraded = this.convert(classic);
     records.push(groupTombstone(group.groupId), ...recordsOf(upgraded));
     this.beginSessions(upgraded);

@@ -168,7 +168,7 @@ Deno.test("offset commit: counts as a heartbeat only for classic members", () =>
   group.members.add("m");
   test.commit({ memberId: "m", generation: 1, topics: { a: { 0: 5 } } });
   assertEquals(test.alive, ["m"]);
-  test.commit({ memberId: "stranger", generation: 1, topics: { a: { 0: 5 } } });
+  test.commit({ memberId: "unknown", generation: 1, topics: { a: { 0: 5 } } });
   group.kind = "consumer";
   test.commit({ memberId: "m", generation: 1, topics: { a: { 0: 5 } } });
   assertEquals(test.alive, ["m"]);

@@ -25,7 +25,7 @@ export interface CommittedOffset {
   readonly commitTimeMs: number;
   /** Unix time in milliseconds, or -1 unless the client requested a retention (before KIP-211). */
   readonly expireTimeMs: number;
-  /** The zero UUID if unknown, as in older records that predate topic IDs (KIP-848). */
+  /** The zero UUID if the record has none, as in pre-KIP-848 and some transactional commits. */
   readonly topicId: string;
   /** The record's offset in the log. Of two commits, the later record wins. */
   readonly recordOffset: number;

@@ -39,8 +39,11 @@ export function* expireOffsets(
         if (
           isExpired(offset, expiry) && !expiry.keeps(topic) &&
           !store.hasPending(groupId, topic, partition)
-        ) records.push(offsetTombstone(groupId, topic, partition));
-        else hasOffsets = true;
+        ) {
+          records.push(offsetTombstone(groupId, topic, partition));
+        } else {
+          hasOffsets = true;
+        }
       }
     }
     yield { group, records, isEmptied: !hasOffsets && group.isEmpty };

@@ -45,7 +45,9 @@ export class RowIndex {
       if (
         this.partitionOf(row) === partition && this.topicOf(row) === topic &&
         this.groupOf(row) === group
-      ) return row;
+      ) {
+        return row;
+      }
       slot = (slot + 1) & mask;
     }
     return -1;

@@ -3,26 +3,26 @@ import { fc } from "../../../../lib/testing/fast_check.ts";
 import type { ClientTraits } from "./model_client.ts";
 import { ModelledGroup, type Step } from "./modelled_group.ts";
 
-const who = fc.nat({ max: 4 });
+const clientIndex = fc.nat({ max: 4 });
 
-function step(weight: number, ...names: Exclude<Step["do"], "pass time">[]) {
-  return { weight, arbitrary: fc.record({ do: fc.constantFrom(...names), who }) };
+function step(weight: number, ...names: Exclude<Step["do"], "advance time">[]) {
+  return { weight, arbitrary: fc.record({ do: fc.constantFrom(...names), clientIndex }) };
 }
 
 const steps: fc.Arbitrary<Step> = fc.oneof(
   step(30, "next"),
   step(6, "join", "sync", "heartbeat", "commit offsets"),
-  step(2, "leave", "die", "change metadata", "fall behind"),
+  step(2, "leave", "crash", "change metadata", "fall behind"),
   step(3, "start"),
   step(1, "remove instance", "delete group"),
   step(3, "hold commits", "commit", "commit"),
-  step(1, "refuse records", "commit late"),
+  step(1, "reject records", "commit late"),
   step(1, "crash coordinator", "move coordinator"),
   {
     weight: 8,
     arbitrary: fc.record({
-      do: fc.constant("pass time" as const),
-      who,
+      do: fc.constant("advance time" as const),
+      clientIndex,
       ms: fc.oneof(fc.constantFrom(1000, 3000, 3000, 9000), fc.nat({ max: 70_000 })),
     }),
   },

@@ -69,7 +69,7 @@ function persisted(group: ClassicGroup) {
 
 const INVARIANTS: Readonly<Record<string, Invariant>> = {
   "no request gets two responses": ({ tickets }) => {
-    for (const { answers } of tickets) assert(answers <= 1);
+    for (const { answers: responseCount } of tickets) assert(responseCount <= 1);
   },
   "generations never decrease": ({ seen, test }, { generation }) => {
     assert(generation >= seen.generation);

@@ -9,14 +9,14 @@ import { checkInvariants, Observations } from "./invariants.ts";
 import { type ClientTraits, ModelClient, type Ticket, TOKENS } from "./model_client.ts";
 import { bytes, GROUP, TestClassicGroups } from "./test_classic_groups.ts";
 
-/** One operation. `who` is the index of a client. */
+/** One operation of the model. */
 export type Step =
-  & { readonly who: number }
+  & { readonly clientIndex: number }
   & (
     | { readonly do: "next" | "join" | "sync" | "heartbeat" | "commit offsets" | "leave" }
-    | { readonly do: "die" | "start" | "remove instance" | "change metadata" | "fall behind" }
-    | { readonly do: "pass time"; readonly ms: number }
-    | { readonly do: "hold commits" | "commit" | "commit late" | "refuse records" }
+    | { readonly do: "crash" | "start" | "remove instance" | "change metadata" | "fall behind" }
+    | { readonly do: "advance time"; readonly ms: number }
+    | { readonly do: "hold commits" | "commit" | "commit late" | "reject records" }
     | { readonly do: "crash coordinator" | "move coordinator" | "delete group" }
   );
 
@@ -65,7 +65,7 @@ export class ModelledGroup {
 
   private perform(step: Step): void {
     const { test, test: { runtime } } = this;
-    const client = this.clients[step.who % this.clients.length];
+    const client = this.clients[step.clientIndex % this.clients.length];
     switch (step.do) {
       case "next":
         return this.next(client);
@@ -79,7 +79,7 @@ export class ModelledGroup {
         return this.commitOffsets(client);
       case "leave":
         return this.leave(client);
-      case "die":
+      case "crash":
         client.isAlive = false;
         return;
       case "start":
@@ -93,7 +93,7 @@ export class ModelledGroup {
         // Simulates a client that has not yet seen the latest generation.
         if (client.generation > 0) client.generation--;
         return;
-      case "pass time":
+      case "advance time":
         return test.advance(step.ms);
       case "hold commits":
         runtime.holdCommits = true;
@@ -104,7 +104,7 @@ export class ModelledGroup {
       case "commit late":
         this.seen.isUnrecorded ||= runtime.isHolding;
         return runtime.commitLate();
-      case "refuse records":
+      case "reject records":
         // Later steps determine which append, if any, is rejected.
         runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
         return;
@@ -138,7 +138,7 @@ export class ModelledGroup {
   }
 
   private ticket(kind: Ticket["kind"], client: ModelClient): Ticket {
-    const tracked = { kind, client, life: client.life, answers: 0, isVoid: false };
+    const tracked: Ticket = { kind, client, life: client.life, answers: 0, isVoid: false };
     this.tickets.push(tracked);
     client.waiting = tracked;
     return tracked;
@@ -312,8 +312,10 @@ export class ModelledGroup {
 
   /** Returns why the group has not converged, or null if it has. */
   private unsettled(): string | null {
-    for (const { answers, isVoid, kind, client: { name } } of this.tickets) {
-      if (answers === 0 && !isVoid) return `${name} is waiting for a ${kind} response`;
+    for (
+      const { answers: responseCount, isVoid: isAbandoned, kind, client: { name } } of this.tickets
+    ) {
+      if (responseCount === 0 && !isAbandoned) return `${name} is waiting for a ${kind} response`;
     }
     const { group, sizeMax } = this;
     const alive = this.clients.filter(({ isAlive }) => isAlive);

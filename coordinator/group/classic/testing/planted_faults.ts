@@ -48,7 +48,7 @@ const groups = ClassicGroups.prototype;
 const group = ClassicGroup.prototype;
 
 const disableKeepAlive = method(rebalances, "keepAlive", () => () => {});
-const disableRebalance = method(rebalances, "beginOrGoOn", () => () => NOTHING);
+const disableRebalance = method(rebalances, "prepareOrContinue", () => () => NOTHING);
 
 /** Wraps `original` so that it runs with another bug injected. */
 function during<A extends unknown[], R>(
@@ -71,7 +71,7 @@ export const PLANTED_FAULTS: Readonly<Record<string, InjectedBug>> = {
   "a dead member is never removed": disableKeepAlive,
   "a pending member never expires": method(
     rebalances,
-    "beginSession",
+    "scheduleSessionTimeout",
     (original) =>
       function (this: Rebalances, ...args) {
         if (args[0].hasMember(args[1])) original.apply(this, args);
@@ -79,7 +79,7 @@ export const PLANTED_FAULTS: Readonly<Record<string, InjectedBug>> = {
   ),
   "a rebalance does not bump the generation": method(
     group,
-    "beginGeneration",
+    "startNextGeneration",
     (original) =>
       function (this: ClassicGroup, nowMs) {
         const { generation } = this;
@@ -113,12 +113,12 @@ export const PLANTED_FAULTS: Readonly<Record<string, InjectedBug>> = {
   "every member is treated as the leader": method(group, "isLeader", () => () => true),
   "syncs stay pending if the assignment cannot be persisted": method(
     rebalances,
-    "refuseSyncs",
+    "failPendingSyncs",
     () => () => {},
   ),
   "a fenced member gets no response": method(
     WaitingAnswers.prototype,
-    "refuse",
+    "fail",
     (original) =>
       function (this: WaitingAnswers<unknown>, memberId, error) {
         return error !== "FENCED_INSTANCE_ID" && original.call(this, memberId, error);
@@ -163,7 +163,7 @@ export const PLANTED_FAULTS: Readonly<Record<string, InjectedBug>> = {
   ),
   "pending requests get no response when the coordinator moves": method(
     group,
-    "refuseAll",
+    "failPendingRequests",
     () => () => {},
   ),
 };
