@@ -9,7 +9,7 @@ import { Compression } from "../../protocol/records/compression/compression.ts";
 import { readRecords } from "../../protocol/records/read.ts";
 import { ClusterClient } from "../cluster.ts";
 import { partitionForKey } from "./partitioner.ts";
-import { type Delivery, Producer, type ProducerOptions } from "./producer.ts";
+import { type Delivery, Producer, type ProducerOptions, type RecordMetadata } from "./producer.ts";
 import { FakeBroker } from "../../peers/testing/fake_broker.ts";
 
 const PRODUCER_ID = 4000;
@@ -73,8 +73,7 @@ async function producing({ partitions = 1, ...options }: Partial<ProducerOptions
   };
   const cluster = new ClusterClient({ bootstrapServers: broker.address, clock });
   const deliveries: Delivery[] = [];
-  const { compression, onRejected } = options;
-  const producer = new Producer(cluster, { topic: "t", compression, onRejected }, (delivery) => {
+  const producer = new Producer(cluster, { ...options, topic: "t" }, (delivery) => {
     deliveries.push(delivery);
   });
   await producer.start();
@@ -281,4 +280,47 @@ Deno.test("producer: batches are compressed as asked for", async () => {
   const view = new BatchView(topicData[0].partitionData[0].records!);
   assertEquals(view.compression, Compression.ZSTD);
   assertEquals(made.batches[0].values, ["a"]);
+});
+
+Deno.test("producer: after a failed send, later batches are not sent", async () => {
+  await using made = await producing({
+    outcome: () => ({ errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }),
+  });
+  const large = "x".repeat(600 * 1024);
+  await made.producer.send(record(large));
+  await assertRejects(() => made.producer.send(record(large)), KafkaError);
+  await assertRejects(() => made.producer.flush(), KafkaError);
+  assertEquals(made.batches.length, 1);
+});
+
+Deno.test("producer: a failed batch from enqueue fails only its records, and a lost ID is replaced", async () => {
+  await using made = await producing({
+    linger: () => Promise.resolve(),
+    batchRecordsMax: 2,
+    outcome: (_, attempt) =>
+      attempt === 2 ? { errorCode: ErrorCode.UNKNOWN_PRODUCER_ID } : { baseOffset: attempt * 10 },
+  });
+  const results: (RecordMetadata | Error)[] = [];
+  for (const value of "abcde") {
+    made.producer.enqueue(record(value), 0, (result) => results.push(result));
+  }
+  await made.producer.flush();
+  assertEquals(
+    results.map((result) => result instanceof Error ? "failed" : result.offset),
+    [10, 11, "failed", "failed", 30],
+  );
+  assertEquals(made.batches.map(({ baseSequence }) => baseSequence), [0, 2, 0]);
+  assertEquals(made.broker.requestsOf(InitProducerId).length, 2);
+});
+
+Deno.test("producer: partial batches are sent when the buffer is full", async () => {
+  await using made = await producing({ partitions: 30 });
+  const large = record("x".repeat(400 * 1024));
+  for (let partition = 0; partition < 30; partition++) {
+    await made.producer.send(large, partition);
+    assert(!made.producer.isFull);
+  }
+  assert(made.deliveries.length > 0);
+  await made.producer.flush();
+  assertEquals(made.deliveries.length, 30);
 });

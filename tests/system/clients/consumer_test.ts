@@ -1,10 +1,15 @@
-import { ClusterClient } from "../../../client/cluster.ts";
+import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { type Assigned, Consumer, SubscriptionError } from "../../../client/consumer/consumer.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
 import { compilePattern } from "../../../lib/text/re2.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
+import { Produce } from "../../../protocol/messages/00_produce.ts";
+import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
+import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
+import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
+import { batchOf } from "../../support/wire_records.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 
@@ -145,4 +150,65 @@ Deno.test("a member that may not begin anywhere says so", async () => {
   const member = new Consumer({ cluster, groupId: "g", initial: () => null });
   member.assign(new Map([["t", [0]]]));
   await assertRejects(() => member.poll(LONG_MS), KafkaError, "no reset policy");
+});
+
+/** Writes a record to t-0 in a new transaction, and returns the function that ends the transaction. */
+async function beginTransaction(cluster: ClusterClient, transactionalId: string, value: string) {
+  const { producerId, producerEpoch } = await cluster.retrying(async () => {
+    await cluster.ask(FindCoordinator, { keyType: 1, coordinatorKeys: [transactionalId] });
+    const response = await cluster.ask(InitProducerId, {
+      transactionalId,
+      transactionTimeoutMs: 60_000,
+    });
+    requireNoError(response.errorCode);
+    return response;
+  });
+  const records = batchOf([value], {
+    producerId,
+    producerEpoch,
+    baseSequence: 0,
+    transactional: true,
+  });
+  const { topicId } = await cluster.topic("t");
+  const { responses } = await cluster.askLeader("t", 0, Produce, {
+    transactionalId,
+    acks: -1,
+    timeoutMs: LONG_MS,
+    topicData: [{ name: "t", topicId, partitionData: [{ index: 0, records }] }],
+  });
+  requireNoError(responses[0].partitionResponses[0].errorCode);
+  return async (committed: boolean) => {
+    const request = { transactionalId, producerId, producerEpoch, committed };
+    requireNoError((await cluster.ask(EndTxn, request)).errorCode);
+  };
+}
+
+Deno.test("consumer: read_committed omits aborted records and stops at an open transaction", async () => {
+  await using site = await Site.start();
+  const connect = () => new ClusterClient({ bootstrapServers: `127.0.0.1:${site.node.port}` });
+  using producerClient = connect();
+  await site.produce({ 0: ["first"] });
+  await (await beginTransaction(producerClient, "a", "aborted"))(false);
+  await (await beginTransaction(producerClient, "b", "committed"))(true);
+  const endOpen = await beginTransaction(producerClient, "c", "open");
+  await site.produce({ 0: ["last"] });
+
+  const byDefault = site.member();
+  byDefault.assign(new Map([["t", [0]]]));
+  assertEquals(await read(byDefault, 5), ["aborted", "committed", "first", "last", "open"]);
+
+  using cluster = connect();
+  await using consumer = new Consumer({
+    cluster,
+    groupId: "g",
+    isolation: "committed",
+    initial: () => "beginning",
+  });
+  consumer.assign(new Map([["t", [0]]]));
+  assertEquals(await read(consumer, 2), ["committed", "first"]);
+  assertEquals(await consumer.poll(50), []);
+  // The end is the last stable offset, so the open transaction's records are not skipped.
+  await consumer.seek("t", 0, "end");
+  await endOpen(true);
+  assertEquals(await read(consumer, 2), ["last", "open"]);
 });
