@@ -9,7 +9,7 @@ import {
   type Readers,
   readersOf,
 } from "./groups/group_offsets.ts";
-import { type GroupLags, groupLags } from "./groups/group_rows.ts";
+import { type GroupLags, groupLags } from "./groups/group_lags.ts";
 import { type LogSizes, logSizes } from "./topics/log_sizes.ts";
 import { Nodes } from "./nodes.ts";
 import { RecordTimes } from "./groups/record_times.ts";

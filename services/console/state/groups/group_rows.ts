@@ -1,18 +1,18 @@
 /** Groups as lists show them. */
-import type { Caller, ServiceHost, TopicImage } from "../../../host.ts";
+import type { Caller, ServiceHost } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import type { Steps } from "../../../../lib/async/pacer.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
 import type { SortOrder } from "../../api/common.ts";
-import type { Group, GROUP_SORTS, Groups, TopicPartitions } from "../../api/groups.ts";
+import type { Group, GROUP_SORTS, Groups } from "../../api/groups.ts";
 import { type ClusterState, stateOf } from "../cluster_state.ts";
 import { committedBy, type CommittedTopic, type ListedGroup } from "./group_offsets.ts";
-import { secondsSince, topicLag } from "./lag.ts";
+import { lagOf } from "./group_lags.ts";
+import { secondsSince } from "./lag.ts";
 import { type Entry, pageOf, type SortValue } from "../page.ts";
 import { lowerBound } from "../partial.ts";
-import type { Position } from "./record_times.ts";
-import { type TopicOffsets, topicOffsets, unknownOffsets } from "../topics/topic_offsets.ts";
+import { type TopicOffsets, topicOffsets } from "../topics/topic_offsets.ts";
 
 /** Groups whose members are asked for in one request. */
 const GROUPS_AT_ONCE = 50;
@@ -44,33 +44,6 @@ async function memberCounts(
     await ask(type, Map.groupBy(own, ({ coordinator }) => coordinator));
   }
   return counts;
-}
-
-interface GroupLag {
-  readonly lag: number;
-  readonly waiting: readonly Position[];
-  readonly unavailable: TopicPartitions[];
-}
-
-function lagOf(
-  committed: readonly CommittedTopic[],
-  topics: ReadonlyMap<string, TopicImage>,
-  offsets: ReadonlyMap<string, TopicOffsets>,
-): GroupLag {
-  let lag = 0;
-  const waiting: Position[] = [];
-  const unavailable: TopicPartitions[] = [];
-  for (const each of committed) {
-    const topic = topics.get(each.topic);
-    if (topic === undefined) continue;
-    const behind = topicLag(each, topic, offsets.get(each.topic) ?? unknownOffsets(topic));
-    if (behind.unavailable.length > 0) {
-      unavailable.push({ topic: topic.name, partitions: ascending(behind.unavailable) });
-    }
-    lag += behind.lag;
-    waiting.push(...behind.waiting);
-  }
-  return { lag, waiting, unavailable };
 }
 
 /** What rows of groups are made of. */
@@ -119,17 +92,6 @@ async function groupRows(surface: ServiceHost, groups: readonly ListedGroup[]): 
   return await rowsFrom(surface, groups, { committed, members, offsets });
 }
 
-/** Both are a `lowerBound`. */
-interface ReportedLag {
-  readonly lag: number | null;
-  readonly seconds: number | null;
-}
-
-export interface GroupLags {
-  readonly byGroup: ReadonlyMap<string, ReportedLag>;
-  readonly isComplete: boolean;
-}
-
 type Sort = typeof GROUP_SORTS[number];
 
 async function sortValues(
@@ -155,51 +117,6 @@ async function sortValues(
   const { byGroup: lags } = await state.lags.get();
   if (sort === "lag") return ({ groupId }) => lags.get(groupId)?.lag ?? null;
   return ({ groupId }) => lags.get(groupId)?.seconds ?? null;
-}
-
-/** How far all groups are behind. */
-export async function groupLags(surface: ServiceHost, state: ClusterState): Promise<GroupLags> {
-  const [{ byGroup, unavailableCoordinators }, offsets] = await Promise.all([
-    state.readers.get(),
-    state.offsets.get(),
-  ]);
-  const { pacer } = surface;
-  const lags = await pacer.run(lagsOf(byGroup, surface.topics, offsets));
-  await state.times.find([...lags.values()].flatMap(({ waiting }) => waiting));
-  return {
-    byGroup: await pacer.run(secondsOf(state, lags)),
-    isComplete: unavailableCoordinators.length === 0 &&
-      lags.values().every(({ unavailable }) => unavailable.length === 0),
-  };
-}
-
-function* secondsOf(
-  state: ClusterState,
-  lags: ReadonlyMap<string, GroupLag>,
-): Steps<Map<string, ReportedLag>> {
-  const found = new Map<string, ReportedLag>();
-  for (const [groupId, { lag, waiting, unavailable }] of lags) {
-    yield;
-    const isComplete = unavailable.length === 0;
-    found.set(groupId, {
-      lag: lowerBound(lag, isComplete),
-      seconds: lowerBound(secondsSince(state, waiting), isComplete),
-    });
-  }
-  return found;
-}
-
-function* lagsOf(
-  byGroup: ReadonlyMap<string, readonly CommittedTopic[]>,
-  topics: ReadonlyMap<string, TopicImage>,
-  offsets: ReadonlyMap<string, TopicOffsets>,
-): Steps<Map<string, GroupLag>> {
-  const lags = new Map<string, GroupLag>();
-  for (const [groupId, committed] of byGroup) {
-    yield;
-    lags.set(groupId, lagOf(committed, topics, offsets));
-  }
-  return lags;
 }
 
 export interface GroupsWanted {

@@ -1,9 +1,8 @@
 /** How far groups are behind, in records and in time. */
 import type { TopicImage } from "../../../host.ts";
-import type { ClusterState } from "../cluster_state.ts";
 import type { CommittedTopic } from "./group_offsets.ts";
 import { lowerBound } from "../partial.ts";
-import type { Position } from "./record_times.ts";
+import type { Position, RecordTimes } from "./record_times.ts";
 import type { TopicOffsets } from "../topics/topic_offsets.ts";
 
 /** Records that a group has not consumed yet; null where the partition's end is not known. */
@@ -24,9 +23,16 @@ export function waitingAt(
   return offset < offsets.ends[partition]! ? { topic, partition, offset } : null;
 }
 
+/** Converts offsets to ages. */
+export interface LagClock {
+  readonly times: RecordTimes;
+  /** Unix time in milliseconds. */
+  readonly now: number;
+}
+
 /** For how long the oldest of these records has waited, in seconds. Their times have been found before. */
 export function secondsSince(
-  { times, now }: Pick<ClusterState, "times" | "now">,
+  { times, now }: LagClock,
   positions: readonly Position[],
 ): number | null {
   if (positions.length === 0) return 0;

@@ -1,0 +1,102 @@
+/** Consumer lag by group, summed over its topics. */
+import type { TopicImage } from "../../../host.ts";
+import { ascending } from "../../../../client/availability.ts";
+import type { Pacer, Steps } from "../../../../lib/async/pacer.ts";
+import type { TopicPartitions } from "../../api/groups.ts";
+import type { CommittedTopic, Readers } from "./group_offsets.ts";
+import { type LagClock, secondsSince, topicLag } from "./lag.ts";
+import { lowerBound } from "../partial.ts";
+import type { Position } from "./record_times.ts";
+import { type TopicOffsets, unknownOffsets } from "../topics/topic_offsets.ts";
+
+interface GroupLag {
+  readonly lag: number;
+  readonly waiting: readonly Position[];
+  readonly unavailable: TopicPartitions[];
+}
+
+export function lagOf(
+  committed: readonly CommittedTopic[],
+  topics: ReadonlyMap<string, TopicImage>,
+  offsets: ReadonlyMap<string, TopicOffsets>,
+): GroupLag {
+  let lag = 0;
+  const waiting: Position[] = [];
+  const unavailable: TopicPartitions[] = [];
+  for (const each of committed) {
+    const topic = topics.get(each.topic);
+    if (topic === undefined) continue;
+    const behind = topicLag(each, topic, offsets.get(each.topic) ?? unknownOffsets(topic));
+    if (behind.unavailable.length > 0) {
+      unavailable.push({ topic: topic.name, partitions: ascending(behind.unavailable) });
+    }
+    lag += behind.lag;
+    waiting.push(...behind.waiting);
+  }
+  return { lag, waiting, unavailable };
+}
+
+/** Both are a `lowerBound`. */
+interface ReportedLag {
+  readonly lag: number | null;
+  readonly seconds: number | null;
+}
+
+export interface GroupLags {
+  readonly byGroup: ReadonlyMap<string, ReportedLag>;
+  readonly isComplete: boolean;
+}
+
+/** The cached cluster state from which lag is computed. */
+export interface LagSources extends LagClock {
+  readonly readers: { get(): Promise<Readers> };
+  readonly offsets: { get(): Promise<ReadonlyMap<string, TopicOffsets>> };
+}
+
+/** How far all groups are behind. */
+export async function groupLags(
+  surface: { readonly pacer: Pacer; readonly topics: ReadonlyMap<string, TopicImage> },
+  state: LagSources,
+): Promise<GroupLags> {
+  const [{ byGroup, unavailableCoordinators }, offsets] = await Promise.all([
+    state.readers.get(),
+    state.offsets.get(),
+  ]);
+  const { pacer } = surface;
+  const lags = await pacer.run(lagsOf(byGroup, surface.topics, offsets));
+  await state.times.find([...lags.values()].flatMap(({ waiting }) => waiting));
+  return {
+    byGroup: await pacer.run(secondsOf(state, lags)),
+    isComplete: unavailableCoordinators.length === 0 &&
+      lags.values().every(({ unavailable }) => unavailable.length === 0),
+  };
+}
+
+function* secondsOf(
+  state: LagClock,
+  lags: ReadonlyMap<string, GroupLag>,
+): Steps<Map<string, ReportedLag>> {
+  const found = new Map<string, ReportedLag>();
+  for (const [groupId, { lag, waiting, unavailable }] of lags) {
+    yield;
+    const isComplete = unavailable.length === 0;
+    found.set(groupId, {
+      lag: lowerBound(lag, isComplete),
+      seconds: lowerBound(secondsSince(state, waiting), isComplete),
+    });
+  }
+  return found;
+}
+
+function* lagsOf(
+  byGroup: ReadonlyMap<string, readonly CommittedTopic[]>,
+  topics: ReadonlyMap<string, TopicImage>,
+  offsets: ReadonlyMap<string, TopicOffsets>,
+): Steps<Map<string, GroupLag>> {
+  const lags = new Map<string, GroupLag>();
+  for (const [groupId, committed] of byGroup) {
+    yield;
+    lags.set(groupId, lagOf(committed, topics, offsets));
+  }
+  return lags;
+}
