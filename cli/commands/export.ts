@@ -1,13 +1,14 @@
 /** `export`: writes a topic's records to a file, in the same formats as the export API. */
 import type { ExportFormat } from "../../client/record_files/write.ts";
 import type { Format } from "../../services/console/records/content.ts";
+import { ENCODINGS } from "../../services/console/records/encodings.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { type Command, onlyArgument, timestamp } from "../command.ts";
 import { CONNECT_OPTIONS } from "../connection/connect.ts";
 import { choice, ISOLATION_OPTION } from "../records/read_options.ts";
 
 const FORMATS: readonly ExportFormat[] = ["jsonl", "csv"];
-const ENCODINGS: readonly Format[] = ["auto", "text", "json", "hex", "base64", "schema"];
+const ENCODING_CHOICES: readonly Format[] = ["auto", ...ENCODINGS];
 
 export const exportCommand: Command = {
   name: "export",
@@ -49,8 +50,8 @@ export const exportCommand: Command = {
       bom: args.has("bom"),
       from,
       to,
-      keyFormat: choice(args, "key-as", ENCODINGS) ?? "auto",
-      valueFormat: choice(args, "value-as", ENCODINGS) ?? "auto",
+      keyFormat: choice(args, "key-as", ENCODING_CHOICES) ?? "auto",
+      valueFormat: choice(args, "value-as", ENCODING_CHOICES) ?? "auto",
     } as const;
     const { exportTopic } = await import("../records/export_topic.ts");
     return await exportTopic(args, request);
