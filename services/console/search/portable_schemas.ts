@@ -2,6 +2,7 @@
  * Schemas for a worker, which has no registry: it is given those that are known, reads data with them, and tells
  * which others it would have needed.
  */
+import { LRUCache } from "lru-cache";
 import type { BatchView } from "../../../protocol/records/batch.ts";
 import { RecordCursor } from "../../../protocol/records/record_cursor.ts";
 import type {
@@ -42,16 +43,16 @@ function keyOf({ mark, isKey }: SchemaNeed): string {
   return `${isKey} ${"id" in mark ? mark.id : mark.guid}`;
 }
 
-/** Schemas of earlier pieces, by id and subject. */
-const parsedSchemas = new Map<string, ParsedSchema>();
 const PARSED_MAX = 1_000;
+
+/** Schemas of earlier pieces, by id and subject. */
+const parsedSchemas = new LRUCache<string, ParsedSchema>({ max: PARSED_MAX });
 
 function parsedOf({ id, subject, type, source }: NonNullable<PortableSchema["schema"]>) {
   const key = `${id} ${subject}`;
   let parsed = parsedSchemas.get(key);
   if (parsed === undefined) {
     parsed = parserOf(type)(source);
-    if (parsedSchemas.size >= PARSED_MAX) parsedSchemas.clear();
     parsedSchemas.set(key, parsed);
   }
   return parsed;
