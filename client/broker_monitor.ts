@@ -1,6 +1,10 @@
 /**
  * Fails reads that wait for a dead or hung broker, long before the request timeout. A slow response alone proves
  * nothing (the caller may be throttled), so the broker is probed on a separate connection.
+ *
+ * `StallWatch` cannot replace this. It waits until the controller has fenced the broker, which makes it safe to
+ * reroute writes but never happens without a quorum. A probe needs no controller, but proves only that this process
+ * cannot reach the broker, so it may fail reads and nothing else.
  */
 import { atMost, type Clock, systemClock } from "../lib/async/clock.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
