@@ -52,7 +52,10 @@ async function observedNode() {
     return run("debug", "bundle", "--to", to, "--interval", "0", ...configs, ...args);
   };
   return {
-    ...{ node, client, to, bundle },
+    node,
+    client,
+    to,
+    bundle,
     async [Symbol.asyncDispose]() {
       await node[Symbol.asyncDispose]();
       await Deno.remove(folder, { recursive: true });

@@ -28,6 +28,54 @@ function line(value: unknown): string {
   }\n`;
 }
 
+async function* topicConfigs(cluster: ClusterClient): AsyncGenerator<string> {
+  const { topics } = await cluster.metadata(null);
+  for (const some of pieces(topics, TOPICS_AT_ONCE)) {
+    const resources = some.map(({ name }) => ({
+      resourceType: ConfigResourceType.TOPIC,
+      resourceName: name!,
+    }));
+    const { results } = await cluster.ask(DescribeConfigs, { resources });
+    for (const { resourceName: topic, configs } of results) {
+      // What a topic may have are declared keys without secrets; others tell no value.
+      const own = configs.filter(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG);
+      if (own.length > 0) {
+        yield line({ topic, configs: own.map(({ name, value }) => [name, value]) });
+      }
+    }
+  }
+}
+
+async function* activeProducers(cluster: ClusterClient): AsyncGenerator<string> {
+  for (const { name, partitions } of (await cluster.metadata(null)).topics) {
+    const indexes = partitions.map(({ partitionIndex }) => partitionIndex);
+    for (const [, led] of await cluster.leaders(name!, indexes)) {
+      const topics = [{ name: name!, partitionIndexes: led }];
+      const answer = await cluster.askLeader(name!, led[0], DescribeProducers, { topics });
+      for (const partition of answer.topics.flatMap((topic) => topic.partitions)) {
+        if (partition.activeProducers.length > 0) yield line({ topic: name, ...partition });
+      }
+    }
+  }
+}
+
+async function* groupDescriptions(cluster: ClusterClient): AsyncGenerator<string> {
+  const { groups, unavailableCoordinators } = await listAvailableGroups(cluster, {
+    types: [],
+    states: [],
+  });
+  if (unavailableCoordinators.length > 0) yield line({ unavailableCoordinators });
+  for (const { groupId } of groups) {
+    // Whoever commits may write anything beside an offset: that is left out.
+    const committed = await committedOffsets(cluster, groupId);
+    const offsets = Array.from(
+      committed.values(),
+      ({ topic, partition, offset }) => [topic, partition, offset],
+    );
+    yield line({ ...await describeGroup(cluster, groupId), offsets });
+  }
+}
+
 /** The parts; `cluster` is asked as they are collected. */
 export function kafkaParts(cluster: ClusterClient): Part[] {
   const part = (name: string, collect: Part["collect"]): Part => ({
@@ -51,57 +99,13 @@ export function kafkaParts(cluster: ClusterClient): Part[] {
         yield line({ topic, ...rest });
       }
     }),
-    part("topic_configs", async function* () {
-      const { topics } = await cluster.metadata(null);
-      for (const some of pieces(topics, TOPICS_AT_ONCE)) {
-        const resources = some.map(({ name }) => ({
-          resourceType: ConfigResourceType.TOPIC,
-          resourceName: name!,
-        }));
-        const { results } = await cluster.ask(DescribeConfigs, { resources });
-        for (const { resourceName: topic, configs } of results) {
-          // What a topic may have are declared keys without secrets; others tell no value.
-          const own = configs.filter(({ configSource }) =>
-            configSource === ConfigSource.TOPIC_CONFIG
-          );
-          if (own.length > 0) {
-            yield line({ topic, configs: own.map(({ name, value }) => [name, value]) });
-          }
-        }
-      }
-    }),
+    part("topic_configs", () => topicConfigs(cluster)),
     part(
       "log_dirs",
       () => ofNodes((node) => cluster.askNode(node, DescribeLogDirs, { topics: null })),
     ),
     part("transactions", () => ofNodes((node) => cluster.askNode(node, ListTransactions, {}))),
-    part("producers", async function* () {
-      for (const { name, partitions } of (await cluster.metadata(null)).topics) {
-        const indexes = partitions.map(({ partitionIndex }) => partitionIndex);
-        for (const [, led] of await cluster.leaders(name!, indexes)) {
-          const topics = [{ name: name!, partitionIndexes: led }];
-          const answer = await cluster.askLeader(name!, led[0], DescribeProducers, { topics });
-          for (const partition of answer.topics.flatMap((topic) => topic.partitions)) {
-            if (partition.activeProducers.length > 0) yield line({ topic: name, ...partition });
-          }
-        }
-      }
-    }),
-    part("groups", async function* () {
-      const { groups, unavailableCoordinators } = await listAvailableGroups(cluster, {
-        types: [],
-        states: [],
-      });
-      if (unavailableCoordinators.length > 0) yield line({ unavailableCoordinators });
-      for (const { groupId } of groups) {
-        // Whoever commits may write anything beside an offset: that is left out.
-        const committed = await committedOffsets(cluster, groupId);
-        const offsets = Array.from(
-          committed.values(),
-          ({ topic, partition, offset }) => [topic, partition, offset],
-        );
-        yield line({ ...await describeGroup(cluster, groupId), offsets });
-      }
-    }),
+    part("producers", () => activeProducers(cluster)),
+    part("groups", () => groupDescriptions(cluster)),
   ];
 }

@@ -96,6 +96,7 @@ export class FakeCluster implements AsyncDisposable {
   private serve(broker: FakeBroker, index: number): void {
     this.serveTopics(broker);
     this.serveGroups(broker, index);
+    this.serveDescriptions(broker, index);
     this.serveOffsets(broker, index);
   }
 
@@ -163,6 +164,17 @@ export class FakeCluster implements AsyncDisposable {
               typesFilter.some((type) => type.toLowerCase() === groupType))
           ),
       }))
+      .on(DeleteGroups, ({ groupsNames: [groupId] }) => {
+        const { members = [] } = this.groups[groupId] ?? {};
+        const errorCode = this.errorOf(groupId, index) ||
+          (members.length > 0 ? ErrorCode.NON_EMPTY_GROUP : ErrorCode.NONE);
+        if (errorCode === ErrorCode.NONE) delete this.groups[groupId];
+        return { results: [{ groupId, errorCode }] };
+      });
+  }
+
+  private serveDescriptions(broker: FakeBroker, index: number): void {
+    broker
       .on(DescribeGroups, ({ groups: [groupId] }) => {
         const errorCode = this.errorOf(groupId, index, "classic");
         if (errorCode !== ErrorCode.NONE) {
@@ -216,13 +228,6 @@ export class FakeCluster implements AsyncDisposable {
             })),
           }],
         };
-      })
-      .on(DeleteGroups, ({ groupsNames: [groupId] }) => {
-        const { members = [] } = this.groups[groupId] ?? {};
-        const errorCode = this.errorOf(groupId, index) ||
-          (members.length > 0 ? ErrorCode.NON_EMPTY_GROUP : ErrorCode.NONE);
-        if (errorCode === ErrorCode.NONE) delete this.groups[groupId];
-        return { results: [{ groupId, errorCode }] };
       });
   }
 

@@ -66,6 +66,22 @@ async function unresponsive(
   return unfenced.filter((_, i) => !responded[i]).map(({ id }) => id);
 }
 
+function printNodes(states: readonly NodeStatus[]): void {
+  const header = "NODE,ADDRESS,RACK,STATE,METADATA,METADATA LAG,LEADS,REPLICAS,BEHIND";
+  const rows = states.map((node) => [
+    node.id,
+    `${node.host}:${node.port}`,
+    node.rack,
+    node.isUp ? "up" : "down",
+    node.role,
+    node.metadataLag,
+    node.leads,
+    node.replicas,
+    node.behind,
+  ]);
+  table(header.split(","), rows).forEach(printLine);
+}
+
 function printPartitions(what: string, partitions: readonly ClusterPartition[]): void {
   printLine(`${what}: ${partitions.length === 0 ? "none" : partitions.length}`);
   for (const partition of partitions.slice(0, SHOWN_MAX)) {
@@ -133,19 +149,7 @@ export const clusterStatus: Command = {
       if (quorum === null) {
         complain("most controllers do not answer; what follows is what was known last");
       }
-      const header = "NODE,ADDRESS,RACK,STATE,METADATA,METADATA LAG,LEADS,REPLICAS,BEHIND";
-      const rows = states.map((node) => [
-        node.id,
-        `${node.host}:${node.port}`,
-        node.rack,
-        node.isUp ? "up" : "down",
-        node.role,
-        node.metadataLag,
-        node.leads,
-        node.replicas,
-        node.behind,
-      ]);
-      table(header.split(","), rows).forEach(printLine);
+      printNodes(states);
       printLine("");
       if (votersNotFetching.length > 0) {
         printLine(

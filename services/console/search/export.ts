@@ -2,7 +2,7 @@
 import { type Caller, includes, type Role, type ServiceHost } from "../../host.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { blockedPartitions, type ExportOptions, ExportText } from "./export_text.ts";
-import { type OpenScan, openScan } from "./open_scan.ts";
+import { openScan } from "./open_scan.ts";
 import type { PlannedSearch } from "./plan_search.ts";
 import { searchesOf } from "./searches.ts";
 
@@ -12,6 +12,33 @@ const EXPORTS_MAX = 4;
 const encoder = new TextEncoder();
 
 const underWay = new WeakMap<ServiceHost, number>();
+
+/** One of a node's `EXPORTS_MAX` concurrent exports, and the resources that it holds. */
+class ExportSlot {
+  isReleased = false;
+  private readonly cleanups: (() => void)[] = [];
+
+  /** Throws THROTTLING_QUOTA_EXCEEDED if no slot is free. */
+  constructor(private readonly surface: ServiceHost) {
+    const others = underWay.get(surface) ?? 0;
+    if (others >= EXPORTS_MAX) {
+      throw new KafkaError("THROTTLING_QUOTA_EXCEEDED", `${EXPORTS_MAX} exports are under way`);
+    }
+    underWay.set(surface, others + 1);
+  }
+
+  onRelease(cleanup: () => void): void {
+    if (this.isReleased) cleanup();
+    else this.cleanups.unshift(cleanup);
+  }
+
+  release(): void {
+    if (this.isReleased) return;
+    this.isReleased = true;
+    underWay.set(this.surface, underWay.get(this.surface)! - 1);
+    for (const cleanup of this.cleanups) cleanup();
+  }
+}
 
 export interface StartedExport {
   /** Fails instead of ending if a record cannot be read. */
@@ -29,78 +56,75 @@ export async function exportRecords(
   options: ExportOptions,
 ): Promise<StartedExport> {
   requireExport(surface, asker);
-  const others = underWay.get(surface) ?? 0;
-  if (others >= EXPORTS_MAX) {
-    throw new KafkaError("THROTTLING_QUOTA_EXCEEDED", `${EXPORTS_MAX} exports are under way`);
-  }
   const request = { ...planned, isolation: planned.isolation ?? "committed" };
   const { worker } = searchesOf(surface);
-  underWay.set(surface, others + 1);
-  let opened: OpenScan | null = null;
-  let isOver = false;
-  let unwatch = () => {};
-  const finish = () => {
-    if (isOver) return;
-    isOver = true;
-    unwatch();
-    underWay.set(surface, underWay.get(surface)! - 1);
-    opened?.client.close();
-  };
+  const slot = new ExportSlot(surface);
   try {
     const exportFormat = options.format;
-    opened = await openScan(topic, request, {
+    const opened = await openScan(topic, request, {
       surface,
       asker,
       worker,
       order: "oldest",
       exportFormat,
     });
+    slot.onRelease(() => opened.client.close());
     const blocked = await blockedPartitions(opened.client, topic, request);
     const text = new ExportText(opened.scan, options);
-    const nextChunk = async () => {
-      const chunk = await text.next();
-      surface.requireAccess(asker, topic);
-      return chunk;
-    };
-    const abort = (controller: ReadableStreamDefaultController<Uint8Array>, error: unknown) => {
-      // Finishing closes the client, which fails the read that was in progress.
-      if (isOver) return;
-      finish();
-      const cause = error instanceof Error ? error.message : String(error);
-      surface.logger.warn("export aborted", { topic, records: text.records, error: cause });
-      // The runtime prints this reason to standard error, with a stack trace if it is an Error.
-      controller.error(`The export of ${topic} was aborted; the download is incomplete.`);
-    };
-    // The first step runs before the response starts, so that its failure gets an HTTP status.
-    const first = await nextChunk();
-    const body = new ReadableStream<Uint8Array>({
-      start(controller) {
-        if (first !== "") controller.enqueue(encoder.encode(first));
-        // A stalled export never pulls, and would keep its slot after access is revoked.
-        unwatch = surface.watchAccess(asker, topic, (error) => abort(controller, error));
-      },
-      async pull(controller) {
-        try {
-          // A pull that enqueues nothing would be the last one.
-          while (!isOver) {
-            if (text.isDone) {
-              controller.close();
-              return finish();
-            }
-            const chunk = await nextChunk();
-            if (chunk !== "" && !isOver) return controller.enqueue(encoder.encode(chunk));
-          }
-        } catch (error) {
-          abort(controller, error);
-        }
-      },
-      cancel: finish,
-    }, { highWaterMark: 1 });
-    return { body, blocked };
+    return { body: await streamOf(text, surface, asker, topic, slot), blocked };
   } catch (error) {
-    finish();
+    slot.release();
     throw error;
   }
+}
+
+/** Creates the response body, which releases `slot` when it ends, fails or is canceled. */
+async function streamOf(
+  text: ExportText,
+  surface: ServiceHost,
+  asker: Caller,
+  topic: string,
+  slot: ExportSlot,
+): Promise<ReadableStream<Uint8Array>> {
+  const nextChunk = async () => {
+    const chunk = await text.next();
+    surface.requireAccess(asker, topic);
+    return chunk;
+  };
+  const abort = (controller: ReadableStreamDefaultController<Uint8Array>, error: unknown) => {
+    // Releasing the slot closes the client, which fails the read that was in progress.
+    if (slot.isReleased) return;
+    slot.release();
+    const cause = error instanceof Error ? error.message : String(error);
+    surface.logger.warn("export aborted", { topic, records: text.records, error: cause });
+    // The runtime prints this reason to standard error, with a stack trace if it is an Error.
+    controller.error(`The export of ${topic} was aborted; the download is incomplete.`);
+  };
+  // The first step runs before the response starts, so that its failure gets an HTTP status.
+  const first = await nextChunk();
+  return new ReadableStream<Uint8Array>({
+    start(controller) {
+      if (first !== "") controller.enqueue(encoder.encode(first));
+      // A stalled export never pulls, and would keep its slot after access is revoked.
+      slot.onRelease(surface.watchAccess(asker, topic, (error) => abort(controller, error)));
+    },
+    async pull(controller) {
+      try {
+        // A pull that enqueues nothing would be the last one.
+        while (!slot.isReleased) {
+          if (text.isDone) {
+            controller.close();
+            return slot.release();
+          }
+          const chunk = await nextChunk();
+          if (chunk !== "" && !slot.isReleased) return controller.enqueue(encoder.encode(chunk));
+        }
+      } catch (error) {
+        abort(controller, error);
+      }
+    },
+    cancel: () => slot.release(),
+  }, { highWaterMark: 1 });
 }
 
 /** Throws CLUSTER_AUTHORIZATION_FAILED. */

@@ -12,6 +12,7 @@ import {
   type GroupDescription,
 } from "../../../../client/admin/groups.ts";
 import { LATEST } from "../../../../client/consumer/reader.ts";
+import type { TopicPartition } from "../../../../client/consumer/fetch.ts";
 import type { Notice } from "../../api/common.ts";
 import type { GroupDetails, GroupPartition } from "../../api/groups.ts";
 import type { By } from "../caller_context.ts";
@@ -138,15 +139,11 @@ function byTopic(groupId: string, committed: readonly CommittedOffset[]): Commit
   }));
 }
 
-export async function groupDetails(by: By, groupId: string): Promise<GroupDetails> {
-  const { surface, cluster } = by;
-  const state = stateOf(surface);
-  const [group, committed] = await fromCoordinator(by, groupId, () =>
-    Promise.all([
-      describeGroup(cluster, groupId),
-      committedOffsets(cluster, groupId),
-    ]));
-  const owners = ownersOf(group);
+/** The partitions that have a committed offset or are assigned to a member, sorted. */
+function partitionsOf(
+  group: GroupDescription,
+  committed: ReadonlyMap<string, CommittedOffset>,
+): TopicPartition[] {
   const places = new Map(
     [...committed.values()].map(({ topic, partition }) => [
       partitionName(topic, partition),
@@ -160,7 +157,68 @@ export async function groupDetails(by: By, groupId: string): Promise<GroupDetail
       }
     }
   }
-  const topics = [...new Set([...places.values()].map(({ topic }) => topic))]
+  return [...places.values()].sort(comparePartitions);
+}
+
+interface GroupSnapshot {
+  readonly group: GroupDescription;
+  /** By `partitionName`, as `owners` is. */
+  readonly committed: ReadonlyMap<string, CommittedOffset>;
+  readonly owners: ReadonlyMap<string, string>;
+  /** By topic, as the last stable offsets in `stable` are. */
+  readonly offsets: ReadonlyMap<string, TopicOffsets>;
+  readonly stable: ReadonlyMap<string, Offsets>;
+}
+
+async function partitionRow(
+  by: By,
+  { group, committed, owners, offsets, stable }: GroupSnapshot,
+  { topic: name, partition }: TopicPartition,
+): Promise<GroupPartition> {
+  const { surface } = by;
+  const state = stateOf(surface);
+  const key = partitionName(name, partition);
+  const own = committed.get(key) ?? null;
+  const topic = surface.topics.get(name);
+  const ends = offsets.get(name) ?? { beginnings: [], ends: [], unavailable: [] };
+  const [beginning, end] = [ends.beginnings[partition] ?? null, ends.ends[partition] ?? null];
+  const lag = own === null ? null : lagAt(own.offset, ends, partition);
+  const waiting = own === null || topic === undefined
+    ? null
+    : waitingAt(topic, ends, partition, own.offset);
+  const memberId = owners.get(key) ?? null;
+  return {
+    topic: name,
+    partition,
+    committed: own === null ? null : String(own.offset),
+    metadata: own?.metadata || null,
+    beginning: beginning === null ? null : String(beginning),
+    end: end === null ? null : String(end),
+    lag,
+    lagSeconds: lag === null ? null : secondsSince(state, waiting === null ? [] : [waiting]),
+    trend: lag === null ? null : state.trends.observe(`${group.groupId}/${key}`, lag),
+    memberId,
+    problems: own === null || topic === undefined ? [] : await hindrances(by, state, {
+      topic,
+      partition,
+      committed: own.offset,
+      offsets: ends,
+      stable: stable.get(name)!,
+    }, { hasMembers: group.members.length > 0, hasOwner: memberId !== null }),
+  };
+}
+
+export async function groupDetails(by: By, groupId: string): Promise<GroupDetails> {
+  const { surface, cluster } = by;
+  const state = stateOf(surface);
+  const [group, committed] = await fromCoordinator(by, groupId, () =>
+    Promise.all([
+      describeGroup(cluster, groupId),
+      committedOffsets(cluster, groupId),
+    ]));
+  const owners = ownersOf(group);
+  const places = partitionsOf(group, committed);
+  const topics = [...new Set(places.map(({ topic }) => topic))]
     .flatMap((name) => surface.topics.get(name) ?? []);
   const [offsets, stable] = await Promise.all([
     topicOffsets(state.nodes, topics),
@@ -173,38 +231,8 @@ export async function groupDetails(by: By, groupId: string): Promise<GroupDetail
     members: new Map([[groupId, group.members.length]]),
     offsets,
   });
-  const partitions = await Promise.all(
-    [...places.values()].sort(comparePartitions).map(
-      async ({ topic: name, partition }): Promise<GroupPartition> => {
-        const key = partitionName(name, partition);
-        const own = committed.get(key) ?? null;
-        const topic = surface.topics.get(name);
-        const ends = offsets.get(name) ?? { beginnings: [], ends: [], unavailable: [] };
-        const [beginning, end] = [ends.beginnings[partition] ?? null, ends.ends[partition] ?? null];
-        const lag = own === null ? null : lagAt(own.offset, ends, partition);
-        const waiting = own === null || topic === undefined
-          ? null
-          : waitingAt(topic, ends, partition, own.offset);
-        const memberId = owners.get(key) ?? null;
-        return {
-          topic: name,
-          partition,
-          committed: own === null ? null : String(own.offset),
-          metadata: own?.metadata || null,
-          beginning: beginning === null ? null : String(beginning),
-          end: end === null ? null : String(end),
-          lag,
-          lagSeconds: lag === null ? null : secondsSince(state, waiting === null ? [] : [waiting]),
-          trend: lag === null ? null : state.trends.observe(`${groupId}/${key}`, lag),
-          memberId,
-          problems: own === null || topic === undefined ? [] : await hindrances(by, state, {
-            ...{ topic, partition, committed: own.offset, offsets: ends },
-            stable: stable.get(name)!,
-          }, { hasMembers: group.members.length > 0, hasOwner: memberId !== null }),
-        };
-      },
-    ),
-  );
+  const snapshot = { group, committed, owners, offsets, stable };
+  const partitions = await Promise.all(places.map((each) => partitionRow(by, snapshot, each)));
   return {
     ...row,
     assignor: group.assignor,

@@ -111,7 +111,12 @@ export async function recordsPage(
     cluster,
     surface,
     {
-      ...{ topic, isForward, places, beginnings, ends, limit },
+      topic,
+      isForward,
+      places,
+      beginnings,
+      ends,
+      limit,
       isWanted: isolation === "committed" ? isCommitted : () => true,
     },
     ({ key, value }) => shown(key) + shown(value),
