@@ -16,8 +16,8 @@ import {
   SCALARS,
   TAG_MAX,
   type TagRange,
-} from "./elements.ts";
-import { featureOf, isEdition } from "./features.ts";
+} from "./syntax/elements.ts";
+import { featureOf, isEdition } from "./syntax/features.ts";
 import { join } from "./types.ts";
 
 /** Protobuf keeps these numbers for itself. */

@@ -7,8 +7,8 @@ import {
   type Label,
   type MessageElement,
   type TypeElement,
-} from "./elements.ts";
-import { featureOf, isEdition } from "./features.ts";
+} from "./syntax/elements.ts";
+import { featureOf, isEdition } from "./syntax/features.ts";
 import { type FieldType, join, type Types } from "./types.ts";
 
 /** One of the two schemas, and where in it the comparison is. */

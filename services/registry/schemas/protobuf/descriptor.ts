@@ -12,10 +12,10 @@ import {
   SCALARS,
   type ServiceElement,
   type TypeElement,
-} from "./elements.ts";
-import { EDITIONS, isEdition, VISIBILITIES } from "./features.ts";
+} from "./syntax/elements.ts";
+import { EDITIONS, isEdition, VISIBILITIES } from "./syntax/features.ts";
 import { plainField } from "./option_members.ts";
-import { parseInteger } from "./reader.ts";
+import { parseInteger } from "./syntax/reader.ts";
 import {
   create,
   type DescMessage,
@@ -39,7 +39,7 @@ import {
   OneofOptionsSchema,
   ServiceOptionsSchema,
 } from "./runtime.ts";
-import { escapeBytes } from "./strings.ts";
+import { escapeBytes } from "./syntax/strings.ts";
 import { defaultJsonName, join, mapEntryName, type Types } from "./types.ts";
 
 type FieldInit = MessageInitShape<typeof FieldDescriptorProtoSchema>;

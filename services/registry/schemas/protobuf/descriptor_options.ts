@@ -7,10 +7,10 @@ import {
   type OptionScalar,
   type OptionValue,
   SCALARS,
-} from "./elements.ts";
+} from "./syntax/elements.ts";
 import { findMember, isDelimited, type Member, typeOf, withoutCleared } from "./option_members.ts";
-import { valuesIn } from "./parse_options.ts";
-import { parseInteger } from "./reader.ts";
+import { valuesIn } from "./syntax/parse_options.ts";
+import { parseInteger } from "./syntax/reader.ts";
 import {
   BinaryWriter,
   type DescMessage,
@@ -18,7 +18,7 @@ import {
   type MessageShape,
   WireType,
 } from "./runtime.ts";
-import { stringToBytes } from "./strings.ts";
+import { stringToBytes } from "./syntax/strings.ts";
 import type { TypeInfo, Types } from "./types.ts";
 
 /** A key in text format (`field` or `[extension]`) and its value. */

@@ -1,6 +1,6 @@
 /** Files that every schema may import: those of protobuf itself, `google/type` and Confluent's. */
-import type { FileElement } from "./elements.ts";
-import { parseProto } from "./parse.ts";
+import type { FileElement } from "./syntax/elements.ts";
+import { parseProto } from "./syntax/parse.ts";
 import { PROTOBUF_FILES } from "./runtime.ts";
 import { readDescriptor } from "./read_descriptor.ts";
 

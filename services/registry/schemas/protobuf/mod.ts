@@ -12,10 +12,10 @@ import {
 } from "../parsed_schema.ts";
 import { checkFile } from "./check.ts";
 import { compareFiles } from "./compare.ts";
-import { homeFile, messageIndexes, ProtobufData } from "./data.ts";
+import { homeFile, messageIndexes, ProtobufData } from "./data/data.ts";
 import { compileFile } from "./descriptor.ts";
-import { fieldsOf, type FileElement } from "./elements.ts";
-import { isEdition } from "./features.ts";
+import { fieldsOf, type FileElement } from "./syntax/elements.ts";
+import { isEdition } from "./syntax/features.ts";
 import { Normalizer } from "./normalize.ts";
 import { FileDescriptorProtoSchema, toBinary } from "./runtime.ts";
 import { isSerialized, readReferences, readSource } from "./source.ts";

@@ -13,10 +13,10 @@ import {
   SCALARS,
   type TagRange,
   type TypeElement,
-} from "./elements.ts";
+} from "./syntax/elements.ts";
 import { findMember, type Member, memberOf, messageOf, withoutCleared } from "./option_members.ts";
-import { valuesIn } from "./parse_options.ts";
-import { parseInteger } from "./reader.ts";
+import { valuesIn } from "./syntax/parse_options.ts";
+import { parseInteger } from "./syntax/reader.ts";
 import { join, type TypeInfo, type Types } from "./types.ts";
 
 const order = (a: string, b: string) => a < b ? -1 : a > b ? 1 : 0;

@@ -1,6 +1,6 @@
 /** Resolves the field names in option values. */
-import { type FieldElement, fieldsOf, mapTypes, SCALARS } from "./elements.ts";
-import { featureOf } from "./features.ts";
+import { type FieldElement, fieldsOf, mapTypes, SCALARS } from "./syntax/elements.ts";
+import { featureOf } from "./syntax/features.ts";
 import type { ExtensionInfo, TypeInfo, Types } from "./types.ts";
 
 /** A field or an extension, with the location from which its type name is resolved. */

@@ -6,10 +6,10 @@ import {
   type OptionScalar,
   type OptionValue,
   SCALARS,
-} from "./elements.ts";
+} from "./syntax/elements.ts";
 import { type Member, memberOf, membersOf, typeOf, withoutCleared } from "./option_members.ts";
 import { BinaryReader, BinaryWriter, type Message, WireType } from "./runtime.ts";
-import { bytesToString } from "./strings.ts";
+import { bytesToString } from "./syntax/strings.ts";
 import type { TypeInfo, Types } from "./types.ts";
 
 /** An encoded field: `data` is what follows its tag. */

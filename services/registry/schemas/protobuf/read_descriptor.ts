@@ -11,9 +11,9 @@ import type {
   Syntax,
   TagRange,
   Visibility,
-} from "./elements.ts";
-import { EDITIONS, isEdition, VISIBILITIES } from "./features.ts";
-import { featureOption, withoutPresenceLabel } from "./legacy.ts";
+} from "./syntax/elements.ts";
+import { EDITIONS, isEdition, VISIBILITIES } from "./syntax/features.ts";
+import { featureOption, withoutPresenceLabel } from "./syntax/legacy.ts";
 import type { CustomOptionReader } from "./read_custom_options.ts";
 import { readDescriptorOptions } from "./read_descriptor_options.ts";
 import {
@@ -27,7 +27,7 @@ import {
   isFieldSet,
   type Message,
 } from "./runtime.ts";
-import { unescapeLiterals } from "./strings.ts";
+import { unescapeLiterals } from "./syntax/strings.ts";
 
 const LABELS: Readonly<Record<number, Label>> = {
   [FieldDescriptorProto_Label.OPTIONAL]: "optional",

@@ -1,5 +1,5 @@
 /** Options of compiled files: the language's own, Confluent's metadata, and other custom options. */
-import type { OptionElement, OptionScalar, OptionValue } from "./elements.ts";
+import type { OptionElement, OptionScalar, OptionValue } from "./syntax/elements.ts";
 import { type CustomOptionReader, mergedContent } from "./read_custom_options.ts";
 import {
   BinaryReader,

@@ -7,7 +7,7 @@ import { fc } from "../../../../lib/testing/fast_check.ts";
 import { InvalidSchemaError } from "../parsed_schema.ts";
 import { parseProtobufSchema } from "./mod.ts";
 import { FileDescriptorProtoSchema, fromBinary, toBinary } from "./runtime.ts";
-import { bytesToString, quote, stringToBytes, unescapeLiterals } from "./strings.ts";
+import { bytesToString, quote, stringToBytes, unescapeLiterals } from "./syntax/strings.ts";
 
 function parse(text: string, references: Readonly<Record<string, string>> = {}) {
   const named = Object.entries(references).map(([name, text]) => ({ name, text }));

@@ -1,8 +1,8 @@
 /** Reads the source of a schema: `.proto` text, or a `FileDescriptorProto` in base64. */
 import { InvalidSchemaError, type ResolvedReference } from "../parsed_schema.ts";
-import type { FileElement } from "./elements.ts";
-import { quoteBytesDefaults, type ReadMode } from "./legacy.ts";
-import { parseProto } from "./parse.ts";
+import type { FileElement } from "./syntax/elements.ts";
+import { quoteBytesDefaults, type ReadMode } from "./syntax/legacy.ts";
+import { parseProto } from "./syntax/parse.ts";
 import { CustomOptionReader } from "./read_custom_options.ts";
 import { readDescriptor } from "./read_descriptor.ts";
 import { type FileDescriptorProto, FileDescriptorProtoSchema, fromBinary } from "./runtime.ts";

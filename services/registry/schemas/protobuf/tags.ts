@@ -7,7 +7,7 @@ import type {
   OptionElement,
   OptionValue,
   TypeElement,
-} from "./elements.ts";
+} from "./syntax/elements.ts";
 import { join } from "./types.ts";
 
 const MESSAGE = "confluent.message_meta";

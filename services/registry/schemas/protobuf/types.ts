@@ -10,7 +10,7 @@ import {
   type MessageElement,
   SCALARS,
   type TypeElement,
-} from "./elements.ts";
+} from "./syntax/elements.ts";
 import { homeOf, knownFile } from "./known_types.ts";
 
 export interface TypeInfo {

@@ -19,9 +19,9 @@ import {
   TAG_MAX,
   type TagRange,
   type TypeElement,
-} from "./elements.ts";
-import { isEdition } from "./features.ts";
-import { quote } from "./strings.ts";
+} from "./syntax/elements.ts";
+import { isEdition } from "./syntax/features.ts";
+import { quote } from "./syntax/strings.ts";
 import { join } from "./types.ts";
 import { writeOptionLines, writeOptions } from "./write_options.ts";
 import type { Normalizer } from "./normalize.ts";

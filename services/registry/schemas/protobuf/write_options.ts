@@ -1,6 +1,6 @@
 /** Options as text. */
-import type { OptionElement, OptionValue } from "./elements.ts";
-import { quote } from "./strings.ts";
+import type { OptionElement, OptionValue } from "./syntax/elements.ts";
+import { quote } from "./syntax/strings.ts";
 
 const indent = (line: string) => `  ${line}`;
 

@@ -5,8 +5,8 @@ import {
   type JsonShape,
   objectShape,
   PLAIN_MEMBER,
-} from "../json_shape.ts";
-import type { DescField, DescMessage, Registry } from "./runtime.ts";
+} from "../../json_shape.ts";
+import type { DescField, DescMessage, Registry } from "../runtime.ts";
 
 const ANY = "google.protobuf.Any";
 

@@ -1,6 +1,6 @@
-import { assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
-import { SchemaDataError } from "../parsed_schema.ts";
-import { parseProtobufSchema } from "./mod.ts";
+import { assertEquals, assertThrows } from "../../../../../lib/testing/assert.ts";
+import { SchemaDataError } from "../../parsed_schema.ts";
+import { parseProtobufSchema } from "../mod.ts";
 
 function parse(text: string, references: Readonly<Record<string, string>> = {}) {
   const named = Object.entries(references).map(([name, text]) => ({ name, text }));

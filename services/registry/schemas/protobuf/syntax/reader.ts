@@ -1,5 +1,5 @@
 /** The words, numbers and strings of a `.proto` file, without blanks and comments. */
-import { InvalidSchemaError } from "../parsed_schema.ts";
+import { InvalidSchemaError } from "../../parsed_schema.ts";
 import type { ReadMode } from "./legacy.ts";
 import { unescapeLegacy, unescapeLiterals } from "./strings.ts";
 

@@ -1,6 +1,6 @@
 /** The runtime descriptors with which the records of a schema are encoded and decoded. */
-import { compileFile } from "./descriptor.ts";
-import type { FileElement } from "./elements.ts";
+import { compileFile } from "../descriptor.ts";
+import type { FileElement } from "../syntax/elements.ts";
 import {
   BUILT_IN_FILES,
   create,
@@ -12,8 +12,8 @@ import {
   FileDescriptorSetSchema,
   PROTOBUF_FILES,
   type Registry,
-} from "./runtime.ts";
-import type { Types } from "./types.ts";
+} from "../runtime.ts";
+import type { Types } from "../types.ts";
 
 /** Every file follows its dependencies. The resolver of the library fails if one import depends on another. */
 function compileInOrder(types: Types, references: ReadonlyMap<string, FileElement>) {

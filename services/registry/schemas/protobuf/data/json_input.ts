@@ -2,8 +2,8 @@
  * Reads a message from JSON without losing anything. The library rounds 64-bit integers that are written as numbers,
  * and silently ignores or alters some invalid input. This module corrects the former and rejects the latter.
  */
-import { integerText } from "../integer_text.ts";
-import { SchemaDataError } from "../parsed_schema.ts";
+import { integerText } from "../../integer_text.ts";
+import { SchemaDataError } from "../../parsed_schema.ts";
 import {
   type DescExtension,
   type DescField,
@@ -15,7 +15,7 @@ import {
   type Registry,
   ScalarType,
   ValueSchema,
-} from "./runtime.ts";
+} from "../runtime.ts";
 import { FREE_FORM, WRAPPED_IN_ANY } from "./shape.ts";
 
 /** The library rejects deeper messages. */

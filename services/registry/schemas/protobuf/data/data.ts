@@ -1,10 +1,10 @@
 /** Data of Protobuf schemas: the place of the message in its file, and the message. */
-import type { JsonShape } from "../json_shape.ts";
-import { SchemaDataError } from "../parsed_schema.ts";
+import type { JsonShape } from "../../json_shape.ts";
+import { SchemaDataError } from "../../parsed_schema.ts";
 import { createDataRegistry } from "./data_registry.ts";
-import type { FileElement, MessageElement, TypeElement } from "./elements.ts";
+import type { FileElement, MessageElement, TypeElement } from "../syntax/elements.ts";
 import { readJsonMessage } from "./json_input.ts";
-import { knownFile } from "./known_types.ts";
+import { knownFile } from "../known_types.ts";
 import {
   BinaryReader,
   BinaryWriter,
@@ -13,9 +13,9 @@ import {
   type Registry,
   toBinary,
   toJson,
-} from "./runtime.ts";
+} from "../runtime.ts";
 import { ProtobufShapes } from "./shape.ts";
-import { join, mapTypeOf, type Types } from "./types.ts";
+import { join, mapTypeOf, type Types } from "../types.ts";
 
 /** No schema has messages as deep as this. */
 const INDEXES_MAX = 100;

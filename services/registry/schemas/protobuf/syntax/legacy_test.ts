@@ -1,8 +1,8 @@
-import { assertEquals } from "../../../../lib/testing/assert.ts";
-import { SchemaParser } from "../../core/parsing.ts";
-import { Registration } from "../../core/registering.ts";
-import { RegistryState } from "../../core/state.ts";
-import { parseProtobufSchema } from "./mod.ts";
+import { assertEquals } from "../../../../../lib/testing/assert.ts";
+import { SchemaParser } from "../../../core/parsing.ts";
+import { Registration } from "../../../core/registering.ts";
+import { RegistryState } from "../../../core/state.ts";
+import { parseProtobufSchema } from "../mod.ts";
 
 /** A schema that was registered, and the text that an earlier version stored for it. */
 interface Stored {
@@ -14,7 +14,7 @@ interface Stored {
 }
 
 Deno.test("Protobuf: texts of earlier versions are found, decode records and can be corrected", async () => {
-  const file = new URL("testdata/stored_by_earlier_versions.jsonl", import.meta.url);
+  const file = new URL("../testdata/stored_by_earlier_versions.jsonl", import.meta.url);
   for (const line of (await Deno.readTextFile(file)).trim().split("\n")) {
     const { source, normalize, stored, isEquivalent }: Stored = JSON.parse(line);
     const common = { type: "PROTOBUF", references: [], metadata: null, ruleSet: null } as const;
