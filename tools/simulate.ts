@@ -1,102 +1,104 @@
 /**
- * `deno task simulate`: many histories of whole clusters, on all processors. What goes wrong is told with its
- * seed, by which `tests/sim/cluster_simulation_test.ts` does it again.
+ * `deno task simulate` runs many cluster histories on all cores. Each failure prints the
+ * environment variables that reproduce it in the simulation tests in `tests/sim/`.
  */
 import { ArgumentError, readArguments } from "../lib/text/args.ts";
 import { SCENARIO_NAMES } from "../tests/sim/workloads/scenarios.ts";
-import type { HistoryDone, HistoryWanted } from "../tests/sim/worker.ts";
+import type { HistoryRequest, HistoryResult } from "../tests/sim/worker.ts";
 
 const SCENARIOS = [...SCENARIO_NAMES, "operator"] as const;
 
 const OPTIONS = {
-  runs: { value: "N", summary: "short histories; 1000 unless given" },
-  long: { value: "N", summary: "long histories; none unless given" },
-  seed: { value: "N", summary: "the first seed; 1 unless given" },
-  threads: { value: "N", summary: "one for each processor unless given" },
-  scenario: { value: "NAME", summary: `run only one of ${SCENARIOS.join(", ")}` },
+  runs: { value: "N", summary: "Number of short histories (default: 1000)" },
+  long: { value: "N", summary: "Number of long histories (default: 0)" },
+  seed: { value: "N", summary: "First seed (default: 1)" },
+  threads: { value: "N", summary: "Number of worker threads (default: one per core)" },
+  scenario: { value: "NAME", summary: `Run only one of ${SCENARIOS.join(", ")} (default: all)` },
 } as const;
 
-/** How many troubles there are in a long history. */
-const LONG_TROUBLES = 40;
+/** The number of faults in a long history. */
+const LONG_HISTORY_FAULTS = 40;
 
 /** One in this many short histories simulates operator actions. */
 const OPERATOR_PERIOD = 20;
 
-/** Of so many failures all is told, of others the seed. */
-const TOLD_MAX = 3;
+/** Only the first failures are printed with their event log. Later ones get one line each. */
+const DETAILED_FAILURES_MAX = 3;
 
-/** After so many failures the rest is not tried. */
+/** The run stops after this many failures. */
 const FAILURES_MAX = 50;
 
 const PROGRESS_MS = 30_000;
 
 const WORKER = new URL("../tests/sim/worker.ts", import.meta.url);
 
-class Simulations {
+class HistoryRunner {
   private done = 0;
   private failures = 0;
   private readonly counts = new Map<string, number>();
 
-  constructor(private readonly wanted: readonly HistoryWanted[]) {}
+  constructor(private readonly requests: readonly HistoryRequest[]) {}
 
-  /** Does all of them. Returns whether none went wrong. */
+  /** Runs all histories. Returns whether all passed. */
   async run(threads: number): Promise<boolean> {
-    const began = performance.now();
-    const seconds = () => Math.round((performance.now() - began) / 1000);
-    const tell = () =>
-      console.log(`${this.done} of ${this.wanted.length}, ${this.failures} failed, ${seconds()} s`);
-    const progress = setInterval(tell, PROGRESS_MS);
-    const queue = this.wanted.values();
+    const startMs = performance.now();
+    const seconds = () => Math.round((performance.now() - startMs) / 1000);
+    const printProgress = () =>
+      console.log(
+        `${this.done} of ${this.requests.length}, ${this.failures} failed, ${seconds()} s`,
+      );
+    const progress = setInterval(printProgress, PROGRESS_MS);
+    const queue = this.requests.values();
     await Promise.all(Array.from({ length: threads }, () => this.work(queue)));
     clearInterval(progress);
-    tell();
+    printProgress();
     console.log(Object.fromEntries([...this.counts].sort()));
     return this.failures === 0;
   }
 
-  /** One thread takes whatever is next. */
-  private async work(queue: Iterable<HistoryWanted>): Promise<void> {
+  /** Runs histories from the shared queue on one worker thread. */
+  private async work(queue: Iterable<HistoryRequest>): Promise<void> {
     const worker = new Worker(WORKER, { type: "module" });
-    for (const wanted of queue) {
-      const { counts, failure } = await new Promise<HistoryDone>((resolve, reject) => {
+    for (const request of queue) {
+      const { counts, failure } = await new Promise<HistoryResult>((resolve, reject) => {
         worker.onmessage = ({ data }) => resolve(data);
-        worker.onerror = ({ message }) => reject(new Error(`seed ${wanted.seed}: ${message}`));
-        worker.postMessage(wanted);
+        worker.onerror = ({ message }) => reject(new Error(`seed ${request.seed}: ${message}`));
+        worker.postMessage(request);
       });
       this.done++;
-      for (const [what, n] of counts) this.counts.set(what, (this.counts.get(what) ?? 0) + n);
-      if (failure !== null) this.tellFailure(failure);
+      for (const [event, n] of counts) this.counts.set(event, (this.counts.get(event) ?? 0) + n);
+      if (failure !== null) this.reportFailure(failure);
       if (this.failures >= FAILURES_MAX) break;
     }
     worker.terminate();
   }
 
-  private tellFailure(failure: string): void {
-    console.log(++this.failures <= TOLD_MAX ? failure : failure.split("\n", 1)[0]);
+  private reportFailure(failure: string): void {
+    console.log(++this.failures <= DETAILED_FAILURES_MAX ? failure : failure.split("\n", 1)[0]);
   }
 }
 
 function main(): Promise<boolean> {
-  const given = readArguments(Deno.args, OPTIONS);
-  const seed = given.integer("seed", 0) ?? 1;
-  const name = given.text("scenario");
+  const args = readArguments(Deno.args, OPTIONS);
+  const seed = args.integer("seed", 0) ?? 1;
+  const name = args.text("scenario");
   const scenario = SCENARIOS.find((each) => each === name);
   if (name !== undefined && scenario === undefined) {
     throw new ArgumentError(`--scenario must be one of ${SCENARIOS.join(", ")}, not ${name}`);
   }
-  const histories = (count: number, troubles?: number) =>
+  const histories = (count: number, faults?: number) =>
     Array.from(
       { length: count },
-      (_, i): HistoryWanted => ({ seed: seed + i, troubles, scenario }),
+      (_, i): HistoryRequest => ({ seed: seed + i, faults, scenario }),
     );
-  const long = histories(given.integer("long", 0) ?? 0, LONG_TROUBLES);
-  const short = histories(given.integer("runs", 0) ?? 1000).map((history): HistoryWanted =>
+  const long = histories(args.integer("long", 0) ?? 0, LONG_HISTORY_FAULTS);
+  const short = histories(args.integer("runs", 0) ?? 1000).map((history): HistoryRequest =>
     history.seed % OPERATOR_PERIOD === 0
       ? { ...history, scenario: scenario ?? "operator" }
       : history
   );
-  const threads = given.integer("threads", 1) ?? navigator.hardwareConcurrency;
-  return new Simulations([...long, ...short]).run(threads);
+  const threads = args.integer("threads", 1) ?? navigator.hardwareConcurrency;
+  return new HistoryRunner([...long, ...short]).run(threads);
 }
 
 if (import.meta.main) {

@@ -10,7 +10,7 @@ import { textBatch } from "../../storage/testing/batches.ts";
 import { valuesIn } from "../../storage/testing/test_log.ts";
 import { deletedEverywhere } from "../handlers/shared/delayed_delete_records.ts";
 import { ReplicaCluster } from "../../tests/support/replication/replica_cluster.ts";
-import { REPLICATION_FAULTS } from "../../tests/sim/bugs/replication_bugs.ts";
+import { REPLICATION_BUGS } from "../../tests/sim/bugs/replication_bugs.ts";
 
 const ACKS_ALL = -1;
 
@@ -203,10 +203,14 @@ function saysWhereToCut(answer: unknown): boolean {
 }
 
 /** What must come out well, and does not with something made wrong on purpose. */
-const SCENARIOS: readonly [name: string, fault: string, run: () => Promise<void>][] = [
+const SCENARIOS: readonly [
+  name: string,
+  fault: keyof typeof REPLICATION_BUGS,
+  run: () => Promise<void>,
+][] = [
   [
     "a broker without its data does not get in by what it was before",
-    "a broker that comes back without its data gets in by what it was before (KIP-903)",
+    "a broker with an empty disk joins the ISR by its previous broker epoch (KIP-903)",
     async () => {
       const cluster = await Three.started();
       cluster.append(1, "a");
@@ -226,7 +230,7 @@ const SCENARIOS: readonly [name: string, fault: string, run: () => Promise<void>
   ],
   [
     "a follower has nothing for committed that it is about to cut",
-    "a follower raises its high watermark before it cuts its log (KAFKA-14704)",
+    "a follower raises its high watermark before it truncates (KAFKA-14704)",
     async () => {
       const cluster = await Three.started();
       cluster.append(1, "a");
@@ -252,7 +256,7 @@ const SCENARIOS: readonly [name: string, fault: string, run: () => Promise<void>
   ],
   [
     "an answer that comes late cuts nothing that another leader has committed",
-    "a late answer counts as one of the present leader (KAFKA-18991)",
+    "a follower applies a fetch response from an earlier leader epoch (KAFKA-18991)",
     async () => {
       const cluster = await Three.started();
       cluster.createTopic("other", [[2, 1, 3]]); // So that there is a session with the second one.
@@ -285,7 +289,7 @@ const SCENARIOS: readonly [name: string, fault: string, run: () => Promise<void>
   ],
   [
     "a follower that is fenced stays out of the in-sync set, though it fetches",
-    "brokers that are fenced or stop may come into sync (KIP-841)",
+    "fenced and shutting-down brokers can join the ISR (KIP-841)",
     async () => {
       const cluster = await Three.started();
       cluster.fence(3);
@@ -296,7 +300,7 @@ const SCENARIOS: readonly [name: string, fault: string, run: () => Promise<void>
   ],
   [
     "a follower that stops in order holds up no write",
-    "a leader waits for a follower that may not come into sync (KAFKA-15021)",
+    "a leader waits for a follower that is not eligible for the ISR (KAFKA-15021)",
     async () => {
       const cluster = await Three.started();
       cluster.append(1, "a");
@@ -311,7 +315,7 @@ const SCENARIOS: readonly [name: string, fault: string, run: () => Promise<void>
   ],
   [
     "a follower does not lead before it has what the leader began with",
-    "a follower may lead before it has what the leader began with",
+    "a follower joins the ISR before it reaches the leader's epoch start offset",
     async () => {
       const cluster = await Three.started({ "min.insync.replicas": "2" });
       cluster.isolate(3);
@@ -333,7 +337,7 @@ const SCENARIOS: readonly [name: string, fault: string, run: () => Promise<void>
   ],
   [
     "what a follower has that went another way does not count",
-    "a leader counts what a follower is about to cut (KAFKA-13141)",
+    "a leader counts the fetch offset of a diverged follower (KAFKA-13141)",
     async () => {
       const cluster = await Three.started();
       cluster.append(1, "a");
@@ -355,7 +359,7 @@ const SCENARIOS: readonly [name: string, fault: string, run: () => Promise<void>
 for (const [name, fault, run] of SCENARIOS) {
   Deno.test(`replication: ${name}`, run);
   Deno.test(`replication: it is seen when ${fault}`, async () => {
-    const undo = REPLICATION_FAULTS[fault]();
+    const undo = REPLICATION_BUGS[fault]();
     try {
       await assertRejects(run);
     } finally {

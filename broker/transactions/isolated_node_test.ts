@@ -87,23 +87,23 @@ async function errorOfIsolated(
 ): Promise<string> {
   using client = await cluster.connect(id);
   cluster.isolateFromPeers(id);
-  const startMs = cluster.world.nowMs;
+  const startMs = cluster.sim.nowMs;
   const error = errorName(await send(client));
-  const tookMs = cluster.world.nowMs - startMs;
+  const tookMs = cluster.sim.nowMs - startMs;
   assert(tookMs <= RESPONSE_MS_MAX, `${error} after ${tookMs} virtual ms`);
   return error;
 }
 
 /** Repeats a request to the same node while it fails with `code`, as clients do for some errors. */
 async function retryOn(
-  { world }: ScriptedCluster,
+  { sim }: ScriptedCluster,
   code: number,
   send: () => Promise<number>,
 ): Promise<number> {
-  const deadlineMs = world.nowMs + RESPONSE_MS_MAX;
-  for (;; await world.pause(100)) {
+  const deadlineMs = sim.nowMs + RESPONSE_MS_MAX;
+  for (;; await sim.sleep(100)) {
     const result = await send();
-    if (result !== code || world.nowMs > deadlineMs) return result;
+    if (result !== code || sim.nowMs > deadlineMs) return result;
   }
 }
 
@@ -162,7 +162,7 @@ scenario(
     };
     using first = await cluster.connect(GROUP_NODE);
     assertEquals(errorName(await join(first)), "NONE");
-    await cluster.world.pause(100); // The group's records are committed.
+    await cluster.sim.sleep(100); // The group's records are committed.
     assertEquals(await errorOfIsolated(cluster, GROUP_NODE, join), "NOT_COORDINATOR");
   },
 );
@@ -204,12 +204,12 @@ scenario("markers that were sent to an isolated leader reach its successor", asy
   await beginTransaction(cluster, producer);
   using coordinator = await cluster.connect(TRANSACTION_NODE);
   cluster.isolateFromPeers(LEADER_NODE);
-  const startMs = cluster.world.nowMs;
+  const startMs = cluster.sim.nowMs;
   assertEquals(errorName(await commit(coordinator, producer)), "NONE");
   await cluster.until("the transaction is complete", async () => {
     return await commit(coordinator, producer) === ErrorCode.NONE;
   });
-  const tookMs = cluster.world.nowMs - startMs;
+  const tookMs = cluster.sim.nowMs - startMs;
   assert(tookMs <= RESPONSE_MS_MAX, `${tookMs} virtual ms`);
 });
 

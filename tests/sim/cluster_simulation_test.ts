@@ -1,35 +1,75 @@
 /**
- * Whole nodes on virtual time, in a cluster that everything happens to: processes die and hang, machines lose
- * power, links are cut. What was acknowledged is there once and in order, and everything heals.
+ * Random histories of a three-node cluster on virtual time, with process, disk and network faults.
  *
- * CLUSTER_RUNS and CLUSTER_SEED make it try more, and other things, and CLUSTER_TROUBLES longer histories.
- * CLUSTER_SCENARIO selects one scenario: transactions, metadata or corruption.
- * `deno task simulate` does so on all processors.
+ * CLUSTER_RUNS and CLUSTER_SEED select the seeds. CLUSTER_SCENARIO selects one scenario,
+ * CLUSTER_FAULTS sets the number of faults per history, and CLUSTER_KINDS restricts their kinds.
+ * `deno task simulate` runs many histories on all cores.
  */
-import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { CLUSTER_FAULTS } from "./bugs/cluster_bugs.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { CLUSTER_BUGS } from "./bugs/cluster_bugs.ts";
+import { findBug } from "./bugs/planted_bug.ts";
 import { prepareCluster } from "./clusters/prepared_cluster.ts";
-import { SCENARIO_NAMES, type ScenarioName, simulateCluster } from "./workloads/scenarios.ts";
-import { BrokenPromiseError, type Counts } from "./core/simulation.ts";
+import type { EventCounts } from "./core/simulation.ts";
+import { CORRUPTION_EVENTS } from "./faults/corruption.ts";
+import {
+  DEFAULT_KINDS,
+  faultEvent,
+  type FaultKind,
+  REPLICATION_KINDS,
+} from "./faults/fault_injector.ts";
+import {
+  type HistoryOptions,
+  SCENARIO_NAMES,
+  type ScenarioName,
+  simulateCluster,
+} from "./workloads/scenarios.ts";
 
-const RUNS = Number(Deno.env.get("CLUSTER_RUNS") ?? 10);
+const DEFAULT_RUNS = 10;
+const RUNS = Number(Deno.env.get("CLUSTER_RUNS") ?? DEFAULT_RUNS);
 const SEED = Number(Deno.env.get("CLUSTER_SEED") ?? 1);
-const TROUBLES = Number(Deno.env.get("CLUSTER_TROUBLES") ?? 0) || undefined;
-const SCENARIO = Deno.env.get("CLUSTER_SCENARIO") as ScenarioName | undefined;
+const OPTIONS: HistoryOptions = {
+  scenario: Deno.env.get("CLUSTER_SCENARIO") as ScenarioName | undefined,
+  faults: Number(Deno.env.get("CLUSTER_FAULTS") ?? 0) || undefined,
+  kinds: Deno.env.get("CLUSTER_KINDS")?.split(",") as FaultKind[] | undefined,
+};
 
-/** Runs in which each fault has to be seen. */
-const FAULT_RUNS = 100;
+/** The maximum number of extra histories for a fault that the random ones did not include. */
+const EXTRA_RUNS_MAX = 20;
 
-Deno.test("cluster: what was acknowledged is there once and in order, and all heals", async () => {
+const targeting = (scenario: ScenarioName) => (kind: FaultKind): [string, HistoryOptions] => [
+  faultEvent(kind),
+  { scenario, kinds: [kind], faults: 2 },
+];
+
+/** The events that prove that each kind of fault took effect, with a history that causes them. */
+const REQUIRED_EVENTS = new Map<string, HistoryOptions>([
+  ...DEFAULT_KINDS.map(targeting("transactions")),
+  ...REPLICATION_KINDS.map(targeting("replication")),
+  ...CORRUPTION_EVENTS.map((event): [string, HistoryOptions] => [
+    event,
+    { scenario: "corruption", kinds: ["killAll"], faults: 3 },
+  ]),
+]);
+
+Deno.test("cluster simulation: acknowledged data survives every kind of fault", async () => {
   const cluster = await prepareCluster();
-  const counts: Counts = new Map();
-  for (let seed = SEED; seed < SEED + RUNS; seed++) {
-    await simulateCluster(seed, cluster, counts, { troubles: TROUBLES, scenario: SCENARIO });
+  const counts: EventCounts = new Map();
+  let seed = SEED;
+  while (seed < SEED + RUNS) await simulateCluster(seed++, cluster, counts, OPTIONS);
+  const isReplay = RUNS < DEFAULT_RUNS || Object.values(OPTIONS).some(Boolean);
+  const required = isReplay ? [] : [...REQUIRED_EVENTS];
+  // A few random histories miss some kinds, and any change to the product alters which ones.
+  for (const [event, options] of required) {
+    for (let run = 0; run < EXTRA_RUNS_MAX && !counts.has(event); run++) {
+      await simulateCluster(seed++, cluster, counts, options);
+    }
   }
   console.log(Object.fromEntries([...counts].sort()));
+  const missing = required.map(([event]) => event).filter((event) => !counts.has(event));
+  assertEquals(missing, [], "these faults never took effect");
 });
 
-Deno.test("cluster: a seed of the simulation gives the same run again", async () => {
+Deno.test("cluster simulation: the same seed produces the same history", async () => {
   const cluster = await prepareCluster();
   for (const scenario of SCENARIO_NAMES) {
     const first = await simulateCluster(SEED, cluster, new Map(), { scenario });
@@ -37,18 +77,9 @@ Deno.test("cluster: a seed of the simulation gives the same run again", async ()
   }
 });
 
-for (const [name, { plant, kinds, scenario = "transactions" }] of Object.entries(CLUSTER_FAULTS)) {
-  Deno.test(`cluster: the simulation sees it when ${name}`, async () => {
+for (const [name, bug] of Object.entries(CLUSTER_BUGS)) {
+  Deno.test(`cluster simulation: detects that ${name}`, async () => {
     const cluster = await prepareCluster();
-    const undo = plant();
-    try {
-      await assertRejects(async () => {
-        for (let seed = 1; seed <= FAULT_RUNS; seed++) {
-          await simulateCluster(seed, cluster, new Map(), { kinds, scenario });
-        }
-      }, BrokenPromiseError);
-    } finally {
-      undo();
-    }
+    console.log(await findBug(bug, (seed) => simulateCluster(seed, cluster, new Map(), bug)));
   });
 }

@@ -1,41 +1,39 @@
-/** A thread that simulates clusters for `tools/simulate.ts`, one history after the other. */
-import { BrokenPromiseError, type Counts } from "./core/simulation.ts";
+/** The worker thread of `tools/simulate.ts`. It runs one history per message. */
+import { type EventCounts, InvariantViolationError } from "./core/simulation.ts";
 import { simulateOperator } from "./workloads/operator/history.ts";
 import { prepareCluster } from "./clusters/prepared_cluster.ts";
 import { type ScenarioName, simulateCluster } from "./workloads/scenarios.ts";
 
-/** What is asked for. */
-export interface HistoryWanted {
+export interface HistoryRequest {
   readonly seed: number;
-  /** How many troubles there are; as many as the seed says unless given. */
-  readonly troubles?: number;
+  /** The number of faults (default: selected by the seed). */
+  readonly faults?: number;
   /** The scenario to run (default: selected by the seed). */
   readonly scenario?: ScenarioName | "operator";
 }
 
-/** What came of it. */
-export interface HistoryDone {
-  readonly counts: Counts;
-  /** What went wrong, and all that had happened; null for nothing. */
+export interface HistoryResult {
+  readonly counts: EventCounts;
+  /** The failure with its event log, or null if the history passed. */
   readonly failure: string | null;
 }
 
 const scope = self as unknown as {
-  onmessage: (event: MessageEvent<HistoryWanted>) => void;
-  postMessage(done: HistoryDone): void;
+  onmessage: (event: MessageEvent<HistoryRequest>) => void;
+  postMessage(done: HistoryResult): void;
 };
 
 const cluster = prepareCluster();
 
-async function simulate({ seed, troubles, scenario }: HistoryWanted): Promise<HistoryDone> {
-  const counts: Counts = new Map();
+async function simulate({ seed, faults, scenario }: HistoryRequest): Promise<HistoryResult> {
+  const counts: EventCounts = new Map();
   try {
     if (scenario === "operator") await simulateOperator(seed, counts);
-    else await simulateCluster(seed, await cluster, counts, { troubles, scenario });
+    else await simulateCluster(seed, await cluster, counts, { faults, scenario });
     return { counts, failure: null };
   } catch (error) {
-    if (error instanceof BrokenPromiseError) return { counts, failure: error.message };
-    return { counts, failure: `CLUSTER_SEED=${seed}: ${(error as Error).stack}` };
+    if (error instanceof InvariantViolationError) return { counts, failure: error.message };
+    return { counts, failure: Deno.inspect(error) };
   }
 }
 

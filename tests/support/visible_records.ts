@@ -1,18 +1,9 @@
-/** Reads a partition as a consumer does, of either isolation level. */
-import { ErrorCode, errorName, isRetriable } from "../../protocol/errors.ts";
-import { Fetch } from "../../protocol/messages/01_fetch.ts";
+/** Filters fetched batches as a consumer does. */
 import { BatchView } from "../../protocol/records/batch.ts";
 import { endTxnMarkerOf } from "../../protocol/records/end_txn_marker.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
-import { NAMED_VERSION } from "./wire_records.ts";
-import type { PartitionName } from "../sim/clients/transaction_history.ts";
-import { partitionOf } from "../sim/clients/transactional_producer.ts";
-import type { UnreliableClient } from "../sim/clients/unreliable_client.ts";
-import { BrokenPromiseError } from "../sim/core/simulation.ts";
 
-const BYTES_MAX = 1 << 20;
-
-export interface ReadRecord {
+export interface ConsumedRecord {
   readonly offset: number;
   readonly value: string;
   readonly producerId: number;
@@ -27,90 +18,34 @@ interface AbortedTransaction {
 const decoder = new TextDecoder();
 
 /**
- * The records that count in what was fetched from an offset, given the aborted transactions that the answer
- * names, and the offset to go on at.
+ * Returns the fetched records from offset `from` on, without control records and the records of
+ * aborted transactions, and the offset of the next fetch.
  */
-export function recordsIn(
+export function visibleRecords(
   fetched: Uint8Array | null,
   from: number,
   aborted: readonly AbortedTransaction[],
-): { readonly records: readonly ReadRecord[]; readonly next: number } {
+): { readonly records: readonly ConsumedRecord[]; readonly next: number } {
   const batches = [...batchesOf(fetched ?? new Uint8Array(0))].map((batch) =>
     new BatchView(batch.bytes, batch.at)
   );
-  const found: ReadRecord[] = [];
-  const ahead = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
-  const passing = new Set<number>();
+  const records: ConsumedRecord[] = [];
+  const upcoming = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
+  const abortedProducers = new Set<number>();
   for (const batch of batches) {
     const { producerId, producerEpoch } = batch;
-    while (ahead.length > 0 && ahead[0].firstOffset <= batch.lastOffset) {
-      passing.add(ahead.shift()!.producerId);
+    while (upcoming.length > 0 && upcoming[0].firstOffset <= batch.lastOffset) {
+      abortedProducers.add(upcoming.shift()!.producerId);
     }
     if (batch.isControl) {
-      if (endTxnMarkerOf(batch)?.committed === false) passing.delete(producerId);
+      if (endTxnMarkerOf(batch)?.committed === false) abortedProducers.delete(producerId);
       continue;
     }
-    if (batch.isTransactional && passing.has(producerId)) continue;
+    if (batch.isTransactional && abortedProducers.has(producerId)) continue;
     for (const { offset, value } of readRecords(batch)) {
       if (offset < from) continue;
-      found.push({ offset, value: decoder.decode(value!), producerId, producerEpoch });
+      records.push({ offset, value: decoder.decode(value!), producerId, producerEpoch });
     }
   }
-  return { records: found, next: batches.at(-1)?.nextOffset ?? from };
-}
-
-export class PartitionReader {
-  /** The offset of the next record. */
-  position = 0;
-  /** Everything that was read so far. */
-  readonly records: ReadRecord[] = [];
-  private lastStableOffset = 0;
-  private highWatermark = 0;
-
-  constructor(
-    private readonly client: Pick<UnreliableClient, "request">,
-    readonly partition: PartitionName,
-    readonly isCommitted: boolean,
-  ) {}
-
-  /** Whether everything was read that is there. */
-  get isAtEnd(): boolean {
-    return this.position === this.highWatermark;
-  }
-
-  /** Whether no transaction is open. */
-  get isStable(): boolean {
-    return this.lastStableOffset === this.highWatermark;
-  }
-
-  /** Reads on. Returns whether there was anything. */
-  async read(): Promise<boolean> {
-    const { topic, index: partition } = partitionOf(this.partition);
-    const { responses: [{ partitions: [answer] }] } = await this.client.request(
-      Fetch,
-      NAMED_VERSION,
-      {
-        maxWaitMs: 0,
-        minBytes: 0,
-        maxBytes: BYTES_MAX,
-        isolationLevel: this.isCommitted ? 1 : 0,
-        topics: [{
-          topic,
-          partitions: [{ partition, fetchOffset: this.position, partitionMaxBytes: BYTES_MAX }],
-        }],
-      },
-    );
-    const { errorCode, records, abortedTransactions } = answer;
-    if (isRetriable(errorCode)) return false;
-    if (errorCode !== ErrorCode.NONE) {
-      throw new BrokenPromiseError(`Fetch: ${errorName(errorCode)}`);
-    }
-    this.lastStableOffset = answer.lastStableOffset;
-    this.highWatermark = answer.highWatermark;
-    const found = recordsIn(records, this.position, abortedTransactions ?? []);
-    const isMore = found.next > this.position;
-    this.records.push(...found.records);
-    this.position = found.next;
-    return isMore;
-  }
+  return { records: records, next: batches.at(-1)?.nextOffset ?? from };
 }

@@ -1,10 +1,6 @@
-import { Life } from "../../../tests/sim/core/simulated_process.ts";
-import { CLIENT_PORT } from "../../../tests/sim/core/machine.ts";
-import {
-  DEFAULT_TIMEOUTS,
-  NODE_IDS,
-  ScriptedCluster,
-} from "../../../tests/sim/clusters/scripted_cluster.ts";
+import { SimulatedProcess } from "../../../tests/sim/core/simulated_process.ts";
+import { CLIENT_PORT, NODE_IDS } from "../../../tests/sim/core/machine.ts";
+import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../../../tests/sim/clusters/scripted_cluster.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { afterSockets } from "../../../lib/async/clock.ts";
@@ -33,9 +29,9 @@ async function register(registry: Registry, name: string): Promise<number> {
 }
 
 /** A registry in another process, as the `schema` commands have, that is bootstrapped from one node. */
-function externalRegistry({ world, network }: ScriptedCluster, nodeId: number): Registry {
-  const clock = new Life(world.clock);
-  const connect = network.connect({ machine: CLIENT_MACHINE, life: clock });
+function externalRegistry({ sim, network }: ScriptedCluster, nodeId: number): Registry {
+  const clock = new SimulatedProcess(sim.clock);
+  const connect = network.connect({ machine: CLIENT_MACHINE, process: clock });
   const bootstrapServers = `10.0.0.${nodeId}:${CLIENT_PORT}`;
   return new Registry({
     connect: () => new ClusterClient({ bootstrapServers, clock, connect }),
@@ -61,9 +57,9 @@ for (const isController of [false, true]) {
       for (const [i, registry] of all.entries()) ids.push(await register(registry, `Before${i}`));
 
       cluster.node(leader).hang();
-      const hungMs = cluster.world.nowMs;
+      const hungMs = cluster.sim.nowMs;
       ids.push(...await Promise.all(survivors.map((each, i) => register(each, `During${i}`))));
-      const waitedMs = cluster.world.nowMs - hungMs;
+      const waitedMs = cluster.sim.nowMs - hungMs;
       assert(waitedMs < RESUME_MS_MAX, `the registrations took ${waitedMs} virtual ms`);
 
       // The former leader registers before it learns that it was replaced.

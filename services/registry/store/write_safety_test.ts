@@ -1,5 +1,5 @@
 import type { Broker } from "../../../server/broker.ts";
-import { inside } from "../../../tests/sim/checks/invariants.ts";
+import { internalsOf } from "../../../tests/sim/core/internals.ts";
 import { SecuredBroker } from "../../../tests/support/secured_broker.ts";
 import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { TestCluster } from "../../../tests/support/test_cluster.ts";
@@ -33,7 +33,7 @@ async function registerWith(registry: Registry, subject: string, name: string, i
 
 /** Writes metadata as earlier versions did, without the controller's checks. */
 async function writeMetadata(broker: Broker, ...records: MetadataRecord[]): Promise<void> {
-  await inside(broker).metadata.controller.decide(() => ({ records, response: null }));
+  await internalsOf(broker).metadata.controller.decide(() => ({ records, response: null }));
 }
 
 const policyRecord = (resourceName: string, value: string | null) =>
@@ -130,7 +130,9 @@ Deno.test("_schemas: a dedicated controller and a broker both register, with a r
   }));
   const [controller, first, second] = cluster.nodes.map(({ broker }) => broker!);
   await until(() =>
-    cluster.nodes.every(({ broker }) => inside(broker!).metadata.loader.image.brokers.size === 2)
+    cluster.nodes.every(({ broker }) =>
+      internalsOf(broker!).metadata.loader.image.brokers.size === 2
+    )
   );
   assertEquals(await register(first, "A", "A"), 1);
   await until(() => second.surface.topics.has(TOPIC));
@@ -161,7 +163,7 @@ Deno.test("_schemas: a principal without DescribeConfigs can register", async ()
 Deno.test("_schemas: after records were deleted, no ID is assigned until the first ID is set", async () => {
   await using node = await TestBroker.start(HTTP);
   for (const name of ["A", "B", "C"]) await register(node.broker, name, name);
-  inside(node.broker).replicas.find(TOPIC, 0)!.log.raiseLogStart(2);
+  internalsOf(node.broker).replicas.find(TOPIC, 0)!.log.raiseLogStart(2);
   await node.restart();
   const { broker } = node;
   assertEquals(await problemCodes(broker), ["internalTopicIncomplete"]);
@@ -184,7 +186,7 @@ Deno.test("_schemas: after records were deleted, no ID is assigned until the fir
 Deno.test("_schemas: the registry can write again after all records were deleted", async () => {
   await using node = await TestBroker.start();
   for (const name of ["A", "B"]) await register(node.broker, name, name);
-  inside(node.broker).replicas.find(TOPIC, 0)!.log.raiseLogStart(2);
+  internalsOf(node.broker).replicas.find(TOPIC, 0)!.log.raiseLogStart(2);
   await node.restart();
   await assertRejects(() => register(node.broker, "C", "C"), RegistryError);
   await setConfig(node.broker, TOPIC, "takhin.schemas.first.id", "10");
@@ -217,7 +219,7 @@ Deno.test("_schemas: compaction is not mistaken for lost records", async () => {
   const registry = sharedRegistry(node.broker.surface);
   await until(async () => {
     await registry.change(({ state }) => setMode(state, null, "READWRITE", false));
-    return inside(node.broker).replicas.find(TOPIC, 0)!.log.activeSegmentOffset >= 2;
+    return internalsOf(node.broker).replicas.find(TOPIC, 0)!.log.activeSegmentOffset >= 2;
   });
   using client = node.broker.surface.ownClient("test");
   await until(async () => (await fetchRecords(client, TOPIC, 0, 0)).records[0]?.offset !== 0);

@@ -1,162 +1,194 @@
-/**
- * Ways in which clusters have lost data that only a whole one shows, done on purpose. Others are planted in
- * `../replication/replication_faults.ts`, `../simulation/transaction_faults.ts`, the histories of the quorum and the
- * model of coordinators that fail over.
- */
+/** Planted bugs that only show in a complete cluster, with the faults that expose them. */
+import { BrokerLifecycle } from "../../../broker/lifecycle/lifecycle.ts";
 import { Controller } from "../../../cluster/controller/controller.ts";
-import type { ImageChanges } from "../../../cluster/image/apply.ts";
-import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import { ReplicaManager } from "../../../cluster/replicas/replica_manager.ts";
 import { Partition } from "../../../cluster/replicas/partition.ts";
+import { ReplicaManager } from "../../../cluster/replicas/replica_manager.ts";
 import { ConsumerGroup } from "../../../coordinator/group/consumer/consumer_group.ts";
 import { TransactionShard } from "../../../coordinator/transaction/transaction_shard.ts";
-import { BrokerLifecycle } from "../../../broker/lifecycle/lifecycle.ts";
-import { type Patch, patchMethod, replace } from "../../../lib/testing/patches.ts";
+import type { Patch } from "../../../lib/testing/patches.ts";
 import { RaftNode } from "../../../raft/raft_node.ts";
 import { PartitionLog } from "../../../storage/log/log.ts";
 import { LogManager } from "../../../storage/manager/log_manager.ts";
-import { asOwner } from "./transaction_bugs.ts";
+import { ProducerState } from "../../../storage/producer/producer_state.ts";
+import { allOf, overrideGetter, overrideMethod } from "../core/overrides.ts";
+import type { FaultKind } from "../faults/fault_injector.ts";
 import type { ScenarioName } from "../workloads/scenarios.ts";
-import type { Trouble } from "../faults/fault_injector.ts";
+import { COMMITTED_RECORDS_LOST, type PlantedBug } from "./planted_bug.ts";
+import { REPLICATION_BUGS } from "./replication_bugs.ts";
+import { currentOwner } from "./transaction_bugs.ts";
 
-interface InnerLifecycle {
-  readonly options: { readonly nodeId: number };
-  readonly epoch: number;
-  readonly description: object;
+export interface ClusterBug extends PlantedBug {
+  readonly scenario: ScenarioName;
+  /** The faults that expose the bug. */
+  readonly kinds: readonly FaultKind[];
 }
 
-/** Has each node name its last registration as one that does so after a stop in order. */
-function claimCleanStops(): () => void {
-  const { prototype } = BrokerLifecycle as unknown as { readonly prototype: InnerLifecycle };
-  const { get } = Object.getOwnPropertyDescriptor(prototype, "description")!;
-  const last = new Map<number, InnerLifecycle>();
-  const previous = new WeakMap<InnerLifecycle, number>();
-  return replace(prototype, "description", {
-    get(this: InnerLifecycle) {
-      const { nodeId } = this.options;
-      if (!previous.has(this)) previous.set(this, last.get(nodeId)?.epoch ?? -1);
-      last.set(nodeId, this);
-      return { ...get!.call(this), previousBrokerEpoch: previous.get(this) };
-    },
-  });
-}
+/** Each broker registers with its previous epoch, as if its last shutdown had been clean. */
+const claimCleanShutdown: Patch = () => {
+  const latest = new Map<number, BrokerLifecycle>();
+  const previousEpochs = new WeakMap<BrokerLifecycle, number>();
+  return overrideGetter(BrokerLifecycle.prototype, (it) => it["description"], (original, it) => {
+    const { nodeId } = it["options"];
+    if (!previousEpochs.has(it)) previousEpochs.set(it, latest.get(nodeId)?.["epoch"] ?? -1);
+    latest.set(nodeId, it);
+    return { ...original, previousBrokerEpoch: previousEpochs.get(it)! };
+  })();
+};
 
-const keepCleanShutdownClaim = patchMethod(
-  BrokerLifecycle,
-  "withdrawCleanShutdown",
+const keepCleanShutdownClaim = overrideMethod(
+  BrokerLifecycle.prototype,
+  (it) => it.withdrawCleanShutdown,
   () => () => Promise.resolve(),
 );
 
-/** The private method that a planted fault replaces. */
-interface InnerReplicaManager {
-  changesSinceRecovery(image: MetadataImage): ImageChanges;
-}
+const skipProducerUpdates = overrideMethod(
+  ProducerState.prototype,
+  (it) => it.update,
+  () => () => null,
+);
 
-const ignoreChangesDuringLoading = patchMethod(
-  ReplicaManager as unknown as { readonly prototype: InnerReplicaManager },
-  "changesSinceRecovery",
-  (changesSince) =>
-    function (image: MetadataImage) {
-      return { ...changesSince.call(this, image), removedTopics: new Map(), configs: new Set() };
+const ignoreRemovalsAndConfigs = overrideMethod(
+  ReplicaManager.prototype,
+  (it) => it.applyImage,
+  (applyImage) =>
+    function (image, changes) {
+      applyImage.call(this, image, { ...changes, removedTopics: new Map(), configs: new Set() });
     },
 );
 
-const keepRecordsAfterHole = patchMethod(
-  LogManager,
-  "recover",
-  (recover) =>
-    function (logs: Parameters<typeof recover>[0]) {
-      return recover.call(this, logs.map((log) => ({ ...log, isReplicated: false })));
-    },
-);
-
-const awaitOwnRecords: Controller["awaitCommit"] = ({ hasRecords, committed }) => {
-  if (hasRecords) return committed;
-  committed.catch(() => {}); // The request that appended the records reports the failure.
-  return Promise.resolve();
-};
-
-function allOf(...patches: readonly Patch[]): Patch {
-  return () => {
-    const undos = patches.map((patch) => patch());
-    return () => undos.reverse().forEach((undo) => undo());
+/** Wraps a synchronous method so that `patch` applies only while it runs. */
+function withPatch<T, A extends unknown[]>(patch: Patch, method: (this: T, ...args: A) => void) {
+  return function (this: T, ...args: A): void {
+    const undo = patch();
+    try {
+      method.apply(this, args);
+    } finally {
+      undo();
+    }
   };
 }
 
-interface ClusterFault {
-  readonly plant: Patch;
-  /** The scenario that detects it (default: transactions). */
-  readonly scenario?: ScenarioName;
-  /** What has to happen for it to show. */
-  readonly kinds: readonly Trouble[];
-}
+/** A later batch of the producer does not follow the last sequence that the leader knows. */
+const SEQUENCE_GAP = "unexpected error OUT_OF_ORDER_SEQUENCE_NUMBER";
+const LOST_RECORDS = new RegExp(`${COMMITTED_RECORDS_LOST.source}|${SEQUENCE_GAP}`);
 
-export const CLUSTER_FAULTS: Readonly<Record<string, ClusterFault>> = {
-  "a new leader does not know what producers have written": {
+export const CLUSTER_BUGS: Readonly<Record<string, ClusterBug>> = {
+  "followers do not track producer state": {
+    scenario: "transactions",
     kinds: ["kill", "hang"],
-    plant: patchMethod(
-      PartitionLog,
-      "appendAssigned",
-      (append) =>
-        function (bytes: Uint8Array) {
-          const { producerState } = this;
-          producerState.update = () => null;
-          append.call(this, bytes);
-          Reflect.deleteProperty(producerState, "update");
-        },
+    symptom: new RegExp(`${SEQUENCE_GAP}|records were acknowledged`),
+    plant: overrideMethod(
+      PartitionLog.prototype,
+      (it) => it.appendAssigned,
+      (append) => withPatch(skipProducerUpdates, append),
     ),
   },
-  "an EndTxn that comes late ends the next transaction (KIP-890)": {
+  "a delayed EndTxn ends the next transaction (KIP-890)": {
+    scenario: "transactions",
     kinds: ["breakConnections"],
-    plant: patchMethod(
-      TransactionShard,
-      "endTransaction",
+    symptom: /b-0: \d+ records were acknowledged/,
+    plant: overrideMethod(
+      TransactionShard.prototype,
+      (it) => it.endTransaction,
       (end) =>
-        function (...[id, request, newProducerId]: Parameters<typeof end>) {
-          const { producerId, producerEpoch } = asOwner(this, id, request);
+        function (id, request, newProducerId) {
+          const { producerId, producerEpoch } = currentOwner(this, id, request);
           return end.call(this, id, { ...request, producerId, producerEpoch }, newProducerId);
         },
     ),
   },
-  "a partition of a consumer group is given away before its owner has let go": {
+  "a consumer group assigns a partition before its owner has revoked it": {
+    scenario: "transactions",
     kinds: ["kill"],
-    plant: patchMethod(ConsumerGroup, "isOwned", () => () => false),
+    symptom: /was assigned to .* still owns it/,
+    plant: overrideMethod(ConsumerGroup.prototype, (it) => it.isOwned, () => () => false),
   },
-  "who has lost its last records may lead as if it had them (KIP-966)": {
-    kinds: ["leaveOne"],
-    plant: allOf(claimCleanStops, keepCleanShutdownClaim),
+  "a replica that lost records in an unclean shutdown stays eligible to lead (KIP-966)": {
+    scenario: "transactions",
+    kinds: ["leaveOneReplica"],
+    symptom: LOST_RECORDS,
+    plant: allOf(claimCleanShutdown, keepCleanShutdownClaim),
   },
-  "after an unclean stop of all, one leads whose log is not the longest (KIP-966)": {
+  "unclean recovery elects a replica that does not have the longest log (KIP-966)": {
+    scenario: "transactions",
     kinds: ["killAllAndLosePower"],
-    plant: () =>
-      replace(Partition.prototype, "logEnd", { get: () => ({ epoch: 0, endOffset: 0 }) }),
+    symptom: LOST_RECORDS,
+    plant: overrideGetter(
+      Partition.prototype,
+      (it) => it.logEnd,
+      () => ({ epoch: 0, endOffset: 0 }),
+    ),
   },
   "a node misses metadata changes that arrive while it loads its logs": {
     scenario: "metadata",
     kinds: ["restart", "kill"],
-    plant: ignoreChangesDuringLoading,
+    symptom: /node \d+ (enforces|uses the log of topic)/,
+    plant: overrideMethod(
+      ReplicaManager.prototype,
+      (it) => it.start,
+      (start) => withPatch(ignoreRemovalsAndConfigs, start),
+    ),
   },
   "a replica that lost records after a clean shutdown stays eligible to lead": {
     scenario: "corruption",
     kinds: ["restartAll"],
+    symptom: /acknowledged records are lost/,
     plant: keepCleanShutdownClaim,
   },
   "a replicated log keeps the records after a hole": {
     scenario: "corruption",
     kinds: ["killAll"],
-    plant: keepRecordsAfterHole,
+    symptom: /ISR members differ/,
+    plant: overrideMethod(
+      LogManager.prototype,
+      (it) => it.recover,
+      (recover) =>
+        function (logs) {
+          return recover.call(
+            this,
+            logs.map((log): typeof log => ({ ...log, isReplicated: false })),
+          );
+        },
+    ),
   },
   "the controller acknowledges a repeated change from uncommitted state": {
     scenario: "metadata",
     kinds: ["isolateController"],
+    symptom: /was acknowledged( as|, but)|node \d+ lacks \S+ with \d+ partitions/,
     plant: allOf(
-      patchMethod(Controller, "awaitCommit", () => awaitOwnRecords),
-      patchMethod(Controller, "confirmLeadership", () => () => Promise.resolve()),
+      overrideMethod(Controller.prototype, (it) => it.awaitCommit, () => (result) => {
+        if (result.hasRecords) return result.committed;
+        result.committed.catch(() => {}); // The request that appended the records reports the failure.
+        return Promise.resolve();
+      }),
+      overrideMethod(
+        Controller.prototype,
+        (it) => it.confirmLeadership,
+        () => () => Promise.resolve(),
+      ),
     ),
   },
   "a node keeps running after its Raft member has failed": {
     scenario: "metadata",
     kinds: ["failIo"],
-    plant: patchMethod(RaftNode, "reportFatal", () => () => {}),
+    symptom: /did not become healthy|did not converge/,
+    plant: overrideMethod(RaftNode.prototype, (it) => it.reportFatal, () => () => {}),
   },
 };
+
+function replicationBug(
+  name: keyof typeof REPLICATION_BUGS,
+  kind: FaultKind,
+): [string, ClusterBug] {
+  const plant = REPLICATION_BUGS[name];
+  return [name, { scenario: "replication", kinds: [kind], symptom: LOST_RECORDS, plant }];
+}
+
+/** `broker/fetch/replication_test.ts` exposes the other replication bugs step by step. */
+export const RANDOM_REPLICATION_BUGS: Readonly<Record<string, ClusterBug>> = Object.fromEntries([
+  replicationBug("a follower truncates to its high watermark (KIP-101)", "flapLeadership"),
+  replicationBug("a leader reports an epoch that it never had (KIP-279)", "flapLeadership"),
+  replicationBug("records are committed below min.insync.replicas (KIP-966)", "shrinkIsrToLeader"),
+  replicationBug("an ISR shrink takes effect before it is committed", "loseIsrShrink"),
+  replicationBug("truncation leaves stale producer state", "flapLeadership"),
+]);

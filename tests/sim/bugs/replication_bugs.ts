@@ -1,6 +1,5 @@
-/** Ways in which clusters have lost data, done on purpose, by what random histories must then see. */
+/** Planted replication bugs. Most of them have occurred in Kafka. */
 import { Partition } from "../../../cluster/replicas/partition.ts";
-import type { ReadOptions } from "../../../cluster/replicas/partition_reading.ts";
 import { FollowedPartition } from "../../../cluster/replication/followed_partition.ts";
 import { Follower } from "../../../cluster/replication/follower.ts";
 import { InSyncSet } from "../../../cluster/replication/isr.ts";
@@ -8,99 +7,85 @@ import { Leadership } from "../../../cluster/replication/leadership.ts";
 import { ReplicaFetcher } from "../../../cluster/replication/replica_fetcher.ts";
 import { Replication } from "../../../cluster/replication/replication.ts";
 import { forgetsWhoLives } from "../../../cluster/testing/controller_faults.ts";
-import { type Patch, patchAccessor, patchMethod } from "../../../lib/testing/patches.ts";
+import type { Patch } from "../../../lib/testing/patches.ts";
 import { LeaderEpochs } from "../../../storage/log/leader_epochs.ts";
 import { ProducerState } from "../../../storage/producer/producer_state.ts";
+import { allOf, overrideGetter, overrideMethod } from "../core/overrides.ts";
 
-/** What some faults need to see and change of the inside. */
-interface InnerPartition {
-  minInSync: number;
-}
-interface InnerLeadership {
-  apply(image: unknown, epochStartOffset: number | null): void;
-  epochStartOffset: number;
-  isEligible(follower: unknown): boolean;
-}
-interface InnerInSyncSet {
-  propose(isr: readonly number[]): void;
-  committedSet: readonly number[];
-}
-interface InnerFetcher {
-  takeOne(followed: FollowedPartition, data: { highWatermark: number }): void;
-}
+const allowAnyBrokerInIsr = overrideMethod(
+  Replication.prototype,
+  (it) => it.mayBeInSync,
+  () => () => true,
+);
 
-type Class<T> = { readonly prototype: T };
-
-export const REPLICATION_FAULTS: Readonly<Record<string, Patch>> = {
-  "a follower cuts its log at its own high watermark (KIP-101)": patchMethod(
-    Partition,
-    "applyImage",
+export const REPLICATION_BUGS = {
+  "a follower truncates to its high watermark (KIP-101)": overrideMethod(
+    Partition.prototype,
+    (it) => it.applyImage,
     (applyImage) =>
       function (image) {
-        const isNews = (image as Partition["image"])!.leaderEpoch > this.leaderEpoch;
+        const isNewEpoch = image.leaderEpoch > this.leaderEpoch;
         applyImage.call(this, image);
         const { log } = this;
-        if (isNews && !this.isLeader && log.highWatermark < log.logEndOffset) {
+        if (isNewEpoch && !this.isLeader && log.highWatermark < log.logEndOffset) {
           void this.cutBy(() => log.truncateTo(log.highWatermark));
         }
       },
   ),
-  "a leader takes an epoch that it never had for one of its own (KIP-279)": patchMethod(
-    LeaderEpochs,
-    "endOffsetFor",
+  "a leader reports an epoch that it never had (KIP-279)": overrideMethod(
+    LeaderEpochs.prototype,
+    (it) => it.endOffsetFor,
     (endOffsetFor) =>
       function (requested, logEndOffset) {
         return { ...endOffsetFor.call(this, requested, logEndOffset), epoch: requested };
       },
   ),
-  "records are committed with fewer replicas than min.insync.replicas (KIP-966)": patchAccessor(
-    Partition as unknown as Class<InnerPartition>,
-    "minInSync",
+  "records are committed below min.insync.replicas (KIP-966)": overrideGetter(
+    Partition.prototype,
+    (it) => it.minInSync,
     () => 1,
   ),
-  "a broker that comes back without its data gets in by what it was before (KIP-903)": () => {
-    const undo = [
-      patchMethod(Replication, "mayBeInSync", () => () => true)(),
-      patchMethod(Replication, "isReplaced", () => () => false)(),
-      patchMethod(
-        Leadership,
-        "withEpochs",
-        () => (isr: readonly number[]) => isr.map((brokerId) => ({ brokerId, brokerEpoch: -1 })),
-      )(),
-    ];
-    return () => undo.forEach((each) => each());
-  },
-  "a follower raises its high watermark before it cuts its log (KAFKA-14704)": patchMethod(
-    ReplicaFetcher as unknown as Class<InnerFetcher>,
-    "takeOne",
-    (takeOne) =>
-      function (followed: FollowedPartition, data: { highWatermark: number }) {
-        followed.partition.log.raiseHighWatermark(data.highWatermark);
-        takeOne.call(this, followed, data);
+  "a broker with an empty disk joins the ISR by its previous broker epoch (KIP-903)": allOf(
+    allowAnyBrokerInIsr,
+    overrideMethod(Replication.prototype, (it) => it.isReplaced, () => () => false),
+    overrideMethod(
+      Leadership.prototype,
+      (it) => it.withEpochs,
+      () => (isr) => isr.map((brokerId) => ({ brokerId, brokerEpoch: -1 })),
+    ),
+  ),
+  "a follower raises its high watermark before it truncates (KAFKA-14704)": overrideMethod(
+    ReplicaFetcher.prototype,
+    (it) => it["takeOne"],
+    (handleResponse) =>
+      function (...args) {
+        const [followed, { highWatermark }] = args;
+        followed.partition.log.raiseHighWatermark(highWatermark);
+        return handleResponse.apply(this, args);
       },
   ),
-  "a late answer counts as one of the present leader (KAFKA-18991)": patchMethod(
-    FollowedPartition,
-    "isAnsweredBy",
+  "a follower applies a fetch response from an earlier leader epoch (KAFKA-18991)": overrideMethod(
+    FollowedPartition.prototype,
+    (it) => it.isAnsweredBy,
     () =>
       function () {
         return this.isAsked;
       },
   ),
-  "a follower may lead before it has what the leader began with": patchMethod(
-    Leadership as unknown as Class<InnerLeadership>,
-    "apply",
+  "a follower joins the ISR before it reaches the leader's epoch start offset": overrideMethod(
+    Leadership.prototype,
+    (it) => it.apply,
     (apply) =>
-      function (image, epochStartOffset) {
-        apply.call(this, image, epochStartOffset);
-        this.epochStartOffset = 0;
+      function (...args) {
+        apply.apply(this, args);
+        this["epochStartOffset"] = 0;
       },
   ),
-  "a leader counts what a follower is about to cut (KAFKA-13141)": patchMethod(
-    Partition,
-    "read",
+  "a leader counts the fetch offset of a diverged follower (KAFKA-13141)": overrideMethod(
+    Partition.prototype,
+    (it) => it.read,
     (read) =>
-      function (options: ReadOptions) {
+      function (options) {
         const info = read.call(this, options);
         const { offset } = options;
         if (info.divergingEpoch !== null) {
@@ -109,33 +94,26 @@ export const REPLICATION_FAULTS: Readonly<Record<string, Patch>> = {
         return info;
       },
   ),
-  "brokers that are fenced or stop may come into sync (KIP-841)": () => {
-    const undo = [patchMethod(Replication, "mayBeInSync", () => () => true)(), forgetsWhoLives()];
-    return () => undo.forEach((each) => each());
-  },
-  "a leader waits for a follower that may not come into sync (KAFKA-15021)": () => {
-    const undo = [
-      patchMethod(
-        Leadership as unknown as Class<InnerLeadership>,
-        "isEligible",
-        () => () => true,
-      )(),
-      patchMethod(Follower, "leftSync", () => () => {})(),
-    ];
-    return () => undo.forEach((each) => each());
-  },
-  "a follower that is to leave does not count any more": patchMethod(
-    InSyncSet as unknown as Class<InnerInSyncSet>,
-    "propose",
+  "fenced and shutting-down brokers can join the ISR (KIP-841)": allOf(
+    allowAnyBrokerInIsr,
+    forgetsWhoLives,
+  ),
+  "a leader waits for a follower that is not eligible for the ISR (KAFKA-15021)": allOf(
+    overrideMethod(Leadership.prototype, (it) => it["isEligible"], () => () => true),
+    overrideMethod(Follower.prototype, (it) => it.leftSync, () => () => {}),
+  ),
+  "an ISR shrink takes effect before it is committed": overrideMethod(
+    InSyncSet.prototype,
+    (it) => it.propose,
     (propose) =>
-      function (isr: readonly number[]) {
-        this.committedSet = isr;
+      function (isr) {
+        this["committedSet"] = isr;
         propose.call(this, isr);
       },
   ),
-  "a log that is cut keeps what it knew of its producers": patchMethod(
-    ProducerState,
-    "rewindTo",
+  "truncation leaves stale producer state": overrideMethod(
+    ProducerState.prototype,
+    (it) => it.rewindTo,
     () => () => true,
   ),
-};
+} satisfies Record<string, Patch>;

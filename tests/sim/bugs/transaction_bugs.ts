@@ -1,4 +1,4 @@
-/** Things that transactions could do wrong, done on purpose, by what the simulation must then see. */
+/** Planted transaction bugs that the coordinator crash histories must detect. */
 import { OffsetStore } from "../../../coordinator/group/offsets/offset_store.ts";
 import { PartitionRuntime } from "../../../coordinator/runtime/partition_runtime.ts";
 import type { ProducerIdAndEpoch } from "../../../coordinator/runtime/shard.ts";
@@ -6,209 +6,220 @@ import { MarkerSender } from "../../../coordinator/transaction/transaction_marke
 import {
   isPrepared,
   type TopicPartitions,
-  type TransactionMetadata,
   TransactionStatus,
 } from "../../../coordinator/transaction/transaction_metadata.ts";
 import { transactionFormat } from "../../../coordinator/transaction/transaction_record.ts";
-import {
-  TransactionShard,
-  type TransactionShardOptions,
-} from "../../../coordinator/transaction/transaction_shard.ts";
-import { type Patch, patchMethod, replace } from "../../../lib/testing/patches.ts";
+import { TransactionShard } from "../../../coordinator/transaction/transaction_shard.ts";
 import { ProducerState } from "../../../storage/producer/producer_state.ts";
 import { TransactionIndex } from "../../../storage/segment/transaction_index.ts";
+import { allOf, overrideMethod } from "../core/overrides.ts";
+import type { PlantedBug } from "./planted_bug.ts";
 
-/** What faults need to see and do within a shard. */
-interface Shard {
-  readonly transactions: Map<string, TransactionMetadata>;
-  readonly options: TransactionShardOptions;
-  decide(id: string, decided: TransactionMetadata, response: unknown): unknown;
-  scheduleAborts(): void;
-}
-
-const within = (shard: TransactionShard) => shard as unknown as Shard;
-
-/** Changes a private method of shards. */
-function patchShard(
-  name: keyof Shard,
-  change: (original: (...args: never[]) => unknown) => (this: Shard, ...args: never[]) => unknown,
-): Patch {
-  const { prototype } = TransactionShard as unknown as { readonly prototype: Shard };
-  return () => replace(prototype, name, { value: change(prototype[name] as () => unknown) });
-}
-
-function all(...patches: readonly Patch[]): Patch {
-  return () => {
-    const undo = patches.map((patch) => patch());
-    return () => undo.forEach((each) => each());
-  };
-}
-
-/** All partitions but the last, where there are several. */
+/** Drops the last partition, unless it is the only one. */
 function withoutLast(partitions: TopicPartitions): TopicPartitions {
-  const pairs = Array.from(partitions, ([topic, of]) => [...of].map((each) => ({ topic, each })));
-  const kept = pairs.flat().slice(0, Math.max(1, pairs.flat().length - 1));
-  const byTopic = Map.groupBy(kept, ({ topic }) => topic);
+  const all = [...partitions].flatMap(([topic, indexes]) =>
+    Array.from(indexes, (index) => ({ topic, index }))
+  );
+  const byTopic = Map.groupBy(all.slice(0, Math.max(1, all.length - 1)), ({ topic }) => topic);
   return new Map(
-    Array.from(byTopic, ([topic, of]) => [topic, new Set(of.map(({ each }) => each))]),
+    Array.from(byTopic, ([topic, group]) => [topic, new Set(group.map(({ index }) => index))]),
   );
 }
 
-/** Has the producer that asks taken for the owner of the id. */
-export function asOwner(shard: TransactionShard, id: string, producer: ProducerIdAndEpoch) {
-  return within(shard).transactions.get(id) ?? producer;
+/** Returns the producer that owns the transactional ID, so that a request bypasses fencing. */
+export function currentOwner(
+  shard: TransactionShard,
+  id: string,
+  requester: ProducerIdAndEpoch,
+): ProducerIdAndEpoch {
+  return shard["transactions"].get(id) ?? requester;
 }
 
-/** Has a log forget that there is a newer epoch of a producer. */
-function forgetEpoch(state: ProducerState, { producerId, producerEpoch }: ProducerIdAndEpoch) {
+/** Lowers the epoch that a log has stored for a producer, so that the log does not fence it. */
+function lowerEpoch(state: ProducerState, { producerId, producerEpoch }: ProducerIdAndEpoch): void {
   const entry = state.entries.get(producerId);
   if (entry !== undefined) entry.epoch = Math.min(entry.epoch, producerEpoch);
 }
 
-export const TRANSACTION_FAULTS: Readonly<Record<string, Patch>> = {
-  "one partition gets no marker": patchMethod(
-    MarkerSender,
-    "send",
-    (send) =>
-      function (id: string, decided: TransactionMetadata, epoch: number, isWanted: () => boolean) {
-        const partitions = withoutLast(decided.partitions);
-        return send.call(this, id, { ...decided, partitions }, epoch, isWanted);
-      },
-  ),
-  "markers are written before the decision is kept": patchShard(
-    "decide",
-    (decide) =>
-      function (id: string, decided: TransactionMetadata, response: unknown) {
-        this.options.onPrepared(this as unknown as TransactionShard, id, decided);
-        return decide.call(this, ...[id, decided, response] as never[]);
-      },
-  ),
-  "what was to be aborted is committed after a restart": patchMethod(
-    TransactionShard,
-    "onLoaded",
-    (onLoaded) =>
-      function () {
-        const { transactions } = within(this);
-        for (const [id, known] of transactions) {
-          if (known.status !== TransactionStatus.PREPARE_ABORT) continue;
-          transactions.set(id, { ...known, status: TransactionStatus.PREPARE_COMMIT });
-        }
-        onLoaded.call(this);
-      },
-  ),
-  "a decision is forgotten by a restart": patchMethod(
-    TransactionShard,
-    "onLoaded",
-    (onLoaded) =>
-      function () {
-        const { transactions } = within(this);
-        const decided = [...transactions].filter(([, known]) => isPrepared(known));
-        for (const [id] of decided) transactions.delete(id);
-        onLoaded.call(this);
-        for (const [id, known] of decided) transactions.set(id, known);
-      },
-  ),
-  "a producer that was replaced may go on": all(
-    patchMethod(
-      TransactionShard,
-      "addPartitions",
-      (add) =>
-        function (id: string, producer: ProducerIdAndEpoch, of: TopicPartitions, version: number) {
-          return add.call(this, id, asOwner(this, id, producer), of, version);
+const MARKER_BEFORE_PREPARE = /has a marker of producer \d+, which has no prepared transaction/;
+const UNCOMMITTED_RECORDS_VISIBLE = /consumer read .* but a new consumer reads|records are visible/;
+
+export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
+  "one partition gets no marker": {
+    symptom: /last stable offset of \S+ is stuck/,
+    plant: overrideMethod(
+      MarkerSender.prototype,
+      (it) => it.send,
+      (send) =>
+        function (id, prepared, ...rest) {
+          const partitions = withoutLast(prepared.partitions);
+          return send.call(this, id, { ...prepared, partitions }, ...rest);
         },
     ),
-    patchMethod(
-      TransactionShard,
-      "verifyPartitions",
-      (verify) =>
-        function (id: string, producer: ProducerIdAndEpoch) {
-          return verify.call(this, id, asOwner(this, id, producer));
+  },
+  "markers are written before the prepare record": {
+    symptom: MARKER_BEFORE_PREPARE,
+    plant: overrideMethod(
+      TransactionShard.prototype,
+      (it) => it["decide"],
+      (prepare) =>
+        function (id, prepared, response) {
+          this["options"].onPrepared(this, id, prepared);
+          return prepare.call(this, id, prepared, response);
         },
     ),
-    patchMethod(
-      ProducerState,
-      "beginVerification",
-      (begin) =>
-        function (...args: Parameters<typeof begin>) {
-          forgetEpoch(this, args[0]);
-          return begin.call(this, ...args);
+  },
+  "a restart turns PrepareAbort into PrepareCommit": {
+    symptom: /EndTxn: INVALID_TXN_STATE|is (open|aborted), but .* records are visible/,
+    plant: overrideMethod(
+      TransactionShard.prototype,
+      (it) => it.onLoaded,
+      (onLoaded) =>
+        function () {
+          const transactions = this["transactions"];
+          for (const [id, metadata] of transactions) {
+            if (metadata.status !== TransactionStatus.PREPARE_ABORT) continue;
+            transactions.set(id, { ...metadata, status: TransactionStatus.PREPARE_COMMIT });
+          }
+          onLoaded.call(this);
         },
     ),
-    patchMethod(
-      ProducerState,
-      "check",
-      (check) =>
-        function (...args: Parameters<typeof check>) {
-          if (!args[0].isControl) forgetEpoch(this, args[0]);
-          check.call(this, ...args);
+  },
+  "a restart does not resume prepared transactions": {
+    symptom: /still fails with a retriable error|a transaction did not complete/,
+    plant: overrideMethod(
+      TransactionShard.prototype,
+      (it) => it.onLoaded,
+      (onLoaded) =>
+        function () {
+          const transactions = this["transactions"];
+          const prepared = [...transactions].filter(([, metadata]) => isPrepared(metadata));
+          for (const [id] of prepared) transactions.delete(id);
+          onLoaded.call(this);
+          for (const [id, metadata] of prepared) transactions.set(id, metadata);
         },
     ),
-  ),
-  "offsets of an aborted transaction count": patchMethod(
-    OffsetStore,
-    "replayEndTransaction",
-    (end) =>
-      function (producerId: number) {
-        end.call(this, producerId, true);
-      },
-  ),
-  "aborted transactions are missing in the index": patchMethod(
-    TransactionIndex,
-    "append",
-    () => () => {},
-  ),
-  "the last stable offset is one transaction too far": patchMethod(
-    ProducerState,
-    "firstUndecidedOffset",
-    () =>
-      function () {
-        const { openTransactions } = this as unknown as { openTransactions: Map<number, number> };
-        return [...openTransactions.values()][1];
-      },
-  ),
-  "nobody looks at sequence numbers": all(
-    patchMethod(ProducerState, "findDuplicate", () => () => undefined),
-    patchMethod(
-      ProducerState,
-      "check",
-      (check) =>
-        function (...[batch, , context]: Parameters<typeof check>) {
-          check.call(this, batch, "coordinator", context);
+  },
+  "a fenced producer can still write": {
+    symptom: /Produce: OUT_OF_ORDER_SEQUENCE_NUMBER|went back to epoch|records are visible/,
+    plant: allOf(
+      overrideMethod(
+        TransactionShard.prototype,
+        (it) => it.addPartitions,
+        (add) =>
+          function (id, producer, ...rest) {
+            return add.call(this, id, currentOwner(this, id, producer), ...rest);
+          },
+      ),
+      overrideMethod(
+        TransactionShard.prototype,
+        (it) => it.verifyPartitions,
+        (verify) =>
+          function (id, producer) {
+            return verify.call(this, id, currentOwner(this, id, producer));
+          },
+      ),
+      overrideMethod(
+        ProducerState.prototype,
+        (it) => it.beginVerification,
+        (begin) =>
+          function (...args) {
+            lowerEpoch(this, args[0]);
+            return begin.apply(this, args);
+          },
+      ),
+      overrideMethod(
+        ProducerState.prototype,
+        (it) => it.check,
+        (check) =>
+          function (...args) {
+            if (!args[0].isControl) lowerEpoch(this, args[0]);
+            check.apply(this, args);
+          },
+      ),
+    ),
+  },
+  "the offsets of an aborted transaction are committed": {
+    symptom: /fetched offsets .* do not match/,
+    plant: overrideMethod(
+      OffsetStore.prototype,
+      (it) => it.replayEndTransaction,
+      (end) =>
+        function (producerId) {
+          end.call(this, producerId, true);
         },
     ),
-  ),
-  "a time limit ends what is decided": patchShard(
-    "scheduleAborts",
-    (scheduleAborts) =>
-      function () {
-        for (const [id, known] of this.transactions) {
-          if (isPrepared(known)) this.options.onTimedOut(id, known);
-        }
-        scheduleAborts.call(this);
-      },
-  ),
-  "answers do not wait for their records": () =>
-    replace(PartitionRuntime.prototype, "whenCommitted", {
-      value: (done: (error: null) => void) => done(null),
+  },
+  "the transaction index omits aborted transactions": {
+    symptom: UNCOMMITTED_RECORDS_VISIBLE,
+    plant: overrideMethod(TransactionIndex.prototype, (it) => it.append, () => () => {}),
+  },
+  "the last stable offset skips the oldest open transaction": {
+    symptom: UNCOMMITTED_RECORDS_VISIBLE,
+    plant: overrideMethod(
+      ProducerState.prototype,
+      (it) => it.firstUndecidedOffset,
+      () =>
+        function () {
+          return [...this["openTransactions"].all.values()].at(1);
+        },
+    ),
+  },
+  "sequence numbers are not checked": {
+    symptom: /is duplicated/,
+    plant: allOf(
+      overrideMethod(ProducerState.prototype, (it) => it.findDuplicate, () => () => undefined),
+      overrideMethod(
+        ProducerState.prototype,
+        (it) => it.check,
+        (check) =>
+          function (batch, _origin, context) {
+            check.call(this, batch, "coordinator", context);
+          },
+      ),
+    ),
+  },
+  "the transaction timeout aborts a prepared transaction": {
+    symptom: /EndTxn: PRODUCER_FENCED/,
+    plant: overrideMethod(
+      TransactionShard.prototype,
+      (it) => it["scheduleAborts"],
+      (scheduleAborts) =>
+        function () {
+          for (const [id, metadata] of this["transactions"]) {
+            if (isPrepared(metadata)) this["options"].onTimedOut(id, metadata);
+          }
+          scheduleAborts.call(this);
+        },
+    ),
+  },
+  "the coordinator responds before its records are committed": {
+    symptom: MARKER_BEFORE_PREPARE,
+    plant: overrideMethod(
+      PartitionRuntime.prototype,
+      (it) => it["whenCommitted"],
+      () => (done) => done(null),
+    ),
+  },
+  "a restart drops the open transactions of a log": {
+    symptom: UNCOMMITTED_RECORDS_VISIBLE,
+    plant: overrideMethod(
+      ProducerState.prototype,
+      (it) => it.reload,
+      (reload) =>
+        function (...args) {
+          reload.apply(this, args);
+          this["openTransactions"].clear();
+        },
+    ),
+  },
+  "an epoch bump is not persisted": {
+    symptom: /two instances have producer ID|went back from epoch/,
+    plant: overrideMethod(transactionFormat, (it) => it.encode, (encode) => (record) => {
+      const { metadata } = record;
+      if (metadata?.status !== TransactionStatus.EMPTY) return encode(record);
+      const producerEpoch = Math.max(0, metadata.producerEpoch - 1);
+      return encode({ ...record, metadata: { ...metadata, producerEpoch } });
     }),
-  "a restart takes open transactions for ended": patchMethod(
-    ProducerState,
-    "reload",
-    (reload) =>
-      function (...args: Parameters<typeof reload>) {
-        reload.call(this, ...args);
-        (this as unknown as { openTransactions: Map<number, number> }).openTransactions.clear();
-      },
-  ),
-  "an epoch that was given away is not kept": () => {
-    const { encode } = transactionFormat;
-    return replace(transactionFormat, "encode", {
-      value(record: Parameters<typeof encode>[0]) {
-        const { metadata } = record;
-        if (metadata?.status !== TransactionStatus.EMPTY) return encode(record);
-        const producerEpoch = Math.max(0, metadata.producerEpoch - 1);
-        return encode({ ...record, metadata: { ...metadata, producerEpoch } });
-      },
-    });
   },
 };

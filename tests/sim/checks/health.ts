@@ -1,25 +1,27 @@
-/** Whether a cluster is whole: all nodes serve and vote, and each has every partition in sync. */
-import { inside } from "./invariants.ts";
+/**
+ * A cluster is healthy if every node is ready, is a voter, and is in the ISR of all its partitions.
+ */
+import { internalsOf } from "../core/internals.ts";
 import type { Machine } from "../core/machine.ts";
 
 /** Topics with this prefix may have fewer replicas than there are machines. */
 export const CHURN_PREFIX = "churn";
 
-/** What the cluster lacks, as far as its nodes know, in words. */
-export function lackingIn(machines: readonly Machine[]): string[] {
+/** Describes what is unhealthy, according to each node. Returns an empty list if nothing is. */
+export function healthProblems(machines: readonly Machine[]): string[] {
   return machines.flatMap((machine) => {
     const { id, broker } = machine;
-    if (broker === null) return [`node ${id} does not serve`];
-    const { replicas, metadata: { raft, loader }, directories } = inside(broker);
-    // Who got an empty disk is another one to the quorum (KIP-853).
-    const votes = machines.every((other) =>
+    if (broker === null) return [`node ${id} is not ready`];
+    const { replicas, metadata: { raft, loader }, directories } = internalsOf(broker);
+    // A node with a replaced disk has a new directory ID, and so is a different voter (KIP-853).
+    const isVoter = machines.every((other) =>
       other.broker !== null &&
-      inside(other.broker).metadata.raft.voters.some((voter) =>
+      internalsOf(other.broker).metadata.raft.voters.some((voter) =>
         voter.id === id && voter.directoryId === directories.metadataDirectoryId
       )
     );
-    const missing = votes ? [] : [`node ${id} is no voter to all`];
-    if (raft.leaderAndEpoch.leaderId < 0) missing.push(`node ${id} knows no controller`);
+    const problems = isVoter ? [] : [`node ${id} is not a voter according to every node`];
+    if (raft.leaderAndEpoch.leaderId < 0) problems.push(`node ${id} has no controller`);
     const open = new Map(
       Array.from(replicas.openPartitions, (each) => [each.log.name, each.image]),
     );
@@ -28,13 +30,15 @@ export function lackingIn(machines: readonly Machine[]): string[] {
         if (!assigned.replicas.includes(id)) continue;
         const image = open.get(`${name}-${index}`);
         const { leader, isr, replicas } = image ?? assigned;
-        const needed = name.startsWith(CHURN_PREFIX) ? replicas.length : machines.length;
-        if (image === undefined) missing.push(`node ${id}: ${name}-${index} is not open`);
-        else if (leader < 0 || isr.length !== needed) {
-          missing.push(`node ${id}: ${name}-${index} on ${replicas}, ISR ${isr}, leader ${leader}`);
+        const expectedIsrSize = name.startsWith(CHURN_PREFIX) ? replicas.length : machines.length;
+        if (image === undefined) problems.push(`node ${id}: ${name}-${index} is not open`);
+        else if (leader < 0 || isr.length !== expectedIsrSize) {
+          problems.push(
+            `node ${id}: ${name}-${index} on ${replicas}, ISR ${isr}, leader ${leader}`,
+          );
         }
       }
     }
-    return missing;
+    return problems;
   });
 }

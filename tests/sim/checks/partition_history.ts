@@ -10,8 +10,8 @@ import {
 import { decodeMetadataRecord } from "../../../protocol/metadata_records/mod.ts";
 import { readRecords } from "../../../protocol/records/read.ts";
 import type { Broker } from "../../../server/broker.ts";
-import { inside } from "./invariants.ts";
-import type { Place } from "../clients/simulated_client.ts";
+import type { TopicPartition } from "../../../storage/topic_partition.ts";
+import { internalsOf } from "../core/internals.ts";
 
 export interface PartitionState {
   readonly partition: PartitionImage;
@@ -21,14 +21,18 @@ export interface PartitionState {
 }
 
 /** Returns the state at a metadata offset and after each later batch. The log must have no snapshot. */
-export function statesSince(broker: Broker, place: Place, offset: number): PartitionState[] {
+export function statesSince(
+  broker: Broker,
+  topicPartition: TopicPartition,
+  offset: number,
+): PartitionState[] {
   const states: PartitionState[] = [];
   let image: MetadataImage = EMPTY_IMAGE;
-  for (const batch of inside(broker).metadata.raft.committedBatches()) {
+  for (const batch of internalsOf(broker).metadata.raft.committedBatches()) {
     if (batch.isControl) continue;
     const records = readRecords(batch).map(({ value }) => decodeMetadataRecord(value!));
     image = applyRecords(image, records, batch.lastOffset, batch.leaderEpoch).image;
-    const partition = partitionOf(image, place.topic, place.partition);
+    const partition = partitionOf(image, topicPartition.topic, topicPartition.partition);
     if (partition === undefined) continue;
     if (batch.lastOffset <= offset) states.length = 0;
     states.push({

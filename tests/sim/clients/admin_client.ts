@@ -4,9 +4,9 @@ import { ErrorCode, errorName, isRetriable } from "../../../protocol/errors.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
-import { BrokenPromiseError } from "../core/simulation.ts";
-import { NODES } from "../clusters/prepared_cluster.ts";
-import type { RoamingClient } from "./simulated_client.ts";
+import { NODE_IDS } from "../core/machine.ts";
+import { InvariantViolationError } from "../core/simulation.ts";
+import type { SimulatedClient } from "./simulated_client.ts";
 
 export const ADMIN_TIMEOUT_MS = 500;
 
@@ -40,32 +40,34 @@ export interface NewTopic {
 }
 
 export class AdminClient {
-  constructor(readonly client: RoamingClient) {}
+  constructor(readonly client: SimulatedClient) {}
 
-  /** Repeats a request until it succeeds. Throws `BrokenPromiseError` for an unexpected error code. */
+  /** Repeats a request until it succeeds. Throws `InvariantViolationError` for an unexpected error code. */
   async request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
     codeOf: (response: Decoded<Message<S>>) => number,
-    { accepted = [], retried = [], nodes = NODES }: RequestOptions = {},
+    { accepted = [], retried = [], nodes = NODE_IDS }: RequestOptions = {},
   ): Promise<Outcome<Decoded<Message<S>>>> {
-    const { client, client: { world } } = this;
-    let node = world.pick(nodes);
+    const { client, client: { sim } } = this;
+    let node = sim.pick(nodes);
     for (let wasRetried = false;; wasRetried = true) {
-      const [response] = await client.ask(node, api, version, [body]);
+      const [response] = await client.send(node, api, version, [body]);
       if (response !== null) {
         const code = codeOf(response);
         const summary = `${api.name} ${JSON.stringify(body)} at node ${node}: ${errorName(code)}`;
         if (code === ErrorCode.NONE || accepted.includes(code)) {
-          world.tell(summary);
-          world.count(`${api.name} acknowledged`);
+          sim.log(summary);
+          sim.count(`${api.name} acknowledged`);
           return { code, response, wasRetried };
         }
-        if (!isRetriable(code) && !retried.includes(code)) throw new BrokenPromiseError(summary);
+        if (!isRetriable(code) && !retried.includes(code)) {
+          throw new InvariantViolationError(summary);
+        }
       }
-      if (!world.chance(SAME_NODE_PERCENT)) node = world.pick(nodes);
-      await client.pause();
+      if (!sim.chance(SAME_NODE_PERCENT)) node = sim.pick(nodes);
+      await client.backOff();
     }
   }
 
@@ -99,7 +101,7 @@ export class AdminClient {
       1,
       { resources: [{ resourceType, resourceName, configs }] },
       ({ responses }) => responses[0].errorCode,
-      { nodes: isOneBroker ? [Number(resourceName)] : NODES },
+      { nodes: isOneBroker ? [Number(resourceName)] : NODE_IDS },
     );
   }
 }

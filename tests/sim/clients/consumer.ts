@@ -1,96 +1,115 @@
-/** Reads a partition from its leader, as a consumer does, and holds what it is told against what it was. */
+/** Consumes one partition from its leader, and checks that the responses are consistent. */
 import { ErrorCode, errorName, isRetriable } from "../../../protocol/errors.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
+import type { TopicPartition } from "../../../storage/topic_partition.ts";
 import { NAMED_VERSION } from "../../support/wire_records.ts";
-import { type ReadRecord, recordsIn } from "../../support/visible_records.ts";
-import type { Place, RoamingClient } from "./simulated_client.ts";
+import { type ConsumedRecord, visibleRecords } from "../../support/visible_records.ts";
+import type { SimulatedClient } from "./simulated_client.ts";
 
-const BYTES_MAX = 1 << 16;
-/** Brokers have ids, and see what is not committed as well. */
-const CONSUMER = -1;
+const FETCH_BYTES_MAX = 1 << 16;
+/**
+ * The replica ID of a consumer. Followers send their broker ID, and also get uncommitted records.
+ */
+const CONSUMER_REPLICA_ID = -1;
 
-const LATEST = -1;
+const LATEST_TIMESTAMP = -1;
 
-export class Reader {
-  readonly records: ReadRecord[] = [];
+export class Consumer {
+  readonly records: ConsumedRecord[] = [];
   position = 0;
-  /** The largest end of the partition that was told. */
+  /** The largest end offset that a leader has reported. */
   private end = 0;
+  /** The offsets in the last Fetch response, or null if that request failed. */
+  private fetched: { readonly highWatermark: number; readonly lastStableOffset: number } | null =
+    null;
 
   constructor(
-    private readonly client: RoamingClient,
-    readonly place: Place,
-    readonly isCommitted: boolean,
+    private readonly client: SimulatedClient,
+    readonly topicPartition: TopicPartition,
+    readonly isReadCommitted: boolean,
+    private readonly maxWaitMs = 100,
   ) {}
 
-  async run(isOver: () => boolean): Promise<void> {
-    const { world } = this.client;
-    while (!isOver()) {
-      if (world.chance(20)) await this.askEnd();
-      else if (await this.read()) await this.client.rest();
-      else await this.client.pause();
+  /** Whether the last fetch reached the high watermark. */
+  get isAtEnd(): boolean {
+    return this.position === this.fetched?.highWatermark;
+  }
+
+  /** Whether the last fetch found no open transaction. */
+  get isStable(): boolean {
+    return this.fetched !== null && this.fetched.lastStableOffset === this.fetched.highWatermark;
+  }
+
+  async run(isDone: () => boolean): Promise<void> {
+    const { sim } = this.client;
+    while (!isDone()) {
+      if (sim.chance(20)) await this.listEndOffset();
+      else if (await this.read()) await this.client.think();
+      else await this.client.backOff();
     }
   }
 
-  /** Asks until somebody says where the partition ends. */
-  async whereItEnds(): Promise<number> {
+  /** Retries ListOffsets until it returns the end offset. */
+  async endOffset(): Promise<number> {
     for (;;) {
-      const end = await this.askEnd();
+      const end = await this.listEndOffset();
       if (end !== null) return end;
-      await this.client.pause();
+      await this.client.backOff();
     }
   }
 
-  /** Reads up to an offset, once that is stable. */
+  /** Fetches until the position reaches `end`. */
   async readUntil(end: number): Promise<void> {
-    while (this.position < end) if (!await this.read()) await this.client.pause();
+    while (this.position < end) if (!await this.read()) await this.client.backOff();
   }
 
-  private fail(what: string): void {
-    const { place: { topic, partition }, client: { world } } = this;
-    world.fail(`${topic}-${partition}: ${what}`);
+  private fail(problem: string): void {
+    const { topicPartition: { topic, partition }, client: { sim } } = this;
+    sim.fail(`${topic}-${partition}: ${problem}`);
   }
 
-  private failed(api: string, code: number | undefined): void {
+  private handleError(api: string, code: number | undefined): void {
     if (code !== undefined && !isRetriable(code)) this.fail(`${api}: ${errorName(code)}`);
-    this.client.forgetLeader(this.place);
+    this.client.invalidateLeader(this.topicPartition);
   }
 
-  /** Where the partition ends, or null. It never goes back (KIP-207). */
-  private async askEnd(): Promise<number | null> {
-    const { client, place: { topic: name, partition }, isCommitted } = this;
-    const leader = await client.leaderOf(this.place);
-    const [answer] = await client.ask(leader.node, ListOffsets, 7, [{
-      replicaId: CONSUMER,
-      isolationLevel: Number(isCommitted),
+  /** Returns the end offset, or null if the request fails. It must never decrease (KIP-207). */
+  private async listEndOffset(): Promise<number | null> {
+    const { client, topicPartition: { topic: name, partition }, isReadCommitted } = this;
+    const leader = await client.leaderOf(this.topicPartition);
+    const [response] = await client.send(leader.node, ListOffsets, 7, [{
+      replicaId: CONSUMER_REPLICA_ID,
+      isolationLevel: Number(isReadCommitted),
       topics: [{
         name,
         partitions: [{
           partitionIndex: partition,
           currentLeaderEpoch: leader.epoch,
-          timestamp: LATEST,
+          timestamp: LATEST_TIMESTAMP,
         }],
       }],
     }]);
-    const found = answer?.topics[0].partitions[0];
-    if (found?.errorCode !== ErrorCode.NONE) {
-      this.failed("ListOffsets", found?.errorCode);
+    const result = response?.topics[0].partitions[0];
+    if (result?.errorCode !== ErrorCode.NONE) {
+      this.handleError("ListOffsets", result?.errorCode);
       return null;
     }
-    if (found.offset < this.end) this.fail(`it ends at ${found.offset}, and was at ${this.end}`);
-    return this.end = found.offset;
+    if (result.offset < this.end) {
+      this.fail(`the end offset went back from ${this.end} to ${result.offset}`);
+    }
+    return this.end = result.offset;
   }
 
-  /** Reads on. Returns whether there was anything. */
+  /** Sends one Fetch request. Returns whether the position advanced. */
   async read(): Promise<boolean> {
-    const { client, place: { topic, partition }, position } = this;
-    const leader = await client.leaderOf(this.place);
-    const [answer] = await client.ask(leader.node, Fetch, NAMED_VERSION, [{
-      maxWaitMs: 100,
+    const { client, topicPartition: { topic, partition }, position } = this;
+    const leader = await client.leaderOf(this.topicPartition);
+    const [response] = await client.send(leader.node, Fetch, NAMED_VERSION, [{
+      maxWaitMs: this.maxWaitMs,
       minBytes: 1,
-      maxBytes: BYTES_MAX,
-      isolationLevel: Number(this.isCommitted),
+      maxBytes: FETCH_BYTES_MAX,
+      isolationLevel: Number(this.isReadCommitted),
       sessionEpoch: -1,
       topics: [{
         topic,
@@ -98,16 +117,22 @@ export class Reader {
           partition,
           currentLeaderEpoch: leader.epoch,
           fetchOffset: position,
-          partitionMaxBytes: BYTES_MAX,
+          partitionMaxBytes: FETCH_BYTES_MAX,
         }],
       }],
     }]);
-    const found = answer?.responses[0].partitions[0];
-    if (found?.errorCode !== ErrorCode.NONE) {
-      this.failed("Fetch", found?.errorCode);
+    const result = response?.responses[0].partitions[0];
+    if (result?.errorCode !== ErrorCode.NONE) {
+      this.fetched = null;
+      this.handleError("Fetch", result?.errorCode);
       return false;
     }
-    const { records, next } = recordsIn(found.records, position, found.abortedTransactions ?? []);
+    this.fetched = result;
+    const { records, next } = visibleRecords(
+      result.records,
+      position,
+      result.abortedTransactions ?? [],
+    );
     this.records.push(...records);
     this.position = next;
     return next > position;

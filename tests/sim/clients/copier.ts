@@ -1,6 +1,6 @@
 /**
- * Copies one partition to another in transactions, the offsets among them: each record once, however often the
- * copier is fenced by another one, times out, or does not know how a transaction has ended.
+ * A consume-transform-produce loop that copies one partition to another. It copies each record
+ * exactly once, even if it is fenced, times out, or does not learn the outcome of a transaction.
  */
 import { ErrorCode, errorName, isRetriable } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
@@ -9,133 +9,137 @@ import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.t
 import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
 import { TxnOffsetCommit } from "../../../protocol/messages/28_txn_offset_commit.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
+import type { TopicPartition } from "../../../storage/topic_partition.ts";
 import { batchOf } from "../../support/wire_records.ts";
-import { Reader } from "./consumer.ts";
-import type { Place, RoamingClient } from "./simulated_client.ts";
+import { Consumer } from "./consumer.ts";
+import type { SimulatedClient } from "./simulated_client.ts";
 
 const TRANSACTIONAL_ID = "copier";
 const GROUP_ID = "copiers";
 const TIMEOUT_MS = 1000;
 
-/** How many records a transaction copies at most. */
+/** The maximum number of records per transaction. */
 const RECORDS_MAX = 100;
 
-/** How long a copier waits that was refused, in milliseconds. */
-const REFUSED_MS_MAX = 100;
+/** The maximum backoff before a copier starts over. */
+const RESTART_BACKOFF_MS_MAX = 100;
 
-/** So many requests in a hundred arrive once more, up to so many milliseconds later. */
-const LATE_PERCENT = 10;
-const LATE_MS_MAX = 300;
+/** The probability that a duplicate of a request arrives later, and its maximum delay. */
+const DUPLICATE_PERCENT = 10;
+const DUPLICATE_DELAY_MS_MAX = 300;
 
-/** The copier has to begin anew: it was fenced, or its transaction was aborted. */
-class RefusedError extends Error {}
+/** The copier must start over, because it was fenced or its transaction was aborted. */
+class RejectedError extends Error {}
 
 export class Copier {
   private owner = { transactionalId: TRANSACTIONAL_ID, producerId: -1, producerEpoch: -1 };
   private sequence = 0;
-  /** Everything before it is copied. */
+  /** The offset of the next record to copy. */
   private position = 0;
-  private isLateUnderWay = false;
+  private isDuplicatePending = false;
 
   constructor(
-    private readonly client: RoamingClient,
-    /** Brings requests that were held up in the network. */
-    private readonly late: RoamingClient,
-    private readonly from: Place,
-    private readonly to: Place,
-    /** After so many transactions the copier dies in the midst of one. */
+    private readonly client: SimulatedClient,
+    /** Sends the delayed duplicates of requests. */
+    private readonly duplicator: SimulatedClient,
+    private readonly from: TopicPartition,
+    private readonly to: TopicPartition,
+    /** The copier crashes in the middle of the last of these transactions. */
     private transactionsLeft = Infinity,
   ) {}
 
-  /** Copies until `isOver`, and then what is still missing. */
-  async run(isOver: () => boolean): Promise<void> {
-    const { client, client: { world } } = this;
+  /** Copies until `isDone` returns true and no records remain. */
+  async run(isDone: () => boolean): Promise<void> {
+    const { client, client: { sim } } = this;
     for (;;) {
       try {
-        await this.begin();
-        const reader = new Reader(client, this.from, true);
-        reader.position = this.position;
+        await this.init();
+        const consumer = new Consumer(client, this.from, true);
+        consumer.position = this.position;
         while (
-          this.transactionsLeft > 0 && (!isOver() || reader.position < await reader.whereItEnds())
+          this.transactionsLeft > 0 && (!isDone() || consumer.position < await consumer.endOffset())
         ) {
-          if (!await reader.read()) await client.pause();
-          while (reader.records.length > 0 && this.transactionsLeft > 0) {
-            await this.copy(reader.records.splice(0, world.between(1, RECORDS_MAX)));
-            if (!isOver()) await client.rest();
+          if (!await consumer.read()) await client.backOff();
+          while (consumer.records.length > 0 && this.transactionsLeft > 0) {
+            await this.copy(consumer.records.splice(0, sim.between(1, RECORDS_MAX)));
+            if (!isDone()) await client.think();
           }
         }
         return;
       } catch (error) {
-        if (!(error instanceof RefusedError)) throw error;
-        world.tell(`a copier begins anew: ${error.message}`);
-        world.count("copier refused");
-        await world.pause(world.between(1, REFUSED_MS_MAX));
+        if (!(error instanceof RejectedError)) throw error;
+        sim.log(`a copier starts over: ${error.message}`);
+        sim.count("copier started over");
+        await sim.sleep(sim.between(1, RESTART_BACKOFF_MS_MAX));
       }
     }
   }
 
-  /** Asks until the answer is none that says "later". Throws `RefusedError`. */
-  private async ask<Q extends Fields, S extends Fields>(
-    where: () => Promise<number>,
+  /** Retries a request while it fails with a retriable error. Throws `RejectedError`. */
+  private async request<Q extends Fields, S extends Fields>(
+    findNode: () => Promise<number>,
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
-    codeOf: (answer: Decoded<Message<S>>) => number,
+    codeOf: (response: Decoded<Message<S>>) => number,
   ): Promise<Decoded<Message<S>>> {
     for (;;) {
-      const node = await where();
-      const [answer] = await this.client.ask(node, api, version, [body]);
-      const code = answer === null ? ErrorCode.REQUEST_TIMED_OUT : codeOf(answer);
-      if (answer !== null && code === ErrorCode.NONE) {
-        if (api.key !== InitProducerId.key) this.repeatLater(node, api, version, body);
-        return answer;
+      const node = await findNode();
+      const [response] = await this.client.send(node, api, version, [body]);
+      const code = response === null ? ErrorCode.REQUEST_TIMED_OUT : codeOf(response);
+      if (response !== null && code === ErrorCode.NONE) {
+        if (api.key !== InitProducerId.key) this.duplicateLater(node, api, version, body);
+        return response;
       }
-      if (!isRetriable(code)) throw new RefusedError(`${api.name}: ${errorName(code)}`);
-      this.client.forgetLeader(this.to);
-      this.client.forgetCoordinators();
-      await this.client.pause();
+      if (!isRetriable(code)) throw new RejectedError(`${api.name}: ${errorName(code)}`);
+      this.client.invalidateLeader(this.to);
+      this.client.invalidateCoordinators();
+      await this.client.backOff();
     }
   }
 
-  /** As if this had been the second attempt: the first arrives when the next transaction may be under way. */
-  private repeatLater<Q extends Fields, S extends Fields>(
+  /**
+   * Sometimes sends a request again later, as if an earlier attempt had been delayed in the
+   * network. It may arrive during the next transaction.
+   */
+  private duplicateLater<Q extends Fields, S extends Fields>(
     node: number,
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
   ): void {
-    const { late, late: { world } } = this;
-    if (this.isLateUnderWay || !world.chance(LATE_PERCENT)) return;
-    this.isLateUnderWay = true;
-    world.watch((async () => {
-      await world.pause(world.between(1, LATE_MS_MAX));
-      await late.ask(node, api, version, [body]);
-      world.count("request came late");
-      this.isLateUnderWay = false;
+    const { duplicator, duplicator: { sim } } = this;
+    if (this.isDuplicatePending || !sim.chance(DUPLICATE_PERCENT)) return;
+    this.isDuplicatePending = true;
+    sim.watch((async () => {
+      await sim.sleep(sim.between(1, DUPLICATE_DELAY_MS_MAX));
+      await duplicator.send(node, api, version, [body]);
+      sim.count("delayed duplicate request");
+      this.isDuplicatePending = false;
     })());
   }
 
-  private readonly transactions = () => this.client.coordinatorOf(1, TRANSACTIONAL_ID);
-  private readonly group = () => this.client.coordinatorOf(0, GROUP_ID);
+  private readonly transactionCoordinator = () => this.client.coordinatorOf(1, TRANSACTIONAL_ID);
+  private readonly groupCoordinator = () => this.client.coordinatorOf(0, GROUP_ID);
 
-  private become(producerId: number, producerEpoch: number): void {
+  private setProducer(producerId: number, producerEpoch: number): void {
     this.owner = { transactionalId: TRANSACTIONAL_ID, producerId, producerEpoch };
     this.sequence = 0;
   }
 
-  /** Takes over from whoever had the id, whose transaction is ended by that. */
-  private async begin(): Promise<void> {
+  /** Fences the previous owner of the transactional ID, and fetches the committed offset. */
+  private async init(): Promise<void> {
     const { topic: name, partition } = this.from;
-    const { producerId, producerEpoch } = await this.ask(
-      this.transactions,
+    const { producerId, producerEpoch } = await this.request(
+      this.transactionCoordinator,
       InitProducerId,
       5,
       { transactionalId: TRANSACTIONAL_ID, transactionTimeoutMs: TIMEOUT_MS },
       ({ errorCode }) => errorCode,
     );
-    this.become(producerId, producerEpoch);
-    const { groups: [{ topics: [{ partitions: [{ committedOffset }] }] }] } = await this.ask(
-      this.group,
+    this.setProducer(producerId, producerEpoch);
+    const { groups: [{ topics: [{ partitions: [{ committedOffset }] }] }] } = await this.request(
+      this.groupCoordinator,
       OffsetFetch,
       8,
       {
@@ -145,21 +149,21 @@ export class Copier {
       ({ groups: [{ errorCode, topics }] }) => errorCode || topics[0].partitions[0].errorCode,
     );
     this.position = Math.max(0, committedOffset);
-    this.client.world.tell(`copier ${producerId}/${producerEpoch} goes on at ${this.position}`);
+    this.client.sim.log(`copier ${producerId}/${producerEpoch} resumes at offset ${this.position}`);
   }
 
-  /** One transaction. */
+  /** Runs one transaction. */
   private async copy(
     records: readonly { readonly offset: number; readonly value: string }[],
   ): Promise<void> {
-    const { client: { world }, from, owner } = this;
-    const isWhole = world.chance(90);
+    const { client: { sim }, from, owner } = this;
+    const commits = sim.chance(90);
     await this.write(records.map(({ value }) => value));
     if (--this.transactionsLeft <= 0) return;
-    if (world.chance(3)) await world.pause(world.between(1, 2 * TIMEOUT_MS));
+    if (sim.chance(3)) await sim.sleep(sim.between(1, 2 * TIMEOUT_MS));
     const committedOffset = records.at(-1)!.offset + 1;
-    await this.ask(
-      this.group,
+    await this.request(
+      this.groupCoordinator,
       TxnOffsetCommit,
       5,
       {
@@ -172,16 +176,16 @@ export class Copier {
       },
       ({ topics: [{ partitions: [{ errorCode }] }] }) => errorCode,
     );
-    const { producerId, producerEpoch } = await this.ask(
-      this.transactions,
+    const { producerId, producerEpoch } = await this.request(
+      this.transactionCoordinator,
       EndTxn,
       5,
-      { ...owner, committed: isWhole },
+      { ...owner, committed: commits },
       ({ errorCode }) => errorCode,
     );
-    this.become(producerId, producerEpoch);
-    world.count(isWhole ? "transaction committed" : "transaction aborted");
-    if (!isWhole) throw new RefusedError("an aborted transaction is done again");
+    this.setProducer(producerId, producerEpoch);
+    sim.count(commits ? "transaction committed" : "transaction aborted");
+    if (!commits) throw new RejectedError("the copier aborted its transaction");
     this.position = committedOffset;
   }
 
@@ -193,7 +197,7 @@ export class Copier {
       baseSequence: sequence,
       transactional: true,
     });
-    await this.ask(
+    await this.request(
       async () => (await this.client.leaderOf(this.to)).node,
       Produce,
       12,

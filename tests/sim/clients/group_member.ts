@@ -1,70 +1,72 @@
-/** A member of a consumer group (KIP-848), which reads what it is given and commits how far it is. */
+/** A consumer group member (KIP-848) that consumes its assigned partitions and commits offsets. */
 import { ErrorCode, errorName, isRetriable } from "../../../protocol/errors.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../../protocol/messages/09_offset_fetch.ts";
 import { ConsumerGroupHeartbeat } from "../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import type { Owner, Ownership } from "./ownership.ts";
-import { Reader } from "./consumer.ts";
-import type { RoamingClient } from "./simulated_client.ts";
+import { Consumer } from "./consumer.ts";
+import type { SimulatedClient } from "./simulated_client.ts";
 
 const GROUP_ID = "members";
-const JOINING = 0;
-const LEAVING = -1;
+const JOIN_EPOCH = 0;
+const LEAVE_EPOCH = -1;
 
-/** Longer than any run holds a member up. */
+/** Longer than any fault can delay a member. */
 const REBALANCE_TIMEOUT_MS = 60_000;
 
-/** The member is none any more, or its epoch is another one: the next heartbeat tells. */
-const OUTDATED: ReadonlySet<number> = new Set([
+/** The member was removed or its epoch is stale. The next heartbeat resolves which. */
+const STALE_MEMBER_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_MEMBER_ID,
   ErrorCode.FENCED_MEMBER_EPOCH,
   ErrorCode.STALE_MEMBER_EPOCH,
 ]);
 
 export class GroupMember implements Owner {
-  heardMs = 0;
-  private lives = 0;
-  private epoch = JOINING;
+  lastHeartbeatMs = 0;
+  private joinCount = 0;
+  private epoch = JOIN_EPOCH;
   private topicId = "";
-  /** What it owns; null as long as it does not know where to go on. */
-  private readonly owned = new Map<number, Reader | null>();
+  /** The owned partitions. The consumer is null until the committed offset has been fetched. */
+  private readonly owned = new Map<number, Consumer | null>();
 
   constructor(
-    private readonly client: RoamingClient,
+    private readonly client: SimulatedClient,
     private readonly ownership: Ownership,
     private readonly label: string,
     private readonly topic: string,
   ) {}
 
-  /** Another one each time it joins, so that nothing late is taken for what it says. */
+  /**
+   * The member ID. It changes on every join, so that delayed requests cannot affect the new member.
+   */
   get name(): string {
-    return `${this.label}-${this.lives}`;
+    return `${this.label}-${this.joinCount}`;
   }
 
-  async run(isOver: () => boolean): Promise<void> {
-    const { client, client: { world } } = this;
-    while (!isOver()) {
-      if (await this.beat(this.epoch)) {
-        for (const partition of [...this.owned.keys()]) await this.workOn(partition);
-        if (world.chance(3)) await this.leave();
-        await client.rest();
-      } else await client.pause();
+  async run(isDone: () => boolean): Promise<void> {
+    const { client, client: { sim } } = this;
+    while (!isDone()) {
+      if (await this.heartbeat(this.epoch)) {
+        for (const partition of [...this.owned.keys()]) await this.consume(partition);
+        if (sim.chance(3)) await this.leave();
+        await client.think();
+      } else await client.backOff();
     }
   }
 
   private async leave(): Promise<void> {
-    this.loseAll();
-    await this.beat(LEAVING);
+    this.releaseAll();
+    await this.heartbeat(LEAVE_EPOCH);
     this.rejoin();
   }
 
   private rejoin(): void {
-    this.loseAll();
-    this.epoch = JOINING;
-    this.lives++;
+    this.releaseAll();
+    this.epoch = JOIN_EPOCH;
+    this.joinCount++;
   }
 
-  private loseAll(): void {
+  private releaseAll(): void {
     for (const partition of this.owned.keys()) this.ownership.release(partition, this);
     this.owned.clear();
   }
@@ -73,22 +75,22 @@ export class GroupMember implements Owner {
     return this.client.coordinatorOf(0, GROUP_ID);
   }
 
-  /** Whether the answer is one. */
-  private isAnswered(what: string, code: number | undefined): boolean {
-    const { client, client: { world } } = this;
+  /** Returns whether the request succeeded. A non-retriable error fails the history. */
+  private checkResult(api: string, code: number | undefined): boolean {
+    const { client, client: { sim } } = this;
     if (code === ErrorCode.NONE) return true;
-    client.forgetCoordinators();
-    if (code !== undefined && !isRetriable(code) && !OUTDATED.has(code)) {
-      world.fail(`${this.name} is told ${errorName(code)} by ${what}`);
+    client.invalidateCoordinators();
+    if (code !== undefined && !isRetriable(code) && !STALE_MEMBER_ERRORS.has(code)) {
+      sim.fail(`${this.name} got unexpected error ${errorName(code)} from ${api}`);
     }
     return false;
   }
 
-  private async beat(memberEpoch: number): Promise<boolean> {
-    const { client, client: { world }, owned, topicId } = this;
+  private async heartbeat(memberEpoch: number): Promise<boolean> {
+    const { client, client: { sim }, owned, topicId } = this;
     const node = await this.coordinator();
-    const sentMs = world.nowMs;
-    const [answer] = await client.ask(node, ConsumerGroupHeartbeat, 1, [{
+    const sentMs = sim.nowMs;
+    const [response] = await client.send(node, ConsumerGroupHeartbeat, 1, [{
       groupId: GROUP_ID,
       memberId: this.name,
       memberEpoch,
@@ -96,50 +98,50 @@ export class GroupMember implements Owner {
       subscribedTopicNames: [this.topic],
       topicPartitions: owned.size > 0 ? [{ topicId, partitions: [...owned.keys()] }] : [],
     }]);
-    const code = answer?.errorCode;
-    if (code !== undefined && OUTDATED.has(code)) {
-      world.count("member fenced");
+    const code = response?.errorCode;
+    if (code !== undefined && STALE_MEMBER_ERRORS.has(code)) {
+      sim.count("member fenced");
       this.rejoin();
     }
-    if (!this.isAnswered("ConsumerGroupHeartbeat", code)) return false;
-    if (memberEpoch === LEAVING) return true;
-    this.epoch = answer!.memberEpoch;
-    this.heardMs = sentMs;
-    const given = answer!.assignment?.topicPartitions;
-    if (given !== undefined) await this.follow(given);
+    if (!this.checkResult("ConsumerGroupHeartbeat", code)) return false;
+    if (memberEpoch === LEAVE_EPOCH) return true;
+    this.epoch = response!.memberEpoch;
+    this.lastHeartbeatMs = sentMs;
+    const assignment = response!.assignment?.topicPartitions;
+    if (assignment !== undefined) await this.reconcile(assignment);
     return true;
   }
 
-  private async follow(
-    given: readonly { readonly topicId: string; readonly partitions: readonly number[] }[],
+  private async reconcile(
+    assignment: readonly { readonly topicId: string; readonly partitions: readonly number[] }[],
   ): Promise<void> {
     const { ownership, owned } = this;
-    const wanted = new Set(given.flatMap(({ partitions }) => partitions));
-    for (const [partition, reader] of owned) {
-      if (wanted.has(partition)) continue;
-      if (reader !== null) await this.commit(partition, reader.position);
+    const assigned = new Set(assignment.flatMap(({ partitions }) => partitions));
+    for (const [partition, consumer] of owned) {
+      if (assigned.has(partition)) continue;
+      if (consumer !== null) await this.commit(partition, consumer.position);
       owned.delete(partition);
       ownership.release(partition, this);
     }
-    this.topicId = given[0]?.topicId ?? this.topicId;
-    for (const partition of wanted) {
+    this.topicId = assignment[0]?.topicId ?? this.topicId;
+    for (const partition of assigned) {
       if (owned.has(partition)) continue;
-      this.client.world.count("partition given to a member");
-      ownership.take(partition, this);
+      this.client.sim.count("partition assigned to a member");
+      ownership.acquire(partition, this);
       owned.set(partition, null);
     }
   }
 
-  private async workOn(partition: number): Promise<void> {
-    const reader = this.owned.get(partition) ?? await this.begin(partition);
-    if (reader !== null && await reader.read()) await this.commit(partition, reader.position);
+  private async consume(partition: number): Promise<void> {
+    const consumer = this.owned.get(partition) ?? await this.createConsumer(partition);
+    if (consumer !== null && await consumer.read()) await this.commit(partition, consumer.position);
   }
 
-  /** Goes on where the last owner was. */
-  private async begin(partition: number): Promise<Reader | null> {
+  /** Resumes from the offset that the previous owner committed. */
+  private async createConsumer(partition: number): Promise<Consumer | null> {
     const { client, ownership, topic, epoch: memberEpoch } = this;
     const floor = ownership.floorOf(partition);
-    const [answer] = await client.ask(await this.coordinator(), OffsetFetch, 9, [{
+    const [response] = await client.send(await this.coordinator(), OffsetFetch, 9, [{
       groups: [{
         groupId: GROUP_ID,
         memberId: this.name,
@@ -148,27 +150,27 @@ export class GroupMember implements Owner {
       }],
       requireStable: true,
     }]);
-    const found = answer?.groups[0];
-    const code = found && (found.errorCode || found.topics[0].partitions[0].errorCode);
-    if (!this.isAnswered("OffsetFetch", code)) return null;
-    const { committedOffset } = found!.topics[0].partitions[0];
+    const group = response?.groups[0];
+    const code = group && (group.errorCode || group.topics[0].partitions[0].errorCode);
+    if (!this.checkResult("OffsetFetch", code)) return null;
+    const { committedOffset } = group!.topics[0].partitions[0];
     ownership.check(partition, committedOffset, floor);
-    const reader = new Reader(client, { topic, partition }, true);
-    reader.position = Math.max(0, committedOffset);
-    this.owned.set(partition, reader);
-    return reader;
+    const consumer = new Consumer(client, { topic, partition }, true);
+    consumer.position = Math.max(0, committedOffset);
+    this.owned.set(partition, consumer);
+    return consumer;
   }
 
   private async commit(partition: number, committedOffset: number): Promise<void> {
     const { client, ownership, topic: name, epoch } = this;
-    const [answer] = await client.ask(await this.coordinator(), OffsetCommit, 9, [{
+    const [response] = await client.send(await this.coordinator(), OffsetCommit, 9, [{
       groupId: GROUP_ID,
       generationIdOrMemberEpoch: epoch,
       memberId: this.name,
       topics: [{ name, partitions: [{ partitionIndex: partition, committedOffset }] }],
     }]);
-    const code = answer?.topics[0].partitions[0].errorCode;
-    if (this.isAnswered("OffsetCommit", code)) ownership.noteCommitted(partition, committedOffset);
-    else if (code === undefined) ownership.noteUnanswered(partition, committedOffset);
+    const code = response?.topics[0].partitions[0].errorCode;
+    if (this.checkResult("OffsetCommit", code)) ownership.noteCommitted(partition, committedOffset);
+    else if (code === undefined) ownership.noteIndeterminate(partition, committedOffset);
   }
 }

@@ -1,81 +1,84 @@
 /**
- * Commits offsets that only grow, and asks for them: what was acknowledged once is never older again, whichever
- * node coordinates the group.
+ * Commits increasing offsets and fetches them back. A fetch must never return less than an
+ * acknowledged commit, even after a coordinator failover.
  */
 import { ErrorCode, errorName, isRetriable } from "../../../protocol/errors.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../../protocol/messages/09_offset_fetch.ts";
-import type { Place, RoamingClient } from "./simulated_client.ts";
+import type { TopicPartition } from "../../../storage/topic_partition.ts";
+import type { SimulatedClient } from "./simulated_client.ts";
 
-export class OffsetKeeper {
+export class OffsetCommitter {
   private next = 0;
-  /** The largest offset that somebody was told of. */
-  private known = -1;
-  /** Commits that were given up: they may still arrive, after later ones. */
-  private readonly unanswered = new Set<number>();
+  /** The last offset that a coordinator has acknowledged or returned. */
+  private expected = -1;
+  /** Commits without a response. They may still take effect after later ones. */
+  private readonly indeterminate = new Set<number>();
 
   constructor(
-    private readonly client: RoamingClient,
+    private readonly client: SimulatedClient,
     private readonly groupId: string,
-    private readonly place: Place,
+    private readonly topicPartition: TopicPartition,
   ) {}
 
-  async run(isOver: () => boolean): Promise<void> {
-    const { client, client: { world } } = this;
-    while (!isOver()) {
-      if (world.chance(50)) await this.commit();
+  async run(isDone: () => boolean): Promise<void> {
+    const { client, client: { sim } } = this;
+    while (!isDone()) {
+      if (sim.chance(50)) await this.commit();
       else await this.fetch();
-      await client.rest();
+      await client.think();
     }
-    while (!await this.fetch()) await client.pause();
+    while (!await this.fetch()) await client.backOff();
   }
 
   private async commit(): Promise<void> {
-    const { client, client: { world }, groupId, place: { topic, partition } } = this;
+    const { client, client: { sim }, groupId, topicPartition: { topic, partition } } = this;
     const committedOffset = this.next++;
     const node = await client.coordinatorOf(0, groupId);
-    const [answer] = await client.ask(node, OffsetCommit, 8, [{
+    const [response] = await client.send(node, OffsetCommit, 8, [{
       groupId,
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, committedOffset }] }],
     }]);
-    if (answer === null) this.unanswered.add(committedOffset);
-    if (this.isRefused(answer?.topics[0].partitions[0].errorCode)) return;
-    world.count("offset committed");
-    world.tell(`${groupId} commits ${committedOffset} at ${node}`);
-    this.known = committedOffset;
+    if (response === null) this.indeterminate.add(committedOffset);
+    if (this.hasFailed(response?.topics[0].partitions[0].errorCode)) return;
+    sim.count("offset committed");
+    sim.log(`${groupId} committed offset ${committedOffset} at node ${node}`);
+    this.expected = committedOffset;
   }
 
-  /** Returns whether there was an answer. */
+  /** Returns whether the request succeeded. */
   private async fetch(): Promise<boolean> {
-    const { client, client: { world }, groupId, place: { topic, partition } } = this;
-    const { known } = this;
+    const { client, client: { sim }, groupId, topicPartition: { topic, partition } } = this;
+    const { expected } = this;
     const node = await client.coordinatorOf(0, groupId);
-    const [answer] = await client.ask(node, OffsetFetch, 8, [{
+    const [response] = await client.send(node, OffsetFetch, 8, [{
       groups: [{ groupId, topics: [{ name: topic, partitionIndexes: [partition] }] }],
       requireStable: true,
     }]);
-    const found = answer?.groups[0];
-    if (this.isRefused(found && (found.errorCode || found.topics[0].partitions[0].errorCode))) {
+    const group = response?.groups[0];
+    if (this.hasFailed(group && (group.errorCode || group.topics[0].partitions[0].errorCode))) {
       return false;
     }
-    const { committedOffset } = found!.topics[0].partitions[0];
-    world.count("offset fetched");
-    world.tell(`${groupId} is at ${committedOffset}, says ${node}`);
-    const isLate = this.unanswered.delete(committedOffset);
-    if ((committedOffset < known && !isLate) || committedOffset >= this.next) {
-      world.fail(`node ${node} says that ${groupId} is at ${committedOffset}, after ${known}`);
+    const { committedOffset } = group!.topics[0].partitions[0];
+    sim.count("offset fetched");
+    sim.log(`${groupId} fetched offset ${committedOffset} from node ${node}`);
+    const wasDelayed = this.indeterminate.delete(committedOffset);
+    if ((committedOffset < expected && !wasDelayed) || committedOffset >= this.next) {
+      sim.fail(
+        `node ${node} returned offset ${committedOffset} for ${groupId}, expected ${expected}`,
+      );
     }
-    this.known = committedOffset;
+    this.expected = committedOffset;
     return true;
   }
 
-  /** Whether there is no answer, or one that says "later". */
-  private isRefused(code: number | undefined): boolean {
+  /** Returns whether the request failed. A non-retriable error also fails the history. */
+  private hasFailed(code: number | undefined): boolean {
     if (code === ErrorCode.NONE) return false;
     if (code !== undefined && !isRetriable(code)) {
-      this.client.world.fail(`${this.groupId} is told ${errorName(code)}`);
+      this.client.sim.fail(`${this.groupId} got unexpected error ${errorName(code)}`);
     }
-    this.client.forgetCoordinators();
+    this.client.invalidateCoordinators();
     return true;
   }
 }

@@ -1,37 +1,38 @@
-/** Who owns which partition in a consumer group, and how far they were read: one at a time, and never back. */
-import type { World } from "../core/simulation.ts";
+/**
+ * Checks a consumer group: each partition has at most one owner, and its committed offset never
+ * decreases.
+ */
+import { GROUP_SESSION_MS } from "../core/machine.ts";
+import type { Simulation } from "../core/simulation.ts";
 
-/** `group.consumer.session.timeout.ms` */
-export const SESSION_MS = 1000;
-
-/** Clocks go wrong: this share of a session is over for nobody too early. */
-const CERTAIN_SHARE = 0.9;
+/** Despite clock drift, a session cannot expire before this fraction of its timeout has passed. */
+const SAFE_SESSION_FRACTION = 0.9;
 
 export interface Owner {
   readonly name: string;
-  /** When it sent the last heartbeat that was answered. */
-  readonly heardMs: number;
+  /** The time at which the member sent its last successful heartbeat. */
+  readonly lastHeartbeatMs: number;
 }
 
 export class Ownership {
   private readonly owners = new Map<number, Owner>();
-  /** The largest offset of each partition whose commit was acknowledged. */
+  /** The largest acknowledged commit of each partition. */
   private readonly committed = new Map<number, number>();
-  /** Offsets whose commit was not answered: it may still come to pass, after others. */
-  private readonly unanswered = new Set<string>();
+  /** Commits without a response. They may still take effect after later ones. */
+  private readonly indeterminate = new Set<string>();
 
-  constructor(private readonly world: World) {}
+  constructor(private readonly sim: Simulation) {}
 
-  take(partition: number, owner: Owner): void {
+  acquire(partition: number, owner: Owner): void {
     const other = this.owners.get(partition);
     this.owners.set(partition, owner);
     if (other === undefined || other === owner) return;
-    const { nowMs } = this.world;
-    // Who was not heard for so long is taken for dead, whatever it thinks.
-    if (nowMs >= other.heardMs + CERTAIN_SHARE * SESSION_MS) return;
-    this.world.fail(
-      `partition ${partition} is given to ${owner.name}, and ${other.name} has it, heard ` +
-        `${nowMs - other.heardMs} ms ago`,
+    const { nowMs } = this.sim;
+    // The coordinator may have expired the previous owner without its knowledge.
+    if (nowMs >= other.lastHeartbeatMs + SAFE_SESSION_FRACTION * GROUP_SESSION_MS) return;
+    this.sim.fail(
+      `partition ${partition} was assigned to ${owner.name}, but ${other.name} still owns it ` +
+        `(last heartbeat ${nowMs - other.lastHeartbeatMs} ms ago)`,
     );
   }
 
@@ -39,7 +40,7 @@ export class Ownership {
     if (this.owners.get(partition) === owner) this.owners.delete(partition);
   }
 
-  /** How far the partition is certainly read. */
+  /** Returns the largest acknowledged commit, or -1. */
   floorOf(partition: number): number {
     return this.committed.get(partition) ?? -1;
   }
@@ -48,13 +49,15 @@ export class Ownership {
     this.committed.set(partition, Math.max(offset, this.floorOf(partition)));
   }
 
-  noteUnanswered(partition: number, offset: number): void {
-    this.unanswered.add(`${partition} ${offset}`);
+  noteIndeterminate(partition: number, offset: number): void {
+    this.indeterminate.add(`${partition} ${offset}`);
   }
 
-  /** A new owner was told to go on at `offset`, having asked when the partition was read up to `floor`. */
+  /**
+   * Checks the `offset` that a new owner has fetched. `floor` is `floorOf()` before that request.
+   */
   check(partition: number, offset: number, floor: number): void {
-    if (offset >= floor || this.unanswered.has(`${partition} ${offset}`)) return;
-    this.world.fail(`partition ${partition} was read up to ${floor}, and goes on at ${offset}`);
+    if (offset >= floor || this.indeterminate.has(`${partition} ${offset}`)) return;
+    this.sim.fail(`partition ${partition} resumes at offset ${offset}, but ${floor} was committed`);
   }
 }

@@ -1,74 +1,78 @@
-/** An idempotent producer with acks=all, for one partition: up to five batches are on the way at a time. */
+/** An idempotent acks=all producer for one partition, with up to five batches in flight. */
 import { ErrorCode, errorName, isRetriable } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
+import type { TopicPartition } from "../../../storage/topic_partition.ts";
 import { batchOf, NAMED_VERSION } from "../../support/wire_records.ts";
-import type { Place, RoamingClient } from "./simulated_client.ts";
+import type { SimulatedClient } from "./simulated_client.ts";
 
 /** `max.in.flight.requests.per.connection` with idempotence. */
 const IN_FLIGHT_MAX = 5;
 
-const OK: ReadonlySet<number> = new Set([ErrorCode.NONE, ErrorCode.DUPLICATE_SEQUENCE_NUMBER]);
+const SUCCESS_CODES: ReadonlySet<number> = new Set([
+  ErrorCode.NONE,
+  ErrorCode.DUPLICATE_SEQUENCE_NUMBER,
+]);
 
 interface Batch {
   readonly sequence: number;
   readonly values: readonly string[];
-  isTaken: boolean;
+  isAcknowledged: boolean;
 }
 
 export class Producer {
-  /** What was acknowledged, in order. */
+  /** The acknowledged values, in order. */
   readonly acknowledged: string[] = [];
   private producerId = -1;
   private sequence = 0;
-  private waiting: Batch[] = [];
+  private pending: Batch[] = [];
 
   constructor(
-    private readonly client: RoamingClient,
+    private readonly client: SimulatedClient,
     readonly name: string,
-    readonly place: Place,
+    readonly topicPartition: TopicPartition,
   ) {}
 
-  async run(isOver: () => boolean): Promise<void> {
-    const { client, client: { world } } = this;
+  async run(isDone: () => boolean): Promise<void> {
+    const { client, client: { sim } } = this;
     await this.init();
-    while (!isOver() || this.waiting.length > 0) {
-      // As Kafka does, nodes take any sequence number for the first that they see of a producer.
+    while (!isDone() || this.pending.length > 0) {
+      // As in Kafka, a broker accepts any sequence number for a producer's first batch.
       const inFlightMax = this.acknowledged.length === 0 ? 1 : IN_FLIGHT_MAX;
-      if (!isOver()) this.add(world.between(1, inFlightMax));
-      if (!await this.send()) await client.pause();
-      await client.rest();
+      if (!isDone()) this.add(sim.between(1, inFlightMax));
+      if (!await this.send()) await client.backOff();
+      await client.think();
     }
   }
 
   private async init(): Promise<void> {
-    const { client, client: { world } } = this;
+    const { client, client: { sim } } = this;
     while (this.producerId < 0) {
       const body = { transactionalId: null, transactionTimeoutMs: 1000 };
-      const [answer] = await client.ask(world.between(1, 3), InitProducerId, 4, [body]);
-      if (answer?.errorCode === ErrorCode.NONE) this.producerId = answer.producerId;
-      else await client.pause();
+      const [response] = await client.send(sim.between(1, 3), InitProducerId, 4, [body]);
+      if (response?.errorCode === ErrorCode.NONE) this.producerId = response.producerId;
+      else await client.backOff();
     }
   }
 
   private add(count: number): void {
-    while (this.waiting.length < count) {
-      const records = this.client.world.between(1, 3);
+    while (this.pending.length < count) {
+      const records = this.client.sim.between(1, 3);
       const values = Array.from({ length: records }, (_, i) => `${this.name}/${this.sequence + i}`);
-      this.waiting.push({ sequence: this.sequence, values, isTaken: false });
+      this.pending.push({ sequence: this.sequence, values, isAcknowledged: false });
       this.sequence += records;
     }
   }
 
-  /** Sends what is not acknowledged yet, in order. Returns whether all of it is now. */
+  /** Sends the unacknowledged batches in order. Returns whether all were acknowledged. */
   private async send(): Promise<boolean> {
-    const { client, place: { topic, partition }, producerId } = this;
-    const { node: leader } = await client.leaderOf(this.place);
-    const answers = await client.ask(
+    const { client, topicPartition: { topic, partition }, producerId } = this;
+    const { node: leader } = await client.leaderOf(this.topicPartition);
+    const responses = await client.send(
       leader,
       Produce,
       NAMED_VERSION,
-      this.waiting.map(({ sequence, values }) => ({
+      this.pending.map(({ sequence, values }) => ({
         acks: -1,
         timeoutMs: 500,
         topicData: [{
@@ -80,25 +84,27 @@ export class Producer {
         }],
       })),
     );
-    const codes = answers.map((answer) => answer?.responses[0].partitionResponses[0].errorCode);
-    const said = codes.map((code) => code === undefined ? "nothing" : errorName(code));
-    const sent = this.waiting.map(({ sequence }) => sequence);
-    client.world.tell(`${this.name} sends ${sent} to ${leader}: ${said}`);
+    const codes = responses.map((response) =>
+      response?.responses[0].partitionResponses[0].errorCode
+    );
+    const outcomes = codes.map((code) => code === undefined ? "no response" : errorName(code));
+    const sent = this.pending.map(({ sequence }) => sequence);
+    client.sim.log(`${this.name} sent sequences ${sent} to node ${leader}: ${outcomes}`);
     let hasFailed = false;
     for (const [i, code] of codes.entries()) {
-      if (code !== undefined && OK.has(code)) {
-        this.waiting[i].isTaken = true;
+      if (code !== undefined && SUCCESS_CODES.has(code)) {
+        this.pending[i].isAcknowledged = true;
         continue;
       }
-      // What follows a batch that was not taken is out of order.
+      // The batches after a failed one are expected to be out of order.
       if (code !== undefined && !hasFailed && !isRetriable(code)) {
-        client.world.fail(`${this.name} was refused for no reason: ${errorName(code)}`);
+        client.sim.fail(`${this.name} got unexpected error ${errorName(code)}`);
       }
       hasFailed = true;
     }
-    // One that was there already may be acknowledged before those that stand before it.
-    while (this.waiting[0]?.isTaken) this.acknowledged.push(...this.waiting.shift()!.values);
-    if (hasFailed) client.forgetLeader(this.place);
+    // A duplicate may be acknowledged before the batches that precede it.
+    while (this.pending[0]?.isAcknowledged) this.acknowledged.push(...this.pending.shift()!.values);
+    if (hasFailed) client.invalidateLeader(this.topicPartition);
     return !hasFailed;
   }
 }

@@ -1,81 +1,82 @@
-/** Partitions that are moved between nodes while they are written to: to some of them, and back to all. */
+/** Reassigns a partition to a subset of the nodes and back to all, while producers write to it. */
 import { ErrorCode, isRetriable } from "../../../protocol/errors.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
-import type { Place, RoamingClient } from "./simulated_client.ts";
+import type { TopicPartition } from "../../../storage/topic_partition.ts";
+import type { SimulatedClient } from "./simulated_client.ts";
 
 const TIMEOUT_MS = 500;
 
-/** Once all links work, what was on its way has arrived after this time, in milliseconds. */
-const LATE_MS = 1000;
-const PREFERRED = 0;
+/** After the network heals, all delayed requests arrive within this time. */
+const DRAIN_MS = 1000;
+const PREFERRED_ELECTION = 0;
 
-const DONE: ReadonlySet<number> = new Set([
+const SUCCESS_CODES: ReadonlySet<number> = new Set([
   ErrorCode.NONE,
   ErrorCode.NO_REASSIGNMENT_IN_PROGRESS,
 ]);
 
-export class Moves {
-  /** What was asked for these and not answered may still come to pass, after what was asked later. */
-  private readonly unanswered = new Set<Place>();
+export class Reassigner {
+  /** Partitions with a request that got no response. It may still take effect after later ones. */
+  private readonly indeterminate = new Set<TopicPartition>();
 
   constructor(
-    private readonly client: RoamingClient,
+    private readonly client: SimulatedClient,
     private readonly nodes: readonly number[],
-    /** Copies that acks=all needs. */
+    /** `min.insync.replicas` */
     private readonly replicasMin: number,
   ) {}
 
-  /** A partition loses replicas for as long as `rest` takes, and then gets all back in another order. */
-  async move(place: Place, rest: () => Promise<void>): Promise<void> {
-    const { client: { world } } = this;
-    world.count("replicas moved");
-    await this.assign(place, world.shuffled(this.nodes).slice(0, this.replicasMin));
-    await rest();
-    // As in Kafka, what was to be removed still is if that is not taken back.
-    await this.assign(place, null);
-    await this.assign(place, world.shuffled(this.nodes));
-    if (world.chance(50)) await this.electPreferred(place);
+  /** Removes replicas until `hold` resolves, and then restores all of them in a random order. */
+  async move(topicPartition: TopicPartition, hold: () => Promise<void>): Promise<void> {
+    const { client: { sim } } = this;
+    sim.count("partition reassigned");
+    await this.assign(topicPartition, sim.shuffled(this.nodes).slice(0, this.replicasMin));
+    await hold();
+    // As in Kafka, replicas that are being removed still are, unless the reassignment is canceled.
+    await this.assign(topicPartition, null);
+    await this.assign(topicPartition, sim.shuffled(this.nodes));
+    if (sim.chance(50)) await this.electPreferred(topicPartition);
   }
 
-  /** To be called once all links work: has all replicas be where they were. */
+  /** Undoes reassignments that took effect late. The network must be healed. */
   async restore(): Promise<void> {
-    if (this.unanswered.size === 0) return;
-    await this.client.world.pause(LATE_MS);
-    for (const place of this.unanswered) {
-      await this.assign(place, null);
-      await this.assign(place, this.nodes);
+    if (this.indeterminate.size === 0) return;
+    await this.client.sim.sleep(DRAIN_MS);
+    for (const topicPartition of this.indeterminate) {
+      await this.assign(topicPartition, null);
+      await this.assign(topicPartition, this.nodes);
     }
   }
 
-  /** Asks until it is so that the replicas shall be on these nodes; null cancels what is under way. */
-  private async assign(place: Place, replicas: readonly number[] | null) {
-    const { client, client: { world } } = this;
-    const { topic: name, partition } = place;
-    world.tell(`${name}-${partition} shall be on ${replicas ?? "the nodes that it was on"}`);
+  /** Retries a reassignment until it is accepted. Null cancels the one in progress. */
+  private async assign(topicPartition: TopicPartition, replicas: readonly number[] | null) {
+    const { client, client: { sim } } = this;
+    const { topic: name, partition } = topicPartition;
+    sim.log(`reassigning ${name}-${partition} to ${replicas ?? "its original replicas"}`);
     for (;;) {
-      const [answer] = await client.ask(world.pick(this.nodes), AlterPartitionReassignments, 1, [{
+      const [response] = await client.send(sim.pick(this.nodes), AlterPartitionReassignments, 1, [{
         timeoutMs: TIMEOUT_MS,
         topics: [{ name, partitions: [{ partitionIndex: partition, replicas }] }],
       }]);
-      const found = answer?.errorCode ? answer : answer?.responses[0].partitions[0];
-      const code = found?.errorCode ?? null;
-      if (code !== null && DONE.has(code)) return;
-      // A move is not taken back while none of the replicas that would stay can lead.
+      const result = response?.errorCode ? response : response?.responses[0].partitions[0];
+      const code = result?.errorCode ?? null;
+      if (code !== null && SUCCESS_CODES.has(code)) return;
+      // A reassignment cannot be canceled while none of the original replicas can lead.
       const isTooEarly = replicas === null && code === ErrorCode.INVALID_REPLICA_ASSIGNMENT;
       if (code !== null && !isRetriable(code) && !isTooEarly) {
-        return world.fail(`${name}-${partition} cannot be moved: ${found!.errorMessage}`);
+        return sim.fail(`failed to reassign ${name}-${partition}: ${result!.errorMessage}`);
       }
-      if (code === null) this.unanswered.add(place);
-      await client.pause();
+      if (code === null) this.indeterminate.add(topicPartition);
+      await client.backOff();
     }
   }
 
-  /** Whether that is possible depends on who is in sync. */
-  private async electPreferred({ topic, partition }: Place): Promise<void> {
-    const { client, client: { world } } = this;
-    await client.ask(world.pick(this.nodes), ElectLeaders, 2, [{
-      electionType: PREFERRED,
+  /** Ignores the result, because the preferred replica may not be in the ISR. */
+  private async electPreferred({ topic, partition }: TopicPartition): Promise<void> {
+    const { client, client: { sim } } = this;
+    await client.send(sim.pick(this.nodes), ElectLeaders, 2, [{
+      electionType: PREFERRED_ELECTION,
       topicPartitions: [{ topic, partitions: [partition] }],
       timeoutMs: TIMEOUT_MS,
     }]);

@@ -103,20 +103,20 @@ export class SettingsClient {
     private readonly changeable: Setting[],
   ) {}
 
-  async run(isOver: () => boolean): Promise<void> {
+  async run(isDone: () => boolean): Promise<void> {
     const { admin, admin: { client }, changeable, acknowledged } = this;
-    while (!isOver()) {
-      if (changeable.length === 0 || client.world.chance(30)) {
-        const create = client.world.pick([quotaSetting, aclSetting]);
+    while (!isDone()) {
+      if (changeable.length === 0 || client.sim.chance(30)) {
+        const create = client.sim.pick([quotaSetting, aclSetting]);
         changeable.push(create(`${this.name}-${this.created++}`));
       }
-      const setting = client.world.pick(changeable);
+      const setting = client.sim.pick(changeable);
       const value = setting.next(acknowledged.get(setting) ?? null);
       const { wasRetried } = await setting.write(admin, value);
       acknowledged.set(setting, value);
       // A failed attempt could still arrive and overwrite a later value, so this value is final.
       if (wasRetried) changeable.splice(changeable.indexOf(setting), 1);
-      await client.rest();
+      await client.think();
     }
   }
 
@@ -125,7 +125,7 @@ export class SettingsClient {
     for (const [setting, value] of this.acknowledged) {
       const found = setting.read(image);
       if (found === value) continue;
-      this.admin.client.world.fail(
+      this.admin.client.sim.fail(
         `${setting.name} was acknowledged as ${value}, but node ${nodeId} has ${found}`,
       );
     }

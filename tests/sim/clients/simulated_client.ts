@@ -1,19 +1,21 @@
-/** A client of the whole cluster: it finds who leads what, and asks again where that changes. */
+/**
+ * The connections, leader and coordinator lookup, and backoff that all simulated clients build on.
+ */
 import { atMost } from "../../../lib/async/clock.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
-import type { World } from "../core/simulation.ts";
+import type { TopicPartition } from "../../../storage/topic_partition.ts";
+import type { Simulation } from "../core/simulation.ts";
 import { WireClient } from "../../support/wire_client.ts";
-import { Life } from "../core/simulated_process.ts";
+import { SimulatedProcess } from "../core/simulated_process.ts";
 import { CLIENT_PORT } from "../core/machine.ts";
 import type { Host, Network } from "../core/network.ts";
 
-/** How long an answer is waited for, in milliseconds. */
-const PATIENCE_MS = 700;
+const REQUEST_TIMEOUT_MS = 700;
 
-/** Between two attempts, in milliseconds. */
+/** The initial retry backoff. */
 const RETRY_MS = 20;
 
 /** Clients double their backoff up to one of these limits, in milliseconds. */
@@ -22,62 +24,65 @@ const BACKOFFS_MS_MAX = [RETRY_MS, 80, 160];
 /** The backoff is reset after this long without a retry, in milliseconds. */
 const BACKOFF_RESET_MS = 300;
 
-/** How long clients rest at most between two pieces of work, in milliseconds: some are busy, others are not. */
-const RESTS_MS_MAX = [50, 100, 300];
-
-/** A partition. */
-export interface Place {
-  readonly topic: string;
-  readonly partition: number;
-}
+/** The maximum think time between two operations. Each client picks one, so their rates differ. */
+const THINK_TIMES_MS_MAX = [50, 100, 300];
 
 interface Leader {
   readonly node: number;
   readonly epoch: number;
 }
 
-export class RoamingClient {
+export interface ClientOptions {
+  /** How long the client waits for a connection or a response (default: `REQUEST_TIMEOUT_MS`). */
+  readonly timeoutMs?: number;
+  /** The maximum think time (default: chosen by the seed). */
+  readonly thinkTimeMsMax?: number;
+}
+
+export class SimulatedClient {
   private readonly host: Host;
   private readonly connections = new Map<number, WireClient>();
   private readonly leaders = new Map<string, Leader>();
-  /** The newest leader epoch that was told of each partition: what is older is not believed. */
+  /** The latest known leader epoch of each partition. Metadata with an older epoch is ignored. */
   private readonly epochs = new Map<string, number>();
   private readonly coordinators = new Map<string, number>();
-  private readonly restMsMax: number;
+  private readonly timeoutMs: number;
+  private readonly thinkTimeMsMax: number;
   private readonly backoffMsMax: number;
   private backoffMs = RETRY_MS;
   private lastRetryMs = -Infinity;
 
   constructor(
-    readonly world: World,
+    readonly sim: Simulation,
     private readonly network: Network,
     machine: number,
     private readonly nodes: readonly number[],
-    private readonly timeoutMs: number = PATIENCE_MS,
+    { timeoutMs = REQUEST_TIMEOUT_MS, thinkTimeMsMax }: ClientOptions = {},
   ) {
-    this.host = { machine, life: new Life(world.clock) };
-    this.restMsMax = world.pick(RESTS_MS_MAX);
-    this.backoffMsMax = world.pick(BACKOFFS_MS_MAX);
+    this.host = { machine, process: new SimulatedProcess(sim.clock) };
+    this.timeoutMs = timeoutMs;
+    this.thinkTimeMsMax = thinkTimeMsMax ?? sim.pick(THINK_TIMES_MS_MAX);
+    this.backoffMsMax = sim.pick(BACKOFFS_MS_MAX);
   }
 
-  /** What `work` comes to, or null where it fails or takes too long. */
-  private inTime<T>(work: Promise<T>): Promise<T | null> {
-    return atMost(this.world.clock, this.timeoutMs, work.catch(() => null));
+  /** Returns the result of `work`, or null if it fails or times out. */
+  private withTimeout<T>(work: Promise<T>): Promise<T | null> {
+    return atMost(this.sim.clock, this.timeoutMs, work.catch(() => null));
   }
 
   private async connectionTo(node: number): Promise<WireClient | null> {
-    const known = this.connections.get(node);
-    if (known !== undefined) return known;
-    const given = new AbortController();
-    const socket = await this.inTime(
+    const cached = this.connections.get(node);
+    if (cached !== undefined) return cached;
+    const connecting = new AbortController();
+    const socket = await this.withTimeout(
       this.network.connect(this.host)({
         hostname: `10.0.0.${node}`,
         port: CLIENT_PORT,
-        signal: given.signal,
+        signal: connecting.signal,
       }),
     );
     if (socket === null) {
-      given.abort();
+      connecting.abort();
       return null;
     }
     const connection = WireClient.over(socket);
@@ -85,64 +90,83 @@ export class RoamingClient {
     return connection;
   }
 
-  /** Forgets a connection: what was asked there may still be done. */
-  leave(node: number): void {
+  isConnected(node: number): boolean {
+    return this.connections.has(node);
+  }
+
+  /** Closes a connection. Requests that were sent on it may still take effect. */
+  disconnect(node: number): void {
     this.connections.get(node)?.close();
     this.connections.delete(node);
   }
 
   /**
-   * Sends requests to a node, one after the other before the first is answered. Returns the answers, and
-   * null for all from the first on that is missing.
+   * Pipelines requests to a node and returns the responses. After a timeout or a disconnect, the
+   * remaining responses are null.
    */
-  async ask<Q extends Fields, S extends Fields>(
+  async send<Q extends Fields, S extends Fields>(
     node: number,
     api: Api<Q, S>,
     version: number,
     bodies: readonly Draft<Message<Q>>[],
   ): Promise<(Decoded<Message<S>> | null)[]> {
-    const answers = bodies.map((): Decoded<Message<S>> | null => null);
+    const responses = bodies.map((): Decoded<Message<S>> | null => null);
     const connection = await this.connectionTo(node);
-    if (connection === null) return answers;
+    if (connection === null) return responses;
     const work = async () => {
       for (const body of bodies) await connection.send(api, version, body);
-      for (const i of bodies.keys()) answers[i] = (await connection.receive(api, version)).body;
+      for (const i of bodies.keys()) responses[i] = (await connection.receive(api, version)).body;
       return true;
     };
-    if (await this.inTime(work()) === null) this.leave(node);
-    // What comes later is of no interest.
-    return [...answers];
+    if (await this.withTimeout(work()) === null) this.disconnect(node);
+    // The copy excludes responses that arrive after the timeout.
+    return [...responses];
   }
 
-  pause(): Promise<void> {
-    const { world } = this;
-    const isRepeated = world.nowMs - this.lastRetryMs < BACKOFF_RESET_MS;
+  /** Sends requests without reading the responses, and closes their connection after `closeAfterMs`. */
+  async sendAndDisconnect<Q extends Fields>(
+    node: number,
+    api: Api<Q>,
+    version: number,
+    bodies: readonly Draft<Message<Q>>[],
+    closeAfterMs: number,
+  ): Promise<void> {
+    const connection = await this.connectionTo(node);
+    if (connection === null) return;
+    this.connections.delete(node);
+    for (const body of bodies) await this.withTimeout(connection.send(api, version, body));
+    this.sim.clock.schedule(closeAfterMs, () => connection.close());
+  }
+
+  backOff(): Promise<void> {
+    const { sim } = this;
+    const isRepeated = sim.nowMs - this.lastRetryMs < BACKOFF_RESET_MS;
     this.backoffMs = isRepeated ? Math.min(2 * this.backoffMs, this.backoffMsMax) : RETRY_MS;
-    this.lastRetryMs = world.nowMs;
-    return world.pause(world.between(this.backoffMs / 2, this.backoffMs));
+    this.lastRetryMs = sim.nowMs;
+    return sim.sleep(sim.between(this.backoffMs / 2, this.backoffMs));
   }
 
-  /** What is done is done, and there is time until the next thing. */
-  rest(): Promise<void> {
-    return this.world.pause(this.world.between(1, this.restMsMax));
+  /** Sleeps between two operations. */
+  think(): Promise<void> {
+    return this.sim.sleep(this.sim.between(1, this.thinkTimeMsMax));
   }
 
-  /** The leader of a partition, as far as somebody says. */
-  async leaderOf(place: Place): Promise<Leader> {
+  /** Retries until a node reports a leader for the partition. */
+  async leaderOf(topicPartition: TopicPartition): Promise<Leader> {
     for (;;) {
-      const leader = await this.findLeader(place);
+      const leader = await this.findLeader(topicPartition);
       if (leader !== null) return leader;
-      await this.pause();
+      await this.backOff();
     }
   }
 
   /** Returns the cached leader or queries one node. Returns null if that node knows no current leader. */
-  async findLeader({ topic, partition }: Place): Promise<Leader | null> {
+  async findLeader({ topic, partition }: TopicPartition): Promise<Leader | null> {
     const key = `${topic}-${partition}`;
-    const known = this.leaders.get(key);
-    if (known !== undefined) return known;
+    const cached = this.leaders.get(key);
+    if (cached !== undefined) return cached;
     const body = { topics: [{ name: topic }], allowAutoTopicCreation: false };
-    const [response] = await this.ask(this.world.pick(this.nodes), Metadata, 9, [body]);
+    const [response] = await this.send(this.sim.pick(this.nodes), Metadata, 9, [body]);
     const found = response?.topics[0].partitions.find((each) => each.partitionIndex === partition);
     const { leaderId: node = -1, leaderEpoch: epoch = -1 } = found ?? {};
     if (node < 0 || epoch < (this.epochs.get(key) ?? 0)) return null;
@@ -151,29 +175,27 @@ export class RoamingClient {
     return { node, epoch };
   }
 
-  /** Somebody was asked who does not lead it, or does not answer. */
-  forgetLeader({ topic, partition }: Place): void {
+  invalidateLeader({ topic, partition }: TopicPartition): void {
     this.leaders.delete(`${topic}-${partition}`);
   }
 
-  /** The coordinator of a group (0) or a transactional id (1). */
+  /** Returns the coordinator of a group (key type 0) or a transactional ID (key type 1). */
   async coordinatorOf(keyType: number, key: string): Promise<number> {
-    const known = this.coordinators.get(`${keyType} ${key}`);
-    if (known !== undefined) return known;
+    const cached = this.coordinators.get(`${keyType} ${key}`);
+    if (cached !== undefined) return cached;
     for (;;) {
       const body = { keyType, coordinatorKeys: [key] };
-      const [answer] = await this.ask(this.world.pick(this.nodes), FindCoordinator, 4, [body]);
-      const found = answer?.coordinators[0];
+      const [response] = await this.send(this.sim.pick(this.nodes), FindCoordinator, 4, [body]);
+      const found = response?.coordinators[0];
       if (found?.errorCode === ErrorCode.NONE) {
         this.coordinators.set(`${keyType} ${key}`, found.nodeId);
         return found.nodeId;
       }
-      await this.pause();
+      await this.backOff();
     }
   }
 
-  /** One of them refused something, or does not answer. */
-  forgetCoordinators(): void {
+  invalidateCoordinators(): void {
     this.coordinators.clear();
   }
 }

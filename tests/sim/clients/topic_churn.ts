@@ -8,9 +8,9 @@ import { CreatePartitions } from "../../../protocol/messages/37_create_partition
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import type { Broker } from "../../../server/broker.ts";
 import { batchOf, valuesIn } from "../../support/wire_records.ts";
+import { batchesIn, internalsOf } from "../core/internals.ts";
+import { NODE_IDS } from "../core/machine.ts";
 import { ADMIN_TIMEOUT_MS, type AdminClient } from "./admin_client.ts";
-import { batchesIn, inside } from "../checks/invariants.ts";
-import { NODES } from "../clusters/prepared_cluster.ts";
 
 const PARTITIONS_MAX = 3;
 
@@ -32,8 +32,8 @@ export class TopicChurn {
 
   constructor(private readonly admin: AdminClient, private readonly name: string) {}
 
-  async run(isOver: () => boolean): Promise<void> {
-    const { client, client: { world } } = this.admin;
+  async run(isDone: () => boolean): Promise<void> {
+    const { client, client: { sim } } = this.admin;
     const steps = [
       this.produce,
       this.produce,
@@ -44,21 +44,21 @@ export class TopicChurn {
       this.delete,
       this.delete,
     ];
-    while (!isOver()) {
+    while (!isDone()) {
       if (this.current === null) await this.create();
-      else await world.pick(steps).call(this, this.current);
-      await client.rest();
+      else await sim.pick(steps).call(this, this.current);
+      await client.think();
     }
   }
 
   private async create(): Promise<void> {
-    const { admin, admin: { client: { world } }, name } = this;
-    const numPartitions = world.between(1, PARTITIONS_MAX - 1);
+    const { admin, admin: { client: { sim } }, name } = this;
+    const numPartitions = sim.between(1, PARTITIONS_MAX - 1);
     const created = await admin.createTopic({
       name,
       numPartitions,
-      replicationFactor: world.between(2, NODES.length),
-      configs: { "max.message.bytes": `${world.between(10_000, 20_000)}` },
+      replicationFactor: sim.between(2, NODE_IDS.length),
+      configs: { "max.message.bytes": `${sim.between(10_000, 20_000)}` },
     });
     // If the topic exists, an attempt without a response has created it, maybe with other settings.
     const id = created ?? (await this.describe())?.topicId;
@@ -70,18 +70,18 @@ export class TopicChurn {
   private async describe() {
     const { client } = this.admin;
     const body = { topics: [{ name: this.name }], allowAutoTopicCreation: false };
-    const [response] = await client.ask(client.world.pick(NODES), Metadata, 12, [body]);
+    const [response] = await client.send(client.sim.pick(NODE_IDS), Metadata, 12, [body]);
     return response?.topics.find(({ errorCode }) => errorCode === ErrorCode.NONE);
   }
 
   /** Each value starts with the topic id, which identifies a record that appears in another topic. */
   private async produce({ id, partitions, records }: Incarnation): Promise<void> {
-    const { client, client: { world } } = this.admin;
-    const partition = world.between(0, partitions - 1);
+    const { client, client: { sim } } = this.admin;
+    const partition = sim.between(0, partitions - 1);
     const leader = (await this.describe())?.partitions[partition]?.leaderId ?? -1;
     if (leader < 0) return;
     const value = `${id} ${this.written++}`;
-    const [response] = await client.ask(leader, Produce, PRODUCE_BY_ID, [{
+    const [response] = await client.send(leader, Produce, PRODUCE_BY_ID, [{
       acks: -1,
       timeoutMs: ADMIN_TIMEOUT_MS,
       topicData: [{
@@ -91,25 +91,25 @@ export class TopicChurn {
     }]);
     const code = response?.responses[0].partitionResponses[0].errorCode;
     if (code === undefined) return;
-    world.tell(`"${value}" to ${this.name}-${partition} at node ${leader}: ${errorName(code)}`);
+    sim.log(`"${value}" to ${this.name}-${partition} at node ${leader}: ${errorName(code)}`);
     if (code === ErrorCode.NONE) records.push({ partition, value });
-    else if (!isRetriable(code)) world.fail(`Produce to ${this.name}: ${errorName(code)}`);
+    else if (!isRetriable(code)) sim.fail(`Produce to ${this.name}: ${errorName(code)}`);
   }
 
   private async alterConfig(): Promise<void> {
-    const { admin, admin: { client: { world } } } = this;
-    const [key, value] = world.pick([
-      ["max.message.bytes", `${world.between(10_000, 20_000)}`],
-      ["min.insync.replicas", `${world.between(2, NODES.length)}`],
-      ["cleanup.policy", world.pick(["delete", ""])],
+    const { admin, admin: { client: { sim } } } = this;
+    const [key, value] = sim.pick([
+      ["max.message.bytes", `${sim.between(10_000, 20_000)}`],
+      ["min.insync.replicas", `${sim.between(2, NODE_IDS.length)}`],
+      ["cleanup.policy", sim.pick(["delete", ""])],
     ]);
     await admin.alterConfig(ConfigResourceType.TOPIC, this.name, key, value);
   }
 
   private async reassign({ partitions }: Incarnation): Promise<void> {
-    const { admin, admin: { client: { world } }, name } = this;
-    const replicas = world.shuffled(NODES).slice(0, world.between(2, NODES.length));
-    const partitionIndex = world.between(0, partitions - 1);
+    const { admin, admin: { client: { sim } }, name } = this;
+    const replicas = sim.shuffled(NODE_IDS).slice(0, sim.between(2, NODE_IDS.length));
+    const partitionIndex = sim.between(0, partitions - 1);
     await admin.request(
       AlterPartitionReassignments,
       1,
@@ -150,7 +150,7 @@ export class TopicChurn {
   }
 
   private fail(problem: string): void {
-    this.admin.client.world.fail(`topic ${this.name}: ${problem}`);
+    this.admin.client.sim.fail(`topic ${this.name}: ${problem}`);
   }
 
   /** Checks the metadata and the logs of a node that has caught up. */
@@ -166,7 +166,9 @@ export class TopicChurn {
     ) {
       return this.fail(`${node} lacks ${current.id} with ${current.partitions} partitions`);
     }
-    for (const { topic: other, topicId, index, log } of inside(broker).replicas.openPartitions) {
+    for (
+      const { topic: other, topicId, index, log } of internalsOf(broker).replicas.openPartitions
+    ) {
       if (other !== name) continue;
       const values = [...batchesIn(log)].flatMap(([, batch]) => valuesIn(batch));
       const foreign = values.find((value) => !value.startsWith(topicId));

@@ -1,41 +1,41 @@
-/** What producers did in transactions, and what they were told of it. */
+/** Records the transactions that producers ran, and the responses that they received. */
 
-/** A partition of a topic that transactions write to, by name: `a-0`. */
+/** A topic and a partition index, such as `a-0`. */
 export type PartitionName = string;
 
-export interface Written {
+export interface WrittenRecord {
   readonly value: string;
-  /** Where the record is, once that was told. */
+  /** The acknowledged offset, or null. */
   offset: number | null;
 }
 
-/** How a transaction ended, as far as its producer knows. */
+/** The outcome of a transaction, as far as its producer knows. */
 export type Outcome =
-  /** Nobody has asked for its commit: nothing of it may ever count. */
+  /** No commit was requested, so none of its records may become visible. */
   | "open"
-  /** Its commit was asked for and never answered: all of it counts, or nothing. */
+  /** The commit got no response. Either all of its records become visible, or none. */
   | "committing"
   | "committed"
   | "aborted";
 
 export class SimulatedTransaction {
   outcome: Outcome = "open";
-  /** In the order in which they were sent. */
-  readonly written = new Map<PartitionName, Written[]>();
-  /** Whether it has committed its own number as an offset. */
+  /** The records of each partition, in send order. */
+  readonly written = new Map<PartitionName, WrittenRecord[]>();
+  /** Whether the transaction committed its number as a consumer offset. */
   hasOffset = false;
 
   constructor(
-    /** Transactions of the same transactional id are in the order of their numbers. */
+    /** Increases with each transaction of a transactional ID. */
     readonly number: number,
     readonly transactionalId: string,
   ) {}
 
-  /** A record of this transaction that nobody else writes. */
-  write(partition: PartitionName): Written {
+  /** Adds a record with a unique value. */
+  write(partition: PartitionName): WrittenRecord {
     const written = this.written.get(partition) ?? [];
     this.written.set(partition, written);
-    const record: Written = {
+    const record: WrittenRecord = {
       value: `${this.transactionalId}/${this.number}/${written.length}`,
       offset: null,
     };
@@ -44,9 +44,9 @@ export class SimulatedTransaction {
   }
 }
 
-export class History {
+export class TransactionHistory {
   readonly transactions: SimulatedTransaction[] = [];
-  /** Who was told to be which producer in which epoch. */
+  /** The application instance that received each producer ID and epoch. */
   private readonly producers = new Map<string, object>();
 
   begin(transactionalId: string): SimulatedTransaction {
@@ -55,11 +55,11 @@ export class History {
     return transaction;
   }
 
-  /** Notes that `instance` was told to be this producer. Returns false where somebody else was. */
+  /** Records that `instance` received a producer ID and epoch. Returns false if another one did. */
   claim(producerId: number, producerEpoch: number, instance: object): boolean {
     const key = `${producerId}/${producerEpoch}`;
-    const known = this.producers.get(key) ?? instance;
-    this.producers.set(key, known);
-    return known === instance;
+    const existing = this.producers.get(key) ?? instance;
+    this.producers.set(key, existing);
+    return existing === instance;
   }
 }

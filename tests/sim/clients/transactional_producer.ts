@@ -1,7 +1,7 @@
 /**
- * A transactional producer as clients are built, at the level of requests: of transaction version 1,
- * which adds partitions to its transaction by requests of their own and keeps its epoch, or of version
- * 2, which has them added as it writes and gets a new epoch with each transaction (KIP-890).
+ * A transactional producer at the protocol level. With transaction version 1, it adds partitions
+ * explicitly and keeps its epoch. With version 2, Produce adds them and each transaction bumps the
+ * epoch (KIP-890).
  */
 import { ErrorCode, errorName, isRetriable } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
@@ -12,14 +12,14 @@ import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
 import { TxnOffsetCommit } from "../../../protocol/messages/28_txn_offset_commit.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
 import { batchOf } from "../../support/wire_records.ts";
-import type { PartitionName, SimulatedTransaction, Written } from "./transaction_history.ts";
+import type { PartitionName, SimulatedTransaction, WrittenRecord } from "./transaction_history.ts";
 import { ATTEMPTS_MAX, RETRY_MS, type UnreliableClient } from "./unreliable_client.ts";
-import { BrokenPromiseError, type World } from "../core/simulation.ts";
+import { InvariantViolationError, type Simulation } from "../core/simulation.ts";
 
 export type TransactionVersion = 1 | 2;
 
-/** The producer was refused something for good: it may not be the owner of its id any more. */
-export class RefusedError extends Error {
+/** A request failed with a non-retriable error, usually because the producer was fenced. */
+export class RejectedError extends Error {
   override name = "RefusedError";
 
   constructor(readonly api: string, readonly errorName: string) {
@@ -30,7 +30,7 @@ export class RefusedError extends Error {
 /** Records for one partition, sent as one batch. */
 export interface Batch {
   readonly partition: PartitionName;
-  readonly records: readonly Written[];
+  readonly records: readonly WrittenRecord[];
   readonly sequence: number;
 }
 
@@ -40,7 +40,6 @@ interface ProducerOptions {
   readonly timeoutMs: number;
 }
 
-/** Splits the name of a partition. */
 export function partitionOf(name: PartitionName): { topic: string; index: number } {
   const dash = name.lastIndexOf("-");
   return { topic: name.slice(0, dash), index: Number(name.slice(dash + 1)) };
@@ -51,30 +50,30 @@ export class TransactionalProducer {
   producerEpoch = -1;
   /** The sequence number of the next record, by partition. */
   private readonly sequences = new Map<PartitionName, number>();
-  /** What the coordinator was told of the present transaction (version 1). */
+  /** The partitions that were added to the current transaction (version 1 only). */
   private readonly added = new Set<PartitionName>();
 
   constructor(
-    private readonly world: World,
+    private readonly sim: Simulation,
     private readonly client: UnreliableClient,
     private readonly options: ProducerOptions,
   ) {}
 
-  /** Asks until the answer is none that says "later". Throws `RefusedError`. */
-  private async ask<Q extends Fields, S extends Fields>(
+  /** Retries a request while it fails with a retriable error. Throws `RejectedError`. */
+  private async request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
-    codeOf: (answer: Decoded<Message<S>>) => number,
+    codeOf: (response: Decoded<Message<S>>) => number,
   ): Promise<Decoded<Message<S>>> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      const answer = await this.client.request(api, version, body);
-      const code = codeOf(answer);
-      if (code === ErrorCode.NONE) return answer;
-      if (!isRetriable(code)) throw new RefusedError(api.name, errorName(code));
-      await this.world.pause(RETRY_MS);
+      const response = await this.client.request(api, version, body);
+      const code = codeOf(response);
+      if (code === ErrorCode.NONE) return response;
+      if (!isRetriable(code)) throw new RejectedError(api.name, errorName(code));
+      await this.sim.sleep(RETRY_MS);
     }
-    throw new BrokenPromiseError(`${api.name} was never answered with more than "later"`);
+    throw new InvariantViolationError(`${api.name} still fails with a retriable error`);
   }
 
   private get owner() {
@@ -82,26 +81,26 @@ export class TransactionalProducer {
     return { transactionalId, producerId, producerEpoch };
   }
 
-  private become(producerId: number, producerEpoch: number): void {
+  private setProducer(producerId: number, producerEpoch: number): void {
     this.producerId = producerId;
     this.producerEpoch = producerEpoch;
     this.sequences.clear();
   }
 
-  /** Takes the transactional id over; `asOwner` where it has it and only wants the next epoch (KIP-360). */
+  /** Acquires the transactional ID. With `asOwner`, it only bumps its own epoch (KIP-360). */
   async init(asOwner = false): Promise<void> {
     const { transactionalId, version, timeoutMs: transactionTimeoutMs } = this.options;
     const identity = asOwner ? this.owner : {};
-    const { producerId, producerEpoch } = await this.ask(
+    const { producerId, producerEpoch } = await this.request(
       InitProducerId,
       version === 1 ? 4 : 5,
       { ...identity, transactionalId, transactionTimeoutMs },
       ({ errorCode }) => errorCode,
     );
-    this.become(producerId, producerEpoch);
+    this.setProducer(producerId, producerEpoch);
   }
 
-  /** Makes a batch of new records, which is sent with `send`. */
+  /** Creates a batch of new records for `send()`. */
   batch(transaction: SimulatedTransaction, partition: PartitionName, count: number): Batch {
     const records = Array.from({ length: count }, () => transaction.write(partition));
     const sequence = this.sequences.get(partition) ?? 0;
@@ -110,52 +109,52 @@ export class TransactionalProducer {
   }
 
   /**
-   * Sends requests, each with batches of different partitions, one after the other without waiting for
-   * answers; what is not taken is sent again. Throws `RefusedError`.
+   * Pipelines Produce requests, each with batches for distinct partitions, and retries the failed
+   * batches. Throws `RejectedError`.
    */
   async send(requests: readonly (readonly Batch[])[]): Promise<void> {
     const { version } = this.options;
     if (version === 1) await this.addPartitions(requests.flat().map(({ partition }) => partition));
-    const produceVersion = version === 1 ? this.world.between(9, 11) : 12;
-    let left = requests;
-    for (let attempt = 0; left.length > 0; attempt++) {
-      if (attempt > 0) await this.world.pause(RETRY_MS);
+    const produceVersion = version === 1 ? this.sim.between(9, 11) : 12;
+    let pending = requests;
+    for (let attempt = 0; pending.length > 0; attempt++) {
+      if (attempt > 0) await this.sim.sleep(RETRY_MS);
       if (attempt === ATTEMPTS_MAX) {
-        throw new BrokenPromiseError("Produce was never answered with success");
+        throw new InvariantViolationError("Produce still fails with a retriable error");
       }
-      const answers = await this.client.requests(
+      const responses = await this.client.pipeline(
         Produce,
         produceVersion,
-        left.map((batches) => this.produceRequest(batches)),
+        pending.map((batches) => this.produceRequest(batches)),
       );
       const failed = new Set<PartitionName>();
-      left = left.map((batches, i) =>
+      pending = pending.map((batches, i) =>
         batches.filter((batch) => {
           const { topic, index } = partitionOf(batch.partition);
-          const answer = answers[i].responses.find(({ name }) => name === topic)!
+          const response = responses[i].responses.find(({ name }) => name === topic)!
             .partitionResponses.find((each) => each.index === index)!;
-          return !this.isTaken(batch, answer, failed);
+          return !this.isAppended(batch, response, failed);
         })
       ).filter((batches) => batches.length > 0);
     }
   }
 
   /**
-   * Sends requests and gives up at once, as after `delivery.timeout.ms`: the transaction has to be
-   * aborted, and the producer to get another epoch.
+   * Sends requests and ignores their outcome, as if `delivery.timeout.ms` had expired. The producer
+   * must then abort the transaction and bump its epoch.
    */
-  async sendInVain(requests: readonly (readonly Batch[])[]): Promise<void> {
+  async sendAndAbandon(requests: readonly (readonly Batch[])[]): Promise<void> {
     const { version } = this.options;
     if (version === 1) await this.addPartitions(requests.flat().map(({ partition }) => partition));
-    await this.client.forget(
+    await this.client.sendAndDisconnect(
       Produce,
       version === 1 ? 11 : 12,
       requests.map((batches) => this.produceRequest(batches)),
     );
   }
 
-  /** Sends a record to a partition of which nobody knows whether it is there, or what it knows. */
-  async sendAside(partition: PartitionName): Promise<void> {
+  /** Sends a record to a partition that may have been deleted or recreated, and ignores errors. */
+  async sendUnchecked(partition: PartitionName): Promise<void> {
     const { version } = this.options;
     if (version === 1) await this.addPartitions([partition]);
     const batch = { partition, records: [{ value: "", offset: null }], sequence: 0 };
@@ -184,8 +183,10 @@ export class TransactionalProducer {
     };
   }
 
-  /** Whether a batch is in the log; `failed` are the partitions that lack one from before it. */
-  private isTaken(
+  /**
+   * Returns whether a batch was appended. `failed` has the partitions with an earlier failed batch.
+   */
+  private isAppended(
     { partition, records }: Batch,
     { errorCode, baseOffset }: { readonly errorCode: number; readonly baseOffset: number },
     failed: Set<PartitionName>,
@@ -194,9 +195,9 @@ export class TransactionalProducer {
       records.forEach((record, i) => record.offset = baseOffset + i);
       return true;
     }
-    // What follows a batch that was not taken is out of order.
+    // The batches after a failed one are expected to be out of order.
     if (!isRetriable(errorCode) && !failed.has(partition)) {
-      throw new RefusedError(Produce.name, errorName(errorCode));
+      throw new RejectedError(Produce.name, errorName(errorCode));
     }
     failed.add(partition);
     return false;
@@ -207,7 +208,7 @@ export class TransactionalProducer {
     if (missing.length === 0) return;
     const byTopic = Map.groupBy(missing.map(partitionOf), ({ topic }) => topic);
     const { transactionalId, producerId, producerEpoch } = this.owner;
-    await this.ask(
+    await this.request(
       AddPartitionsToTxn,
       3,
       {
@@ -225,15 +226,20 @@ export class TransactionalProducer {
     for (const partition of missing) this.added.add(partition);
   }
 
-  /** Commits an offset within the transaction. Throws `RefusedError`. */
+  /** Commits an offset in the transaction. Throws `RejectedError`. */
   async commitOffset(groupId: string, topic: string, committedOffset: number): Promise<void> {
     const { version } = this.options;
     if (version === 1) {
-      await this.ask(AddOffsetsToTxn, 3, { ...this.owner, groupId }, ({ errorCode }) => errorCode);
+      await this.request(
+        AddOffsetsToTxn,
+        3,
+        { ...this.owner, groupId },
+        ({ errorCode }) => errorCode,
+      );
     }
-    await this.ask(
+    await this.request(
       TxnOffsetCommit,
-      version === 1 ? this.world.between(3, 4) : 5,
+      version === 1 ? this.sim.between(3, 4) : 5,
       {
         ...this.owner,
         groupId,
@@ -243,16 +249,16 @@ export class TransactionalProducer {
     );
   }
 
-  /** Ends the transaction. Throws `RefusedError`. */
+  /** Commits or aborts the transaction. Throws `RejectedError`. */
   async end(committed: boolean): Promise<void> {
     const { version } = this.options;
-    const { producerId, producerEpoch } = await this.ask(
+    const { producerId, producerEpoch } = await this.request(
       EndTxn,
       version === 1 ? 4 : 5,
       { ...this.owner, committed },
       ({ errorCode }) => errorCode,
     );
     this.added.clear();
-    if (version === 2) this.become(producerId, producerEpoch);
+    if (version === 2) this.setProducer(producerId, producerEpoch);
   }
 }

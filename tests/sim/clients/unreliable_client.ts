@@ -1,116 +1,81 @@
-/** A client whose connections break: it asks again until it has an answer. */
+/** A client of one node that loses responses and may crash. It resends requests until they succeed. */
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
-import { NoAnswerError, WireClient } from "../../support/wire_client.ts";
-import type { MemoryNetwork } from "../../support/memory_network.ts";
-import { PORT } from "../faults/crashing_node.ts";
-import { BrokenPromiseError, type World } from "../core/simulation.ts";
+import { InvariantViolationError } from "../core/simulation.ts";
+import type { SimulatedClient } from "./simulated_client.ts";
 
-/** Between two attempts, in milliseconds. */
 export const RETRY_MS = 10;
 
-/** After so many attempts a request counts as one that is never answered. */
+/** A request that has not succeeded after this many attempts fails the history. */
 export const ATTEMPTS_MAX = 300;
 
-/** How long a request is on the way at most, in milliseconds. */
-const LATENCY_MS_MAX = 3;
+/** The maximum delay before a request is sent, and before a failing connection closes. */
+const DELAY_MS_MAX = 2;
 
-/** The client's process died, as far as the node can know. */
-export class DiedError extends Error {
-  override name = "DiedError";
+/** Unwinds the work of a client whose process has crashed. */
+export class ClientCrashedError extends Error {
+  override name = "ClientCrashedError";
 }
 
-/** How often something goes wrong, in percent. */
-export interface Unreliability {
-  /** The connection breaks before the answer is there. */
-  readonly loss: number;
-  /** The client dies as well when it finds the node dead. */
-  readonly death: number;
+export interface FaultRates {
+  /** The probability that the connection closes before the response arrives. */
+  readonly lostResponsePercent: number;
+  /** The probability that the client crashes too when the node drops its connection. */
+  readonly crashPercent: number;
 }
 
-export const RELIABLE: Unreliability = { loss: 0, death: 0 };
+export const NO_FAULTS: FaultRates = { lostResponsePercent: 0, crashPercent: 0 };
 
 export class UnreliableClient {
-  private connection: WireClient | null = null;
-
   constructor(
-    private readonly world: World,
-    private readonly network: MemoryNetwork,
-    private readonly percent: Unreliability,
+    readonly base: SimulatedClient,
+    private readonly node: number,
+    private readonly rates: FaultRates,
   ) {}
 
-  /** Sends a request, again where its answer is lost. Throws `DiedError`. */
+  /** Sends a request until a response arrives. Throws `ClientCrashedError`. */
   async request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
-    const [answer] = await this.requests(api, version, [body]);
-    return answer;
+    const [response] = await this.pipeline(api, version, [body]);
+    return response;
   }
 
-  /** Sends requests one after the other before the first is answered, all again where an answer is lost. */
-  async requests<Q extends Fields, S extends Fields>(
+  /** Pipelines requests, and resends all of them if a response is lost. */
+  async pipeline<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     version: number,
     bodies: readonly Draft<Message<Q>>[],
   ): Promise<Decoded<Message<S>>[]> {
+    const { base, base: { sim }, node, rates } = this;
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      const answers = await this.attempt(api, version, bodies);
-      if (answers !== null) return answers;
-      this.close();
-      await this.world.pause(RETRY_MS);
+      await sim.sleep(sim.between(0, DELAY_MS_MAX));
+      if (sim.chance(rates.lostResponsePercent)) {
+        await base.sendAndDisconnect(node, api, version, bodies, sim.between(0, DELAY_MS_MAX));
+        sim.count("response lost");
+      } else {
+        const wasConnected = base.isConnected(node);
+        const responses = await base.send(node, api, version, bodies);
+        if (responses.every((response) => response !== null)) return responses;
+        if (wasConnected && sim.chance(rates.crashPercent)) throw new ClientCrashedError();
+      }
+      await sim.sleep(RETRY_MS);
     }
-    throw new BrokenPromiseError(`${api.name} was never answered`);
+    throw new InvariantViolationError(`${api.name} got no response in ${ATTEMPTS_MAX} attempts`);
   }
 
-  /** Sends requests, and does not want to know what becomes of them. */
-  async forget<Q extends Fields>(
+  /** Sends requests once and ignores their outcome. */
+  sendAndDisconnect<Q extends Fields>(
     api: Api<Q>,
     version: number,
     bodies: readonly Draft<Message<Q>>[],
   ): Promise<void> {
-    const { connection } = this;
-    if (connection === null) return;
-    this.connection = null;
-    for (const body of bodies) await connection.send(api, version, body).catch(() => {});
-    this.world.clock.schedule(this.world.between(0, RETRY_MS), () => connection.close());
-  }
-
-  private async attempt<Q extends Fields, S extends Fields>(
-    api: Api<Q, S>,
-    version: number,
-    bodies: readonly Draft<Message<Q>>[],
-  ): Promise<Decoded<Message<S>>[] | null> {
-    const { world } = this;
-    await world.pause(world.between(0, LATENCY_MS_MAX));
-    const connection = this.connect();
-    if (connection === null) return null;
-    const isLost = world.chance(this.percent.loss);
-    try {
-      for (const body of bodies) await connection.send(api, version, body);
-      if (isLost) {
-        await world.pause(world.between(0, LATENCY_MS_MAX));
-        world.count("answer lost");
-        return null;
-      }
-      const answers: Decoded<Message<S>>[] = [];
-      for (const _ of bodies) answers.push((await connection.receive(api, version)).body);
-      return answers;
-    } catch (error) {
-      if (!(error instanceof NoAnswerError || error instanceof Deno.errors.BrokenPipe)) throw error;
-      if (world.chance(this.percent.death)) throw new DiedError();
-      return null;
-    }
-  }
-
-  private connect(): WireClient | null {
-    if (this.connection !== null) return this.connection;
-    const socket = this.network.connect(PORT);
-    return this.connection = socket === null ? null : WireClient.over(socket);
+    const { base, node } = this;
+    return base.sendAndDisconnect(node, api, version, bodies, base.sim.between(0, RETRY_MS));
   }
 
   close(): void {
-    this.connection?.close();
-    this.connection = null;
+    this.base.disconnect(this.node);
   }
 }

@@ -1,8 +1,8 @@
 /** The machines, network and clients of one operator history. */
-import { BrokenPromiseError, type World } from "../core/simulation.ts";
+import { InvariantViolationError, type Simulation } from "../core/simulation.ts";
 import { Machine, type MachineOptions } from "../core/machine.ts";
 import { Network } from "../core/network.ts";
-import { RoamingClient } from "../clients/simulated_client.ts";
+import { SimulatedClient } from "../clients/simulated_client.ts";
 
 const POLL_MS = 10;
 
@@ -22,31 +22,31 @@ export class Deployment {
   private readonly allowedExits = new Map<Machine, RegExp>();
   private clientCount = 0;
 
-  constructor(readonly world: World) {
-    this.network = new Network(world);
+  constructor(readonly sim: Simulation) {
+    this.network = new Network(sim);
     // With frequent snapshots, new nodes start from one, and divergent records end up inside one.
-    this.sharedConfig = world.chance(30)
-      ? { "metadata.log.max.record.bytes.between.snapshots": `${world.between(500, 4000)}` }
+    this.sharedConfig = sim.chance(30)
+      ? { "metadata.log.max.record.bytes.between.snapshots": `${sim.between(500, 4000)}` }
       : {};
   }
 
   /** Creates a machine with an empty disk, without adding it to the cluster. */
-  newMachine(id: number, voters: readonly number[], options: MachineOptions = {}): Machine {
+  createMachine(id: number, voters: readonly number[], options: MachineOptions = {}): Machine {
     const config = { ...this.sharedConfig, ...options.config };
-    return new Machine(this.world, this.network, id, voters, undefined, { ...options, config });
+    return new Machine(this.sim, this.network, id, voters, undefined, { ...options, config });
   }
 
   /** Starts three voters, which are dedicated controllers in some histories, and broker-only nodes. */
   async startCluster(brokerOnlyMin: number): Promise<void> {
-    const { world, machines } = this;
-    const isDedicated = world.chance(20);
+    const { sim, machines } = this;
+    const isDedicated = sim.chance(20);
     // Clients expect nodes 1 to 3 to be brokers.
     const voters = isDedicated ? [4, 5, 6] : [1, 2, 3];
     const voterRoles = isDedicated ? "controller" : "broker,controller";
-    const count = isDedicated ? 6 : 3 + world.between(brokerOnlyMin, 2);
+    const count = isDedicated ? 6 : 3 + sim.between(brokerOnlyMin, 2);
     for (let id = 1; id <= count; id++) {
       machines.push(
-        this.newMachine(id, voters, { roles: voters.includes(id) ? voterRoles : "broker" }),
+        this.createMachine(id, voters, { roles: voters.includes(id) ? voterRoles : "broker" }),
       );
     }
     await Promise.all(machines.map((machine) => machine.start()));
@@ -64,20 +64,20 @@ export class Deployment {
     return FIRST_CLIENT_ADDRESS + this.clientCount++;
   }
 
-  newClient(): RoamingClient {
+  createClient(): SimulatedClient {
     const ids = this.brokers.map(({ id }) => id);
-    return new RoamingClient(this.world, this.network, this.nextClientAddress(), ids);
+    return new SimulatedClient(this.sim, this.network, this.nextClientAddress(), ids);
   }
 
   /** Polls until `problems` returns none. Fails the history with the remaining ones on timeout. */
   async until(expectation: string, problems: () => readonly string[]): Promise<void> {
-    const { world } = this;
-    const deadlineMs = world.nowMs + CONVERGENCE_MS_MAX;
+    const { sim } = this;
+    const deadlineMs = sim.nowMs + CONVERGENCE_MS_MAX;
     for (let found = problems(); found.length > 0; found = problems()) {
-      if (world.nowMs > deadlineMs) {
-        throw new BrokenPromiseError(`expected that ${expectation}: ${found.join("; ")}`);
+      if (sim.nowMs > deadlineMs) {
+        throw new InvariantViolationError(`expected that ${expectation}: ${found.join("; ")}`);
       }
-      await world.pause(POLL_MS);
+      await sim.sleep(POLL_MS);
       this.restartExited();
     }
   }
@@ -94,18 +94,18 @@ export class Deployment {
       const { id, exitError } = machine;
       if (exitError === null) continue;
       if (reason.test(exitError.message)) machine.start();
-      else this.world.fail(`node ${id} exits unexpectedly: ${exitError.message}`);
+      else this.sim.fail(`node ${id} exited unexpectedly: ${exitError.message}`);
     }
   }
 
   /** Fails the history unless `work` completes in time. */
   async within(expectation: string, work: Promise<unknown>): Promise<void> {
     let isDone = false;
-    this.world.watch(work.then(() => void (isDone = true)));
+    this.sim.watch(work.then(() => void (isDone = true)));
     await this.until(expectation, () => isDone ? [] : ["timed out"]);
   }
 
   abandon(): void {
-    for (const machine of [...this.machines, ...this.strays]) machine.end("killed");
+    for (const machine of [...this.machines, ...this.strays]) machine.crash("killed");
   }
 }

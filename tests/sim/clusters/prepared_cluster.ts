@@ -1,21 +1,21 @@
-/** The disks that all runs begin with: of a cluster that was stopped in order, and has the topics. */
+/**
+ * Prepares the initial disks of all histories: a cluster with topics, after a graceful shutdown.
+ */
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
-import { drive, World } from "../core/simulation.ts";
-import { Machine } from "../core/machine.ts";
+import { runUntilDone, Simulation } from "../core/simulation.ts";
+import { Machine, NODE_IDS } from "../core/machine.ts";
 import { Network } from "../core/network.ts";
-import { RoamingClient } from "../clients/simulated_client.ts";
-
-export const NODES = [1, 2, 3];
+import { SimulatedClient } from "../clients/simulated_client.ts";
 
 export interface PreparedCluster {
   readonly disks: ReadonlyMap<number, MemoryFiles>;
-  /** What the clock said in the end. */
+  /** The wall-clock time of the shutdown. Histories start at this time. */
   readonly endMs: number;
 }
 
-/** Topics by name, with how many partitions they have. */
+/** The partition count of each topic. */
 const TOPICS: Readonly<Record<string, number>> = {
   "a": 2,
   "b": 1,
@@ -24,14 +24,14 @@ const TOPICS: Readonly<Record<string, number>> = {
 };
 
 export async function prepareCluster(): Promise<PreparedCluster> {
-  const world = new World(0, new Map());
-  const network = new Network(world);
-  const machines = NODES.map((id) =>
-    new Machine(world, network, id, NODES, new MemoryFiles(() => world.clock.now()))
+  const sim = new Simulation(0, new Map());
+  const network = new Network(sim);
+  const machines = NODE_IDS.map((id) =>
+    new Machine(sim, network, id, NODE_IDS, new MemoryFiles(() => sim.clock.now()))
   );
-  const client = new RoamingClient(world, network, 9, NODES);
-  await drive(
-    world,
+  const client = new SimulatedClient(sim, network, 9, NODE_IDS);
+  await runUntilDone(
+    sim,
     (async () => {
       await Promise.all(machines.map((machine) => machine.start()));
       await createTopics(client);
@@ -40,17 +40,19 @@ export async function prepareCluster(): Promise<PreparedCluster> {
   );
   return {
     disks: new Map(machines.map(({ id, disk }) => [id, disk])),
-    endMs: world.clock.now(),
+    endMs: sim.clock.now(),
   };
 }
 
-async function createTopics(client: RoamingClient): Promise<void> {
+async function createTopics(client: SimulatedClient): Promise<void> {
   const topics = Object.entries(TOPICS).map(([name, numPartitions]) => ({
-    ...{ name, numPartitions, replicationFactor: 3 },
+    name,
+    numPartitions,
+    replicationFactor: NODE_IDS.length,
     configs: name.startsWith("__") ? [{ name: "cleanup.policy", value: "compact" }] : [],
   }));
-  const [answer] = await client.ask(1, CreateTopics, 7, [{ topics, timeoutMs: 1000 }]);
-  const codes = answer?.topics.map(({ errorCode }) => errorCode) ?? [ErrorCode.REQUEST_TIMED_OUT];
+  const [response] = await client.send(1, CreateTopics, 7, [{ topics, timeoutMs: 1000 }]);
+  const codes = response?.topics.map(({ errorCode }) => errorCode) ?? [ErrorCode.REQUEST_TIMED_OUT];
   const failed = codes.find((code) => code !== ErrorCode.NONE);
   if (failed !== undefined) throw new Error(`CreateTopics: ${errorName(failed)}`);
 }

@@ -1,4 +1,4 @@
-/** Three whole nodes on virtual time, for tests that inject one specific sequence of faults. */
+/** A three-node cluster on virtual time, for tests that inject one specific sequence of faults. */
 import type { Partition } from "../../../cluster/replicas/partition.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
@@ -8,15 +8,14 @@ import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
 import { bytesOf } from "../../../storage/testing/test_log.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../../storage/topic_partition.ts";
-import { inside } from "../checks/invariants.ts";
-import { Life } from "../core/simulated_process.ts";
-import { CLIENT_PORT, Machine } from "../core/machine.ts";
+import { internalsOf } from "../core/internals.ts";
+import { SimulatedProcess } from "../core/simulated_process.ts";
+import { CLIENT_PORT, Machine, NODE_IDS } from "../core/machine.ts";
 import { Network } from "../core/network.ts";
 import { batchOf, produceBatch, valuesIn } from "../../support/wire_records.ts";
 import { WireClient } from "../../support/wire_client.ts";
-import { drive, World } from "../core/simulation.ts";
+import { runUntilDone, Simulation } from "../core/simulation.ts";
 
-export const NODE_IDS = [1, 2, 3];
 const CLIENT_ADDRESS = 101;
 
 /** How often `until` checks its condition, and for how long, in virtual milliseconds. */
@@ -41,15 +40,15 @@ export const DEFAULT_TIMEOUTS: Config = Object.fromEntries([
 ].map((key) => [key, null]));
 
 export class ScriptedCluster {
-  readonly world: World;
+  readonly sim: Simulation;
   readonly network: Network;
   private readonly machines: readonly Machine[];
 
   private constructor(config: Config, seed: number) {
-    const world = this.world = new World(seed, new Map());
-    const network = this.network = new Network(world);
+    const sim = this.sim = new Simulation(seed, new Map());
+    const network = this.network = new Network(sim);
     this.machines = NODE_IDS.map((id) =>
-      new Machine(world, network, id, NODE_IDS, undefined, { config })
+      new Machine(sim, network, id, NODE_IDS, undefined, { config })
     );
   }
 
@@ -60,14 +59,14 @@ export class ScriptedCluster {
     seed = 1,
   ): Promise<void> {
     const cluster = new ScriptedCluster(config, seed);
-    const { world, machines } = cluster;
+    const { sim, machines } = cluster;
     try {
       const started = Promise.all(machines.map((machine) => machine.start()));
-      await drive(world, started.then(() => script(cluster)));
+      await runUntilDone(sim, started.then(() => script(cluster)));
     } catch (error) {
-      throw new Error(`${error}\n${world.story}`, { cause: error });
+      throw new Error(`${error}\n${sim.eventLog}`, { cause: error });
     } finally {
-      for (const machine of machines) machine.end("killed");
+      for (const machine of machines) machine.crash("killed");
     }
   }
 
@@ -100,17 +99,17 @@ export class ScriptedCluster {
 
   /** Opens a connection without a request timeout. */
   async connect(id: number): Promise<WireClient> {
-    const host = { machine: CLIENT_ADDRESS, life: new Life(this.world.clock) };
+    const host = { machine: CLIENT_ADDRESS, process: new SimulatedProcess(this.sim.clock) };
     const address = { hostname: `10.0.0.${id}`, port: CLIENT_PORT };
     return WireClient.over(await this.network.connect(host)(address));
   }
 
   /** Isolates a node from the other nodes, but not from clients. */
   isolateFromPeers(id: number): void {
-    this.world.tell(`node ${id} is isolated from its peers`);
+    this.sim.log(`node ${id} is isolated from its peers`);
     for (const other of NODE_IDS.filter((each) => each !== id)) {
-      this.network.cut(id, other);
-      this.network.cut(other, id);
+      this.network.block(id, other);
+      this.network.block(other, id);
     }
   }
 
@@ -154,7 +153,7 @@ export class ScriptedCluster {
   /** A node's replica of a topic's first partition, if the node is running and the log is usable. */
   replicaOn(id: number, topic: string): Partition | undefined {
     const { broker } = this.node(id);
-    return broker === null ? undefined : inside(broker).replicas.find(topic, 0);
+    return broker === null ? undefined : internalsOf(broker).replicas.find(topic, 0);
   }
 
   leaderOf(topic: string): number | undefined {
@@ -185,10 +184,10 @@ export class ScriptedCluster {
   }
 
   async until(description: string, isMet: () => boolean | Promise<boolean>): Promise<void> {
-    const deadlineMs = this.world.nowMs + WAIT_MS_MAX;
+    const deadlineMs = this.sim.nowMs + WAIT_MS_MAX;
     while (!await isMet()) {
-      if (this.world.nowMs > deadlineMs) throw new Error(`timed out waiting until ${description}`);
-      await this.world.pause(POLL_MS);
+      if (this.sim.nowMs > deadlineMs) throw new Error(`timed out waiting until ${description}`);
+      await this.sim.sleep(POLL_MS);
     }
   }
 }

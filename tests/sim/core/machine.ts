@@ -1,4 +1,4 @@
-/** A machine with a whole node on it: its disk stays, its processes come and go. */
+/** A simulated machine that runs one real node. Its disk persists across processes. */
 import { JobAbortedError } from "../../../lib/async/jobs.ts";
 import {
   type DiskOperation,
@@ -9,25 +9,29 @@ import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import type { Broker } from "../../../server/broker.ts";
 import { startBroker } from "../../../server/start_broker.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
-import type { World } from "./simulation.ts";
-import type { DiskFailure } from "../faults/io_errors.ts";
-import { Life } from "./simulated_process.ts";
+import type { Simulation } from "./simulation.ts";
+import { SimulatedProcess } from "./simulated_process.ts";
 import type { Host, Network } from "./network.ts";
-import { SESSION_MS } from "../clients/ownership.ts";
 import { delayLogLoading } from "./slow_startup.ts";
+
+/** The nodes of a standard simulated cluster. Each is a broker and a controller. */
+export const NODE_IDS = [1, 2, 3];
 
 export const CLIENT_PORT = 9092;
 export const CONTROLLER_PORT = 9093;
 export const CLUSTER_ID = "SBPLDKBhRv-bnLLGkySCcg";
 
-/** Clocks go wrong by up to this share, and are wrong by up to so many milliseconds. */
+/** The maximum clock drift, as a fraction, and the maximum wall-clock offset. */
 const DRIFT_MAX = 0.02;
-const AHEAD_MS_MAX = 200;
+const CLOCK_OFFSET_MS_MAX = 200;
 
-/** Copies that acks=all needs. */
-export const IN_SYNC_MIN = 2;
+/** `min.insync.replicas` */
+export const MIN_ISR = 2;
 
-/** Times are shorter than Kafka's, so that short runs see all of them pass. */
+/** `group.consumer.session.timeout.ms` */
+export const GROUP_SESSION_MS = 1000;
+
+/** The timeouts are shorter than Kafka's, so that they expire within short histories. */
 const CONFIG = {
   "cluster.id": CLUSTER_ID,
   "controller.listener.names": "CONTROLLER",
@@ -42,27 +46,40 @@ const CONFIG = {
   "replica.socket.timeout.ms": "400",
   "replica.fetch.backoff.ms": "50",
   "request.timeout.ms": "1000",
-  "min.insync.replicas": `${IN_SYNC_MIN}`,
+  "min.insync.replicas": `${MIN_ISR}`,
   "default.replication.factor": "3",
   "offsets.topic.num.partitions": "1",
   "transaction.state.log.num.partitions": "1",
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": "100",
-  "group.consumer.session.timeout.ms": `${SESSION_MS}`,
-  "group.consumer.min.session.timeout.ms": `${SESSION_MS}`,
+  "group.consumer.session.timeout.ms": `${GROUP_SESSION_MS}`,
+  "group.consumer.min.session.timeout.ms": `${GROUP_SESSION_MS}`,
   "group.consumer.heartbeat.interval.ms": "100",
   "group.consumer.min.heartbeat.interval.ms": "100",
   "group.consumer.assignment.interval.ms": "100",
   "log.cleaner.enable": "false",
 } as const;
 
-/** What changes a disk. */
-const CHANGES: ReadonlySet<DiskOperation> = new Set(["make", "write", "rename", "link", "remove"]);
+/** Overrides that turn a machine into a single node with the default configuration. */
+export const STANDALONE_CONFIG: Readonly<Record<string, null>> = Object.fromEntries(
+  Object.keys(CONFIG).map((key) => [key, null]),
+);
 
-/** How a process ends. */
-export type Ending =
-  /** By a signal: what it has written stays. */
+/** Returns the error that a disk operation fails with, or null if it succeeds. */
+export type DiskFailure = (operation: DiskOperation, path: string) => Error | null;
+
+/** The operations that modify a disk. */
+export const DISK_WRITES: ReadonlySet<DiskOperation> = new Set([
+  "make",
+  "write",
+  "rename",
+  "link",
+  "remove",
+]);
+
+export type CrashKind =
+  /** SIGKILL: all completed writes survive. */
   | "killed"
-  /** With its machine: what was not synced is lost, or torn. */
+  /** Writes that were not fsynced may be lost or torn. */
   | "power lost";
 
 export interface MachineOptions {
@@ -74,20 +91,20 @@ export interface MachineOptions {
   readonly config?: Readonly<Record<string, string | null>>;
 }
 
-interface Running extends Host {
+interface NodeProcess extends Host {
   readonly starting: Promise<Broker | null>;
   broker: Broker | null;
   readonly disk: MemoryFiles;
   readonly faults: Set<DiskFailure>;
-  readonly giveUp: AbortController;
-  /** Its disk fails: it may complain. */
+  readonly abortController: AbortController;
+  /** Whether a disk fault was injected. The node may then log errors and exit. */
   isFailing: boolean;
-  /** Resolves when the process is gone: with its error if it exited, otherwise with null. */
-  readonly killed: PromiseWithResolvers<Error | null>;
+  /** Resolves when the process ends: with its error if it exited, otherwise with null. */
+  readonly ended: PromiseWithResolvers<Error | null>;
 }
 
 export class Machine {
-  private running: Running | null = null;
+  private running: NodeProcess | null = null;
   private readonly random: SeededRandom;
   readonly address: number;
   roles: NonNullable<MachineOptions["roles"]>;
@@ -97,6 +114,8 @@ export class Machine {
   mayExit = false;
   /** The error with which the last process exited or failed to start. Each start resets it. */
   exitError: Error | null = null;
+  /** If false, the clock of each process has no drift and no offset. */
+  hasClockSkew = true;
   /** The maximum time that a start spends loading other logs, in milliseconds. */
   loadingMsMax = 0;
   /** Called before each start, while no process uses the disk. */
@@ -105,31 +124,31 @@ export class Machine {
   isExpectedError: (line: string) => boolean = () => false;
 
   constructor(
-    private readonly world: World,
+    private readonly sim: Simulation,
     private readonly network: Network,
     readonly id: number,
     private readonly voters: readonly number[],
-    public disk: MemoryFiles = new MemoryFiles(() => world.clock.now()),
+    public disk: MemoryFiles = new MemoryFiles(() => sim.clock.now()),
     options: MachineOptions = {},
   ) {
     this.address = options.address ?? id;
     this.roles = options.roles ?? "broker,controller";
     this.config = { ...options.config };
-    this.random = new SeededRandom(Math.imul(world.seed * 31 + this.address, 0x9e3779b1));
+    this.random = new SeededRandom(Math.imul(sim.seed * 31 + this.address, 0x9e3779b1));
   }
 
   get isUp(): boolean {
     return this.running !== null;
   }
 
-  /** The node, once it serves clients. */
+  /** The node, or null until it is ready. */
   get broker(): Broker | null {
     return this.running?.broker ?? null;
   }
 
-  /** Resolves when the current process is gone: with its error if it exited, otherwise with null. */
+  /** Resolves when the current process ends: with its error if it exited, otherwise with null. */
   get exited(): Promise<Error | null> {
-    return this.running?.killed.promise ?? Promise.resolve(this.exitError);
+    return this.running?.ended.promise ?? Promise.resolve(this.exitError);
   }
 
   /** The contents of the node's configuration file. */
@@ -158,46 +177,40 @@ export class Machine {
   start(): Promise<Broker | null> {
     if (this.running !== null) return this.running.starting;
     this.beforeStart();
-    const { world, network, id, disk, random, loadingMsMax } = this;
-    const drift = (world.between(-100, 100) / 100) * DRIFT_MAX;
-    const life = new Life(world.clock, drift, world.between(0, AHEAD_MS_MAX));
-    if (loadingMsMax > 0 && world.chance(70)) {
-      const loadingMs = world.between(0, loadingMsMax);
-      const beforeMs = world.between(0, loadingMs);
-      delayLogLoading(life, { beforeMs, afterMs: loadingMs - beforeMs });
-    }
-    const host: Host = { machine: this.address, life };
-    const giveUp = new AbortController();
-    const killed = Promise.withResolvers<Error | null>();
+    const { sim, network, id, disk, random } = this;
+    const process = this.createProcess();
+    const host: Host = { machine: this.address, process };
+    const abortController = new AbortController();
+    const ended = Promise.withResolvers<Error | null>();
     const mayFail = () => this.mayExit || running.isFailing;
     const exit = (error: Error) => {
-      if (!life.isAlive) return;
-      const isAborted = giveUp.signal.aborted && error instanceof JobAbortedError;
-      if (!mayFail() && !isAborted) return world.fail(`node ${id} exits: ${error.stack}`);
-      world.tell(`node ${id} exits: ${error.message}`);
-      world.count("exited");
+      if (!process.isAlive) return;
+      const isAborted = abortController.signal.aborted && error instanceof JobAbortedError;
+      if (!mayFail() && !isAborted) return sim.fail(`node ${id} exited: ${error.stack}`);
+      sim.log(`node ${id} exited: ${error.message}`);
+      sim.count("exited");
       this.exitError = error;
       this.release(running, disk.copy(), error);
     };
     this.exitError = null;
-    world.tell(`node ${id} starts`);
+    sim.log(`node ${id} starts`);
     const started = startBroker({
       config: this.properties,
       files: disk,
-      clock: life,
+      clock: process,
       random,
-      logger: new Reporter(
-        world,
+      logger: new NodeLogger(
+        sim,
         id,
-        () => life.isAlive,
+        () => process.isAlive,
         (line) => mayFail() || this.isExpectedError(line),
       ),
       listen: network.listen(host),
       connect: network.connect(host),
       lock: () => ({ release() {} }),
-      signal: giveUp.signal,
+      signal: abortController.signal,
     }).then((broker) => {
-      if (life.isAlive) world.tell(`node ${id} serves`);
+      if (process.isAlive) sim.log(`node ${id} is ready`);
       else broker.abandon();
       broker.ended.then(exit);
       return running.broker = broker;
@@ -205,56 +218,74 @@ export class Machine {
       exit(error);
       return null;
     });
-    const starting = Promise.race([started, killed.promise.then(() => null)]);
-    const running: Running = {
+    const starting = Promise.race([started, ended.promise.then(() => null)]);
+    const running: NodeProcess = {
       ...host,
       starting,
       broker: null,
       disk,
       faults: new Set(),
-      giveUp,
+      abortController,
       isFailing: false,
-      killed,
+      ended,
     };
     this.running = running;
     return starting;
   }
 
-  /** Nothing of what the process does from here on reaches a disk or another machine. */
-  end(how: Ending): void {
-    const { running, world, random } = this;
+  private createProcess(): SimulatedProcess {
+    const { sim, hasClockSkew, loadingMsMax } = this;
+    const drift = hasClockSkew ? (sim.between(-100, 100) / 100) * DRIFT_MAX : 0;
+    const offsetMs = hasClockSkew ? sim.between(0, CLOCK_OFFSET_MS_MAX) : 0;
+    const process = new SimulatedProcess(sim.clock, drift, offsetMs);
+    if (loadingMsMax > 0 && sim.chance(70)) {
+      const loadingMs = sim.between(0, loadingMsMax);
+      const beforeMs = sim.between(0, loadingMs);
+      delayLogLoading(process, { beforeMs, afterMs: loadingMs - beforeMs });
+    }
+    return process;
+  }
+
+  /** Ends the process immediately. Its later writes reach neither the disk nor the network. */
+  crash(kind: CrashKind): void {
+    const { running, sim, random } = this;
     if (running === null) return;
     const { disk } = running;
-    world.tell(`node ${this.id} is ${how}`);
-    world.count(how);
-    this.release(running, how === "killed" ? disk.copy() : disk.afterPowerLoss(random), null);
+    sim.log(`node ${this.id} crashes: ${kind}`);
+    sim.count(kind);
+    this.release(running, kind === "killed" ? disk.copy() : disk.afterPowerLoss(random), null);
   }
 
   /** Disconnects a process from the machine and leaves `disk` for the next one. */
-  private release(running: Running, disk: MemoryFiles, error: Error | null): void {
+  private release(running: NodeProcess, disk: MemoryFiles, error: Error | null): void {
     this.running = null;
-    running.life.isAlive = false;
+    running.process.isAlive = false;
     this.disk = disk;
-    this.network.die(running);
-    running.giveUp.abort();
+    this.network.closeSocketsOf(running);
+    running.abortController.abort();
     running.broker?.abandon();
-    running.killed.resolve(error);
+    running.ended.resolve(error);
   }
 
-  /** The next process finds an empty disk. */
+  /** Drops the writes that the last process did not fsync. The machine must be down. */
+  dropUnsyncedWrites(): void {
+    this.disk = this.disk.afterPowerLoss(this.random);
+  }
+
+  /** Replaces the disk with an empty one. */
   wipe(): void {
-    this.world.tell(`the disk of node ${this.id} is replaced`);
-    this.world.count("disk replaced");
-    this.disk = new MemoryFiles(() => this.world.clock.now());
+    this.sim.log(`the disk of node ${this.id} is replaced`);
+    this.sim.count("disk replaced");
+    this.disk = new MemoryFiles(() => this.sim.clock.now());
   }
 
-  /** Stops the node in order. */
+  /** Shuts the node down gracefully. */
   async stop(): Promise<void> {
-    const { running, world } = this;
+    const { running, sim } = this;
     if (running === null || running.broker === null) return;
-    world.tell(`node ${this.id} stops`);
+    sim.log(`node ${this.id} stops`);
     try {
-      await Promise.race([running.broker.close(), running.killed.promise]);
+      await Promise.race([running.broker.close(), running.ended.promise]);
     } catch (error) {
       if (this.running !== running) return;
       if (!running.isFailing && !this.mayExit) throw error;
@@ -262,58 +293,60 @@ export class Machine {
       this.release(running, running.disk.copy(), this.exitError);
     }
     if (this.running !== running) return;
-    world.tell(`node ${this.id} has stopped`);
-    world.count("stopped in order");
-    running.life.isAlive = false;
-    this.network.die(running);
+    sim.log(`node ${this.id} has stopped`);
+    sim.count("stopped gracefully");
+    running.process.isAlive = false;
+    this.network.closeSocketsOf(running);
     this.disk = running.disk.copy();
     this.running = null;
-    running.killed.resolve(null);
+    running.ended.resolve(null);
   }
 
-  /** Kills the process in the midst of its work, at one of the next changes of its disk, until `isOver`. */
-  async endAtChange(passed: number, isOver: Promise<void>): Promise<void> {
+  /** Kills the process at the disk write after the next `skips`, unless `until` resolves first. */
+  async killAtDiskWrite(skips: number, until: Promise<void>): Promise<void> {
     const { running } = this;
     if (running === null) return;
-    let left = passed;
+    let remaining = skips;
     const remove = this.intercept(running, (operation) => {
-      if (CHANGES.has(operation) && left-- === 0 && this.running === running) this.end("killed");
+      if (DISK_WRITES.has(operation) && remaining-- === 0 && this.running === running) {
+        this.crash("killed");
+      }
       return null;
     });
-    await isOver;
+    await until;
     remove();
   }
 
-  /** Nothing more can be written; a node that has no other disk ends by that. */
+  /** Fails all writes with ENOSPC, and waits until the node has exited. */
   async fillDisk(): Promise<void> {
-    const { running, world } = this;
+    const { running, sim } = this;
     if (running === null || running.broker === null) return;
-    world.tell(`the disk of node ${this.id} is full`);
-    world.count("disk full");
+    sim.log(`the disk of node ${this.id} is full`);
+    sim.count("disk full");
     running.isFailing = true;
     const remove = this.intercept(
       running,
       (operation, path) => operation === "write" ? new FileSystemError("ENOSPC", path) : null,
     );
-    await running.killed.promise;
+    await running.ended.promise;
     remove();
   }
 
-  /** Injects I/O errors until `isOver`. Once one has occurred, the process may log errors and exit. */
-  async failIo(failure: DiskFailure, isOver: Promise<void>): Promise<void> {
+  /** Injects I/O errors until `until` resolves. After one, the process may log errors and exit. */
+  async failIo(failure: DiskFailure, until: Promise<void>): Promise<void> {
     const { running } = this;
-    if (running === null) return await isOver;
+    if (running === null) return await until;
     const remove = this.intercept(running, (operation, path) => {
       const error = failure(operation, path);
       if (error !== null) running.isFailing = true;
       return error;
     });
-    await isOver;
+    await until;
     remove();
   }
 
   /** Adds to the faults of a process's disk. Returns a function that removes the fault. */
-  private intercept({ disk, faults }: Running, failure: DiskFailure): () => void {
+  private intercept({ disk, faults }: NodeProcess, failure: DiskFailure): () => void {
     faults.add(failure);
     disk.failure = (operation, path) => {
       for (const fault of faults) {
@@ -327,56 +360,56 @@ export class Machine {
 
   /** Sends SIGTERM to a node that is starting, and waits until it has shut down. */
   async abortStartup(): Promise<void> {
-    const { running, world } = this;
+    const { running, sim } = this;
     if (running === null) return;
-    world.tell(`node ${this.id} is asked to stop during startup`);
-    world.count("startup aborted");
-    running.giveUp.abort();
+    sim.log(`node ${this.id} gets SIGTERM during startup`);
+    sim.count("startup aborted");
+    running.abortController.abort();
     await running.starting;
     if (this.running === running) await this.stop();
   }
 
-  /** The device takes its time: syncs off the event loop end once `until` fulfils. */
+  /** Stalls asynchronous fsyncs until `until` resolves. */
   async slowDisk(until: Promise<void>): Promise<void> {
-    const { running, world } = this;
+    const { running, sim } = this;
     if (running === null) return;
-    world.tell(`the disk of node ${this.id} stalls`);
-    world.count("disk stalled");
+    sim.log(`the disk of node ${this.id} stalls`);
+    sim.count("disk stalled");
     running.disk.slowness = until;
     await until;
     running.disk.slowness = null;
   }
 
   hang(): void {
-    this.world.tell(`node ${this.id} hangs`);
-    this.running?.life.hang();
+    this.sim.log(`node ${this.id} hangs`);
+    this.running?.process.hang();
   }
 
   resume(): void {
-    this.world.tell(`node ${this.id} goes on`);
-    this.running?.life.resume();
+    this.sim.log(`node ${this.id} resumes`);
+    this.running?.process.resume();
   }
 }
 
-/** What a node tells in its log: as long as it lives, no errors. */
-class Reporter extends LogRecorder {
+/** Copies a node's log to the event log. An unexpected error line fails the history. */
+class NodeLogger extends LogRecorder {
   constructor(
-    world: World,
+    sim: Simulation,
     id: number,
     isAlive: () => boolean,
     isExpected: (line: string) => boolean,
   ) {
     super();
-    const tell = (message: string, fields?: object) => {
-      if (isAlive()) world.tell(`  node ${id}: ${message} ${JSON.stringify(fields ?? {})}`);
+    const log = (message: string, fields?: object) => {
+      if (isAlive()) sim.log(`  node ${id}: ${message} ${JSON.stringify(fields ?? {})}`);
     };
     // The audit lines repeat what the admin clients report.
-    this.info = (message, fields) => message === "change" || tell(message, fields);
-    this.warn = tell;
+    this.info = (message, fields) => message === "change" || log(message, fields);
+    this.warn = log;
     this.error = (message, fields) => {
       const line = `${message}: ${JSON.stringify(fields)}`;
-      if (isExpected(line)) tell(message, fields);
-      else if (isAlive()) world.fail(`node ${id}: ${line}`);
+      if (isExpected(line)) log(message, fields);
+      else if (isAlive()) sim.fail(`node ${id}: ${line}`);
     };
   }
 }

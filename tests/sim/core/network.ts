@@ -1,26 +1,27 @@
 /**
- * A network between machines: each connection delivers in its order, with delays of its own. Links are cut,
- * one way or both; what was sent meanwhile arrives later, as with TCP. Connections break, or only hang.
+ * A simulated TCP network. Each connection delivers in order, with random latency. A link can be
+ * blocked in one or both directions, and then delivers its data after it heals. Connections can
+ * also break.
  */
 import type { Connect, Listen, ListeningSocket, Socket } from "../../../lib/net/sockets.ts";
-import type { World } from "./simulation.ts";
-import type { Life } from "./simulated_process.ts";
+import type { Simulation } from "./simulation.ts";
+import type { SimulatedProcess } from "./simulated_process.ts";
 
-/** How long after a loss something is sent again, in milliseconds. */
+/** The retransmission interval on a blocked link. */
 const RETRANSMIT_MS = 20;
 
 const hostname = (machine: number) => `10.0.0.${machine}`;
 const machineOf = (name: string) => Number(name.slice(name.lastIndexOf(".") + 1));
 
-/** A process at its machine. */
+/** A process and the address of its machine. */
 export interface Host {
   readonly machine: number;
-  readonly life: Life;
+  readonly process: SimulatedProcess;
 }
 
 /** One direction of a connection. */
 class Wire {
-  private readonly underway: { readonly atMs: number; readonly bytes: Uint8Array | null }[] = [];
+  private readonly inFlight: { readonly atMs: number; readonly bytes: Uint8Array | null }[] = [];
   private isPumping = false;
   private readonly arrived: Uint8Array[] = [];
   private hasEnded = false;
@@ -30,56 +31,57 @@ class Wire {
     private readonly network: Network,
     private readonly from: Host,
     private readonly to: Host,
+    /** The server's port. */
+    private readonly port: number,
   ) {}
 
-  /** Sends something, or the end. */
+  /** Sends bytes, or end-of-stream for null. */
   send(bytes: Uint8Array | null): void {
-    const { network, underway } = this;
-    const atMs = network.world.clock.now() + network.latencyMs();
-    underway.push({ atMs: Math.max(atMs, underway.at(-1)?.atMs ?? 0), bytes });
+    const { network, inFlight } = this;
+    const atMs = network.sim.clock.now() + network.latencyMs();
+    inFlight.push({ atMs: Math.max(atMs, inFlight.at(-1)?.atMs ?? 0), bytes });
     this.pump();
   }
 
   private pump(): void {
-    const [next] = this.underway;
+    const [next] = this.inFlight;
     if (this.isPumping || next === undefined) return;
     this.isPumping = true;
-    const { clock } = this.network.world;
+    const { clock } = this.network.sim;
     clock.schedule(next.atMs - clock.now(), () => this.arrive());
   }
 
   private arrive(): void {
-    const { network, underway } = this;
-    const { clock } = network.world;
-    if (network.isCut(this.from.machine, this.to.machine)) {
+    const { network, inFlight } = this;
+    const { clock } = network.sim;
+    if (network.isBlocked(this.from.machine, this.to.machine, this.port)) {
       clock.schedule(RETRANSMIT_MS, () => this.arrive());
       return;
     }
     this.isPumping = false;
-    while (underway.length > 0 && underway[0].atMs <= clock.now()) {
-      const { bytes } = underway.shift()!;
-      this.to.life.run(() => this.take(bytes));
+    while (inFlight.length > 0 && inFlight[0].atMs <= clock.now()) {
+      const { bytes } = inFlight.shift()!;
+      this.to.process.run(() => this.deliver(bytes));
     }
     this.pump();
   }
 
-  private take(bytes: Uint8Array | null): void {
+  private deliver(bytes: Uint8Array | null): void {
     if (bytes === null) this.hasEnded = true;
     else if (!this.hasEnded) this.arrived.push(bytes);
     this.onChange?.();
   }
 
-  /** Nothing more is read from here. */
+  /** Closes the receiving end. */
   end(): void {
-    this.take(null);
+    this.deliver(null);
   }
 
-  /** Whatever is on the way is lost. */
-  lose(): void {
-    this.underway.length = 0;
+  dropInFlight(): void {
+    this.inFlight.length = 0;
   }
 
-  get isOver(): boolean {
+  get isEnded(): boolean {
     return this.hasEnded;
   }
 
@@ -110,8 +112,8 @@ function socketOf(incoming: Wire, outgoing: Wire, local: Deno.NetAddr, remote: D
     remoteAddr: remote,
     read: (target) => incoming.read(target),
     write(bytes) {
-      if (isClosed || incoming.isOver) {
-        return Promise.reject(new Deno.errors.BrokenPipe("the other end has gone"));
+      if (isClosed || incoming.isEnded) {
+        return Promise.reject(new Deno.errors.BrokenPipe("connection closed"));
       }
       outgoing.send(bytes.slice());
       return Promise.resolve(bytes.length);
@@ -137,7 +139,7 @@ class Listener implements ListeningSocket {
 
   arrive(socket: Socket): void {
     this.arrived.push(socket);
-    this.host.life.run(() => this.onChange?.());
+    this.host.process.run(() => this.onChange?.());
   }
 
   async accept(): Promise<Socket> {
@@ -158,33 +160,36 @@ class Listener implements ListeningSocket {
 export class Network {
   private readonly listeners = new Map<string, Listener>();
   private connections: Connection[] = [];
-  private readonly cuts = new Set<string>();
-  /** Machines that nobody reaches, and that reach nobody. */
+  private readonly blockedLinks = new Set<string>();
+  /** Machines whose links are all blocked, including those to clients. */
   readonly isolated = new Set<number>();
   private lastPort = 50_000;
-  /** How long something is on the way at most, in milliseconds. */
+  /** The maximum latency, apart from rare spikes. */
   latencyMsMax = 3;
 
-  constructor(readonly world: World) {}
+  constructor(readonly sim: Simulation) {}
 
   latencyMs(): number {
-    // Now and then something takes a way of its own.
-    const { world, latencyMsMax } = this;
-    return world.between(0, world.chance(1) ? 20 * latencyMsMax : latencyMsMax);
+    // One packet in a hundred has a latency spike.
+    const { sim, latencyMsMax } = this;
+    return sim.between(0, sim.chance(1) ? 20 * latencyMsMax : latencyMsMax);
   }
 
-  cut(from: number, to: number): void {
-    this.cuts.add(`${from} ${to}`);
+  /** Blocks packets in one direction. With `port`, only connections to that server port are affected. */
+  block(from: number, to: number, port?: number): void {
+    this.blockedLinks.add(`${from} ${to} ${port ?? "*"}`);
   }
 
   heal(): void {
-    this.cuts.clear();
+    this.blockedLinks.clear();
     this.isolated.clear();
   }
 
-  isCut(from: number, to: number): boolean {
-    const { cuts, isolated } = this;
-    return (cuts.size > 0 && cuts.has(`${from} ${to}`)) || isolated.has(from) || isolated.has(to);
+  isBlocked(from: number, to: number, port: number): boolean {
+    const { blockedLinks, isolated } = this;
+    if (isolated.has(from) || isolated.has(to)) return true;
+    return blockedLinks.size > 0 &&
+      (blockedLinks.has(`${from} ${to} *`) || blockedLinks.has(`${from} ${to} ${port}`));
   }
 
   listen(host: Host): Listen {
@@ -202,18 +207,20 @@ export class Network {
         const to = machineOf(hostname);
         signal?.addEventListener("abort", () => reject(signal.reason));
         const attempt = () => {
-          if (!from.life.isAlive || signal?.aborted) return;
-          if (this.isCut(from.machine, to) || this.isCut(to, from.machine)) {
-            this.world.clock.schedule(RETRANSMIT_MS, attempt);
+          if (!from.process.isAlive || signal?.aborted) return;
+          if (this.isBlocked(from.machine, to, port) || this.isBlocked(to, from.machine, port)) {
+            this.sim.clock.schedule(RETRANSMIT_MS, attempt);
             return;
           }
           const socket = this.open(from, to, port);
-          from.life.run(() => {
+          from.process.run(() => {
             if (socket !== null) resolve(socket);
-            else reject(new Deno.errors.ConnectionRefused(`nobody listens on ${hostname}:${port}`));
+            else {reject(
+                new Deno.errors.ConnectionRefused(`connection refused: ${hostname}:${port}`),
+              );}
           });
         };
-        this.world.clock.schedule(this.latencyMs(), attempt);
+        this.sim.clock.schedule(this.latencyMs(), attempt);
       });
   }
 
@@ -221,37 +228,39 @@ export class Network {
     const listener = this.listeners.get(`${to}:${port}`);
     if (listener === undefined || listener.isClosed) return null;
     const server = listener.host;
-    const [up, down] = [new Wire(this, client, server), new Wire(this, server, client)];
+    const up = new Wire(this, client, server, port);
+    const down = new Wire(this, server, client, port);
     const local = {
       transport: "tcp",
       hostname: hostname(client.machine),
       port: ++this.lastPort,
     } as const;
-    this.connections = this.connections.filter(({ up, down }) => !up.isOver || !down.isOver);
+    this.connections = this.connections.filter(({ up, down }) => !up.isEnded || !down.isEnded);
     this.connections.push({ up, down, client, server });
     listener.arrive(socketOf(up, down, listener.addr, local));
     return socketOf(down, up, local, listener.addr);
   }
 
-  /** A process is no more: its machine closes what it had open. */
-  die({ life }: Host): void {
+  /** Closes the listeners and connections of a process that has ended, as its kernel would. */
+  closeSocketsOf({ process }: Host): void {
     for (const listener of this.listeners.values()) {
-      if (listener.host.life === life) listener.close();
+      if (listener.host.process === process) listener.close();
     }
     for (const { up, down, client, server } of this.connections) {
-      if (client.life === life) up.send(null);
-      if (server.life === life) down.send(null);
+      if (client.process === process) up.send(null);
+      if (server.process === process) down.send(null);
     }
   }
 
-  /** Breaks one of the connections, and loses what is on the way there. */
-  breakOne(): void {
-    const { connections, world } = this;
-    if (connections.length === 0) return;
-    const { up, down } = world.pick(connections);
+  /** Breaks a random connection and drops its in-flight data. Returns false if there is none. */
+  breakOne(): boolean {
+    const { connections, sim } = this;
+    if (connections.length === 0) return false;
+    const { up, down } = sim.pick(connections);
     for (const wire of [up, down]) {
-      wire.lose();
+      wire.dropInFlight();
       wire.send(null);
     }
+    return true;
   }
 }

@@ -1,61 +1,61 @@
 /**
- * The time of one process: it drifts against that of others, stands still while the process hangs, and ends
- * with it. Nothing that a process waits for comes once it is dead.
+ * The clock and scheduler of one process. Its time drifts relative to other processes. Its timers
+ * and I/O are deferred while it hangs, and dropped after it ends.
  */
 import type { Clock, Timer } from "../../../lib/async/clock.ts";
 
-export class Life implements Clock {
+export class SimulatedProcess implements Clock {
   isAlive = true;
-  private readonly beganMs: number;
-  /** What is to be done once the process goes on; null while it runs. */
-  private held: (() => void)[] | null = null;
+  private readonly startMs: number;
+  /** The callbacks to run when the process resumes, or null if it is not hanging. */
+  private deferred: (() => void)[] | null = null;
 
   /**
-   * @param drift How much faster its time goes than that of `base`: 0.01 for one percent.
-   * @param aheadMs What its wall clock is ahead by.
+   * @param drift How much faster this clock runs than `base`: 0.01 for one percent.
+   * @param offsetMs How far its wall clock is ahead.
    */
   constructor(
     private readonly base: Clock,
     private readonly drift = 0,
-    private readonly aheadMs = 0,
+    private readonly offsetMs = 0,
   ) {
-    this.beganMs = base.now();
+    this.startMs = base.now();
   }
 
   monotonic(): number {
-    return (this.base.now() - this.beganMs) * (1 + this.drift);
+    return (this.base.now() - this.startMs) * (1 + this.drift);
   }
 
   now(): number {
-    return this.beganMs + this.aheadMs + Math.floor(this.monotonic());
+    return this.startMs + this.offsetMs + Math.floor(this.monotonic());
   }
 
   schedule(delayMs: number, run: () => void): Timer {
-    let isWanted = true;
+    let isScheduled = true;
     const delay = Math.ceil(Math.max(0, delayMs) / (1 + this.drift));
-    const timer = this.base.schedule(delay, () => this.run(() => isWanted && run()));
+    const timer = this.base.schedule(delay, () => this.run(() => isScheduled && run()));
     return {
       cancel() {
-        isWanted = false;
+        isScheduled = false;
         timer.cancel();
       },
     };
   }
 
-  /** Has the process do something, as soon as it runs. */
+  /** Runs a callback in this process, as soon as it is not hanging. */
   run(work: () => void): void {
     if (!this.isAlive) return;
-    if (this.held === null) work();
-    else this.held.push(work);
+    if (this.deferred === null) work();
+    else this.deferred.push(work);
   }
 
   hang(): void {
-    this.held ??= [];
+    this.deferred ??= [];
   }
 
   resume(): void {
-    const held = this.held ?? [];
-    this.held = null;
-    for (const work of held) this.run(work);
+    const deferred = this.deferred ?? [];
+    this.deferred = null;
+    for (const work of deferred) this.run(work);
   }
 }

@@ -1,45 +1,50 @@
-/** What everything in a simulation shares: time, chance, what was counted, and what happened last. */
+/** The state that all parts of one history share: virtual time, randomness, and the event log. */
 import { inLaterTurn } from "../../../lib/async/clock.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 
-/** How often each thing happened. */
-export type Counts = Map<string, number>;
+/** The number of occurrences of each event, summed over histories. */
+export type EventCounts = Map<string, number>;
 
-/** How much of what happened is told of a run that went wrong. */
-const EVENTS_KEPT_MAX = 400;
+/** The event log retains this many of the most recent events. */
+const EVENTS_MAX = 400;
 
-/** Something is not as a client was told, or as it always has to be. */
-export class BrokenPromiseError extends Error {
-  override name = "BrokenPromiseError";
+/** Virtual time advances by this much in each event loop iteration. */
+const TICK_MS = 1;
+
+/** The virtual time after which a history counts as stuck, unless it sets another limit. */
+const HISTORY_MS_MAX = 100_000;
+
+/** The system violated an invariant, or contradicted a response that a client received. */
+export class InvariantViolationError extends Error {
+  override name = "InvariantViolationError";
 }
 
-export class World {
+export class Simulation {
   readonly clock: ManualClock;
-  private readonly beginMs: number;
+  private readonly startMs: number;
   private readonly random: SeededRandom;
   private readonly events: string[] = [];
+  /** The first failure, which ends the history. */
   failure: Error | null = null;
-  /** When the node was last killed, and last stopped in order. */
-  killedMs = -1;
-  stoppedMs = -1;
 
   constructor(
     readonly seed: number,
-    private readonly counts: Counts,
-    beginMs?: number,
+    private readonly counts: EventCounts,
+    startMs?: number,
   ) {
-    this.clock = new ManualClock(beginMs);
-    this.beginMs = this.clock.now();
-    // Seeds that are close to each other begin with numbers that are.
+    this.clock = new ManualClock(startMs);
+    this.startMs = this.clock.now();
+    // Without scrambling, consecutive seeds would start with similar numbers.
     this.random = new SeededRandom(Math.imul(seed, 0x9e3779b1));
   }
 
+  /** The virtual time since the start of the history. */
   get nowMs(): number {
-    return this.clock.now() - this.beginMs;
+    return this.clock.now() - this.startMs;
   }
 
-  /** A whole number from `min` up to and including `max`. */
+  /** Returns a random integer from `min` to `max`, inclusive. */
   between(min: number, max: number): number {
     return min + Math.floor(this.random.fraction() * (max - min + 1));
   }
@@ -57,56 +62,73 @@ export class World {
     return items.map(() => remaining.splice(this.between(0, remaining.length - 1), 1)[0]);
   }
 
-  pause(ms: number): Promise<void> {
+  sleep(ms: number): Promise<void> {
     return new Promise((resolve) => void this.clock.schedule(ms, resolve));
   }
 
-  count(what: string): void {
-    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+  count(event: string, occurrences = 1): void {
+    this.counts.set(event, (this.counts.get(event) ?? 0) + occurrences);
   }
 
-  /** Notes what happened, for whoever has to understand a run. */
-  tell(event: string): void {
-    if (this.events.length === EVENTS_KEPT_MAX) this.events.shift();
+  /** Appends to the event log, which is printed if the history fails. */
+  log(event: string): void {
+    if (this.events.length === EVENTS_MAX) this.events.shift();
     this.events.push(`${this.nowMs} ${event}`);
   }
 
-  /** What must not be was seen; the run ends with the first such thing. */
-  fail(message: string): void {
-    this.failure ??= new BrokenPromiseError(message);
+  get eventLog(): string {
+    return this.events.join("\n");
   }
 
-  /** Has the run end where work fails that nobody waits for. Returns it. */
-  watch(work: Promise<void>): Promise<void> {
+  /** Reports a violation. The history ends at the next tick. */
+  fail(message: string): void {
+    this.failure ??= new InvariantViolationError(message);
+  }
+
+  /** Fails the history if `work` rejects, even if nothing awaits it. Returns `work`. */
+  watch<T>(work: Promise<T>): Promise<T> {
     work.catch((error) => this.failure ??= error);
     return work;
   }
+}
 
-  get story(): string {
-    return this.events.join("\n");
+/** Advances virtual time until `work` resolves. Throws the first failure. */
+export async function runUntilDone(
+  sim: Simulation,
+  work: Promise<void>,
+  timeoutMs = HISTORY_MS_MAX,
+): Promise<void> {
+  let isDone = false;
+  sim.watch(work.then(() => {
+    isDone = true;
+  }));
+  for (let elapsedMs = 0; !isDone; elapsedMs += TICK_MS) {
+    if (elapsedMs >= timeoutMs) sim.fail(`the history did not finish within ${timeoutMs} ms`);
+    if (sim.failure !== null) throw sim.failure;
+    await new Promise<void>(inLaterTurn);
+    sim.clock.advance(TICK_MS);
   }
 }
 
-/** Time goes on by this in each turn of the event loop, in milliseconds. */
-const TURN_MS = 1;
-
-/** After so many turns a run counts as one that does not come to an end, unless told otherwise. */
-const TURNS_MAX = 100_000;
-
-/** Lets time go on until `work` is done. Throws what goes wrong meanwhile. */
-export async function drive(
-  world: World,
-  work: Promise<void>,
-  turnsMax = TURNS_MAX,
-): Promise<void> {
-  let isDone = false;
-  world.watch(work.then(() => {
-    isDone = true;
-  }));
-  for (let turn = 0; !isDone; turn++) {
-    if (turn === turnsMax) world.fail("the run does not come to an end");
-    if (world.failure !== null) throw world.failure;
-    await new Promise<void>(inLaterTurn);
-    world.clock.advance(TURN_MS);
+/**
+ * Runs a workload to completion and returns the event log. The message of any error starts with
+ * `replay`, the environment variables that reproduce the history, and ends with the event log.
+ */
+export async function runHistory(
+  sim: Simulation,
+  replay: string,
+  workload: Promise<void>,
+  timeoutMs?: number,
+): Promise<string> {
+  try {
+    await runUntilDone(sim, workload, timeoutMs);
+    if (sim.failure !== null) throw sim.failure;
+    return sim.eventLog;
+  } catch (error) {
+    if (!(error instanceof InvariantViolationError)) {
+      throw new Error(`${replay}: ${error}\n${sim.eventLog}`, { cause: error });
+    }
+    error.message = `${replay}: ${error.message}\n${sim.eventLog}`;
+    throw error;
   }
 }

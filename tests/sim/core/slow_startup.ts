@@ -3,8 +3,8 @@
  * one event loop iteration, while a real node needs seconds and receives metadata changes meanwhile.
  */
 import { type Clock, pause } from "../../../lib/async/clock.ts";
-import { patchMethod } from "../../../lib/testing/patches.ts";
 import { LogManager } from "../../../storage/manager/log_manager.ts";
+import { overrideMethod } from "./overrides.ts";
 
 /** The time spent on other logs before and after the simulated ones, in milliseconds. */
 export interface LoadingDelay {
@@ -19,13 +19,12 @@ export function delayLogLoading(clock: Clock, delay: LoadingDelay): void {
   delays.set(clock, delay);
 }
 
-patchMethod(
-  LogManager,
-  "recover",
+overrideMethod(
+  LogManager.prototype,
+  (manager) => manager.recover,
   (recover) =>
-    async function (...args: Parameters<typeof recover>) {
-      const { clock } =
-        (this as unknown as { readonly options: { readonly clock: Clock } }).options;
+    async function (...args) {
+      const { clock } = this["options"];
       const delay = delays.get(clock);
       if (delay === undefined) return await recover.apply(this, args);
       await pause(clock, delay.beforeMs);

@@ -6,8 +6,8 @@ import {
   readOffsetCheckpoint,
   RECOVERY_POINT_CHECKPOINT,
 } from "../../../storage/text_formats.ts";
-import type { World } from "../core/simulation.ts";
-import { isSameBytes } from "../checks/invariants.ts";
+import { isSameBytes } from "../core/internals.ts";
+import type { Simulation } from "../core/simulation.ts";
 
 const LOG_DIRECTORY = "/data";
 const SECTOR_BYTES = 512;
@@ -38,43 +38,49 @@ interface Segment {
 
 /** Each function returns the new content of a segment file. */
 const SEGMENT_FAULTS = {
-  "bad sector": (world, { content }) => {
-    const from = alignedPosition(world, content, SECTOR_BYTES);
-    const isGarbage = world.chance(50);
+  "bad sector": (sim, { content }) => {
+    const from = alignedPosition(sim, content, SECTOR_BYTES);
+    const isGarbage = sim.chance(50);
     return content.map((byte, i) => {
       if (i < from || i >= from + SECTOR_BYTES) return byte;
-      return isGarbage ? world.between(0, 255) : 0;
+      return isGarbage ? sim.between(0, 255) : 0;
     });
   },
-  "flipped bit": (world, { content, batches }) => {
-    const { at, end } = world.pick(batches);
+  "flipped bit": (sim, { content, batches }) => {
+    const { at, end } = sim.pick(batches);
     const changed = content.slice();
-    changed[world.between(at + CHECKSUMMED_FROM, end - 1)] ^= 1 << world.between(0, 7);
+    changed[sim.between(at + CHECKSUMMED_FROM, end - 1)] ^= 1 << sim.between(0, 7);
     return changed;
   },
-  "hole": (world, { content }) => {
-    const from = alignedPosition(world, content, PAGE_BYTES);
+  "hole": (sim, { content }) => {
+    const from = alignedPosition(sim, content, PAGE_BYTES);
     return content.slice().fill(0, from, from + PAGE_BYTES);
   },
-  "zeroed tail": (world, { content }) =>
-    content.slice().fill(0, alignedPosition(world, content, SECTOR_BYTES)),
-  "lost tail": (world, { content, batches }) =>
+  "zeroed tail": (sim, { content }) =>
+    content.slice().fill(0, alignedPosition(sim, content, SECTOR_BYTES)),
+  "lost tail": (sim, { content, batches }) =>
     content.slice(
       0,
-      world.chance(50) ? world.pick(batches).at : world.between(0, content.length - 1),
+      sim.chance(50) ? sim.pick(batches).at : sim.between(0, content.length - 1),
     ),
-} satisfies Record<string, (world: World, segment: Segment) => Uint8Array>;
+} satisfies Record<string, (sim: Simulation, segment: Segment) => Uint8Array>;
 
 type SegmentFault = keyof typeof SEGMENT_FAULTS;
 
-function alignedPosition(world: World, content: Uint8Array, alignment: number): number {
-  return world.between(0, Math.floor((content.length - 1) / alignment)) * alignment;
+/** The events that are counted for each kind of corruption. */
+export const CORRUPTION_EVENTS: readonly string[] = [
+  ...Object.keys(SEGMENT_FAULTS),
+  "index or snapshot",
+].map((kind) => `corruption: ${kind}`);
+
+function alignedPosition(sim: Simulation, content: Uint8Array, alignment: number): number {
+  return sim.between(0, Math.floor((content.length - 1) / alignment)) * alignment;
 }
 
 /** The files of one replica on a disk that no process is using. */
 export class ReplicaFiles {
   constructor(
-    private readonly world: World,
+    private readonly sim: Simulation,
     private readonly disk: MemoryFiles,
     private readonly name: string,
   ) {}
@@ -91,46 +97,46 @@ export class ReplicaFiles {
 
   /** Deletes or garbles an index or a producer snapshot, which the broker can rebuild from the log. */
   corruptDerivedFile(): void {
-    const { world, disk } = this;
-    const paths = this.paths(world.pick([".index", ".timeindex", ".snapshot"]));
+    const { sim, disk } = this;
+    const paths = this.paths(sim.pick([".index", ".timeindex", ".snapshot"]));
     if (paths.length === 0) return;
-    const path = world.pick(paths);
-    const isRemoved = world.chance(70);
-    world.tell(`${path} is ${isRemoved ? "lost" : "zeroed"}`);
-    world.count("corruption: index or snapshot");
+    const path = sim.pick(paths);
+    const isRemoved = sim.chance(70);
+    sim.log(`${path} is ${isRemoved ? "lost" : "zeroed"}`);
+    sim.count("corruption: index or snapshot");
     if (isRemoved) disk.remove(path);
     else disk.put(path, disk.readFile(path).fill(0));
   }
 
   /** Corrupts one segment. Returns null if no batch has changed. */
   corruptSegment(): Corruption | null {
-    const { world, disk } = this;
+    const { sim, disk } = this;
     const paths = this.paths(".log");
     if (paths.length === 0) return null;
     // A power failure leaves holes, so they are the most common fault after an unclean stop.
-    const fault = this.fsyncedOffset < Infinity && world.chance(30)
+    const fault = this.fsyncedOffset < Infinity && sim.chance(30)
       ? "hole"
-      : world.pick(Object.keys(SEGMENT_FAULTS) as SegmentFault[]);
+      : sim.pick(Object.keys(SEGMENT_FAULTS) as SegmentFault[]);
     const isTail = fault.endsWith("tail");
-    const path = isTail || world.chance(40) ? paths.at(-1)! : world.pick(paths);
+    const path = isTail || sim.chance(40) ? paths.at(-1)! : sim.pick(paths);
     const content = disk.readFile(path);
     const batches = Array.from(
       batchesOf(content),
       ({ baseOffset, at, end }) => ({ baseOffset, at, end }),
     );
     if (batches.length === 0) return null;
-    const changed = SEGMENT_FAULTS[fault](world, { content, batches });
+    const changed = SEGMENT_FAULTS[fault](sim, { content, batches });
     const first = batches.find(({ at, end }) =>
       !isSameBytes(content.subarray(at, end), changed.subarray(at, end))
     );
     if (first === undefined) return null;
     disk.put(path, changed);
-    const losesIndex = world.chance(40);
+    const losesIndex = sim.chance(40);
     if (losesIndex) disk.remove(path.replace(/log$/, "index"));
-    world.tell(
+    sim.log(
       `${fault} at offset ${first.baseOffset} of ${path}${losesIndex ? ", index lost" : ""}`,
     );
-    world.count(`corruption: ${fault}`);
+    sim.count(`corruption: ${fault}`);
     const corrupt = changed.slice(first.at, first.end);
     return {
       firstOffset: first.baseOffset,

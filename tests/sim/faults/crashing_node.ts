@@ -1,34 +1,40 @@
 /**
- * A whole node on a disk and a network in memory. It is killed at points that are chosen before, in the
- * midst of its work, and sometimes stopped in order; then it starts again on what it has left.
+ * A single node that is repeatedly killed at a chosen point of a transaction, or shut down
+ * gracefully, and then restarted on the same disk.
  */
-import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
-import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
-import type { Broker } from "../../../server/broker.ts";
-import { startBroker } from "../../../server/start_broker.ts";
-import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
-import { KILL_POINTS, type KillPoint, KillPoints, type WatchedLife } from "./kill_points.ts";
-import { MemoryNetwork } from "../../support/memory_network.ts";
-import type { World } from "../core/simulation.ts";
+import type { Socket } from "../../../lib/net/sockets.ts";
+import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
+import { SimulatedClient } from "../clients/simulated_client.ts";
+import { CLIENT_PORT, Machine, STANDALONE_CONFIG } from "../core/machine.ts";
+import { Network } from "../core/network.ts";
+import { SimulatedProcess } from "../core/simulated_process.ts";
+import type { Simulation } from "../core/simulation.ts";
+import { KILL_POINTS, type KillPoint, KillPoints } from "./kill_points.ts";
 
-export const PORT = 9092;
+export const NODE_ID = 1;
+const NODE_ADDRESS = { hostname: `10.0.0.${NODE_ID}`, port: CLIENT_PORT };
+const CLIENT_ADDRESS = 101;
 
-/** How often a point may be passed before the node is killed there. */
-const PASSED_MAX = 4;
-const CHANGES_PASSED_MAX = 400;
+/** Long enough that a client reconnects only after an injected fault. */
+const CLIENT_TIMEOUT_MS = 30_000;
 
-/** How long after such a point it is killed at most, in milliseconds. */
-const LATER_MS_MAX = 5;
+/** The maximum number of times that the node passes its kill point unharmed. */
+const SKIPS_MAX = 4;
+const DISK_WRITE_SKIPS_MAX = 400;
 
-/** How long a node lives that is not killed before, in milliseconds. */
-const LIFE_MS_MIN = 200;
-const LIFE_MS_MAX = 2000;
+/** The maximum delay between the kill point and the kill. */
+const KILL_DELAY_MS_MAX = 5;
 
-/** After so long without use transactional ids expire, in milliseconds. */
+/** A process that has not been killed after this long is shut down gracefully. */
+const UPTIME_MS_MIN = 200;
+const UPTIME_MS_MAX = 2000;
+
+/** Transactional IDs and producer IDs expire after this long without use. */
 export const EXPIRATION_MS = 1000;
 
 const CONFIG = {
-  "listeners": `PLAINTEXT://10.0.0.1:${PORT}`,
+  ...STANDALONE_CONFIG,
+  "listeners": `PLAINTEXT://${NODE_ADDRESS.hostname}:${CLIENT_PORT}`,
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": "50",
   "transaction.remove.expired.transaction.cleanup.interval.ms": "100",
   "transactional.id.expiration.ms": String(EXPIRATION_MS),
@@ -37,135 +43,95 @@ const CONFIG = {
   "log.cleaner.backoff.ms": "200",
 } as const;
 
-/** Where a node is to be killed. */
 interface KillPlan {
   readonly point: KillPoint;
-  /** How often it gets past this point before. */
-  passed: number;
-  /** How long after it has got there, in milliseconds; 0 for at once. */
-  readonly laterMs: number;
+  /** The number of times that the node still passes the point unharmed. */
+  skips: number;
+  readonly delayMs: number;
 }
 
-/** The node from one start to its end. */
-class Life implements WatchedLife {
-  isAlive = true;
-  private readonly end = Promise.withResolvers<MemoryFiles>();
-  /** What a kill has left of the disk. */
-  readonly killed = this.end.promise;
-
-  constructor(
-    private readonly world: World,
-    private readonly network: MemoryNetwork,
-    readonly disk: MemoryFiles,
-    private readonly plan: KillPlan | null,
-  ) {}
-
-  reached(point: KillPoint): void {
-    const { plan, world } = this;
-    if (plan?.point !== point || plan.passed-- !== 0) return;
-    const { laterMs } = plan;
-    if (laterMs > 0) return void world.clock.schedule(laterMs, () => this.kill("a while after"));
-    world.count(`killed after ${point}`);
-    this.kill(point);
-  }
-
-  /** Nothing of what the node does from here on reaches a disk or a client. */
-  kill(where: string): void {
-    if (!this.isAlive) return;
-    this.world.tell(`killed: ${where}`);
-    this.isAlive = false;
-    this.world.killedMs = this.world.nowMs;
-    this.network.cut();
-    this.end.resolve(this.disk.copy());
-  }
-}
-
-export class SimulatedNode {
-  readonly network = new MemoryNetwork();
+export class CrashingNode {
+  /** The times of the last kill and of the last graceful shutdown, or -1. */
+  killedMs = -1;
+  stoppedMs = -1;
+  private readonly network: Network;
+  private readonly machine: Machine;
   private readonly points: KillPoints;
-  private readonly random: SeededRandom;
-  private life: Life | null = null;
-  private lives = 0;
-  private isAbandoned = false;
-  private broker: Promise<Broker> | null = null;
+  private starts = 0;
 
-  constructor(
-    private readonly world: World,
-    /** An existing folder, for the locks: they are the system's. */
-    private readonly folder: string,
-    /** What the last life has left. */
-    public disk: MemoryFiles,
-  ) {
-    this.random = new SeededRandom(world.seed);
-    this.points = new KillPoints(world);
+  constructor(private readonly sim: Simulation, disk: MemoryFiles) {
+    this.network = new Network(sim);
+    // Transaction version 1 is unsafe if a request is overtaken by later ones (KIP-890).
+    this.network.latencyMsMax = 0;
+    this.machine = new Machine(sim, this.network, NODE_ID, [], disk, { config: CONFIG });
+    // Applications use their own clock to judge whether a timeout explains an error.
+    this.machine.hasClockSkew = false;
+    this.points = new KillPoints(sim);
   }
 
-  /** One life, in which the node is killed somewhere, or stopped in order once `isOver` fulfils. */
-  async live(isOver: Promise<void>): Promise<void> {
-    const { world } = this;
-    // Chance alone would leave one out in a few runs.
-    const point = KILL_POINTS[(world.seed + this.lives++) % KILL_POINTS.length];
-    const passedMax = point === "any change on the disk" ? CHANGES_PASSED_MAX : PASSED_MAX;
-    const passed = point === "Dead" ? 0 : world.between(0, passedMax);
-    const laterMs = world.chance(70) ? 0 : world.between(1, LATER_MS_MAX);
-    // It takes a while until an id expires.
-    const time = point === "Dead" ? [] : [world.pause(world.between(LIFE_MS_MIN, LIFE_MS_MAX))];
-    await this.liveUntil(() => Promise.race([isOver, ...time]), { point, passed, laterMs });
+  get disk(): MemoryFiles {
+    return this.machine.disk;
   }
 
-  /** One life without a kill, in which something is done. */
-  async during(work: () => Promise<void>): Promise<void> {
-    await this.liveUntil(work, null);
+  createClient(): SimulatedClient {
+    const options = { timeoutMs: CLIENT_TIMEOUT_MS };
+    return new SimulatedClient(this.sim, this.network, CLIENT_ADDRESS, [NODE_ID], options);
   }
 
-  private async liveUntil(isOver: () => Promise<void>, plan: KillPlan | null): Promise<void> {
-    // A failed run would otherwise restart the node, and create its lock file during the cleanup.
-    if (this.isAbandoned) throw new Error("the simulation has ended");
-    const { world, disk, network, random } = this;
-    const life = new Life(world, network, disk, plan);
-    this.life = life;
-    this.points.watch(life);
-    world.count("starts");
-    this.broker = startBroker({
-      config: { ...CONFIG, "log.dirs": this.folder },
-      files: disk,
-      clock: world.clock,
-      random,
-      logger: new Reporter(world, life),
-      listen: network.listen,
-    });
-    const broker = await this.broker;
-    world.tell("started");
-    await Promise.race([life.killed, isOver().then(() => life.isAlive ? broker.close() : null)]);
-    if (life.isAlive) {
-      // Everything is on the device: it does not matter what becomes of the rest.
-      life.isAlive = false;
-      world.stoppedMs = world.nowMs;
-      world.count("stopped in order");
-      this.disk = disk.afterPowerLoss(random);
-    } else {
-      broker.abandon();
-      this.disk = await life.killed;
-    }
+  connect(): Promise<Socket> {
+    const host = { machine: CLIENT_ADDRESS, process: new SimulatedProcess(this.sim.clock) };
+    return this.network.connect(host)(NODE_ADDRESS);
   }
 
-  /** Lets go of everything, however the run has ended. */
-  async abandon(): Promise<void> {
-    this.isAbandoned = true;
-    this.life?.kill("in the end");
-    (await this.broker)?.abandon();
+  /** Runs one process until it is killed, its uptime has passed, or `workloadDone` resolves. */
+  async runUntilCrash(workloadDone: Promise<void>): Promise<void> {
+    const { sim } = this;
+    // The points rotate, because a random choice would miss one in a short series of histories.
+    const point = KILL_POINTS[(sim.seed + this.starts++) % KILL_POINTS.length];
+    const skipsMax = point === "any disk write" ? DISK_WRITE_SKIPS_MAX : SKIPS_MAX;
+    const skips = point === "Dead" ? 0 : sim.between(0, skipsMax);
+    const delayMs = sim.chance(70) ? 0 : sim.between(1, KILL_DELAY_MS_MAX);
+    // A transactional ID takes a while to expire, so that point has no uptime limit.
+    const uptime = point === "Dead" ? [] : [sim.sleep(sim.between(UPTIME_MS_MIN, UPTIME_MS_MAX))];
+    await this.run(() => Promise.race([workloadDone, ...uptime]), { point, skips, delayMs });
   }
-}
 
-/** What a node tells in its log: as long as it lives, no errors. */
-class Reporter extends LogRecorder {
-  constructor(world: World, life: Life) {
-    super();
-    this.info = (message) => {
-      if (life.isAlive && message === "log compacted") world.count(message);
+  /** Starts the node, runs `work`, and shuts the node down gracefully. */
+  runWithoutCrash(work: () => Promise<void>): Promise<void> {
+    return this.run(work, null);
+  }
+
+  private async run(work: () => Promise<void>, plan: KillPlan | null): Promise<void> {
+    const { sim, machine, machine: { disk } } = this;
+    // A failed history kills the node, which must then stay down.
+    if (sim.failure !== null) throw sim.failure;
+    // The machine switches to a copy of the disk when the process ends.
+    const isAlive = () => machine.disk === disk;
+    let wasKilled = false;
+    const kill = (point: KillPoint) => {
+      if (!isAlive()) return;
+      sim.log(`kill point: ${point}`);
+      wasKilled = true;
+      this.killedMs = sim.nowMs;
+      machine.crash("killed");
     };
-    this.error = (message, fields) => {
-      if (life.isAlive) world.fail(`${message}: ${JSON.stringify(fields)}`);
+    const reached = (point: KillPoint) => {
+      if (plan?.point !== point || plan.skips-- !== 0) return;
+      if (plan.delayMs > 0) return void sim.clock.schedule(plan.delayMs, () => kill(point));
+      sim.count(`killed after ${point}`);
+      kill(point);
     };
+    this.points.watch({ disk, isAlive, reached });
+    if (await machine.start() === null) return;
+    await Promise.race([machine.exited, work()]);
+    await machine.stop();
+    if (wasKilled) return;
+    this.stoppedMs = sim.nowMs;
+    // A graceful shutdown must have fsynced everything that matters.
+    machine.dropUnsyncedWrites();
+  }
+
+  abandon(): void {
+    this.machine.crash("killed");
   }
 }

@@ -15,7 +15,7 @@ type Disruption = (
 
 const DISRUPTIONS: readonly Disruption[] = [
   async function kill(_deployment, victim, _victims, duration) {
-    victim.end("killed");
+    victim.crash("killed");
     await duration();
     victim.start();
   },
@@ -29,22 +29,22 @@ const DISRUPTIONS: readonly Disruption[] = [
     await duration();
     victim.resume();
   },
-  async function isolate({ world, network }, victim, _victims, duration) {
-    world.tell(`node ${victim.id} is isolated`);
+  async function isolate({ sim, network }, victim, _victims, duration) {
+    sim.log(`node ${victim.id} is isolated`);
     network.isolated.add(victim.address);
     await duration();
     network.heal();
-    world.tell("the network heals");
+    sim.log("the network heals");
   },
-  async function cutLink({ world, network }, victim, victims, duration) {
-    const other = world.pick(victims);
+  async function blockLink({ sim, network }, victim, victims, duration) {
+    const other = sim.pick(victims);
     if (other === victim) return;
-    world.tell(`the link from node ${victim.id} to node ${other.id} is cut`);
-    network.cut(victim.address, other.address);
-    if (world.chance(50)) network.cut(other.address, victim.address);
+    sim.log(`the link from node ${victim.id} to node ${other.id} is blocked`);
+    network.block(victim.address, other.address);
+    if (sim.chance(50)) network.block(other.address, victim.address);
     await duration();
     network.heal();
-    world.tell("the network heals");
+    sim.log("the network heals");
   },
 ];
 
@@ -54,12 +54,12 @@ export async function disrupt(
   victims: readonly Machine[],
   count: number,
 ): Promise<void> {
-  const { world } = deployment;
-  const duration = () => world.pause(world.between(1, world.pick(DURATIONS_MS_MAX)));
+  const { sim } = deployment;
+  const duration = () => sim.sleep(sim.between(1, sim.pick(DURATIONS_MS_MAX)));
   for (let i = 0; i < count; i++) {
-    await world.pause(world.between(0, GAP_MS_MAX));
-    const disruption = world.pick(DISRUPTIONS);
-    world.count(`operator: ${disruption.name}`);
-    await disruption(deployment, world.pick(victims), victims, duration);
+    await sim.sleep(sim.between(0, GAP_MS_MAX));
+    const disruption = sim.pick(DISRUPTIONS);
+    sim.count(`operator: ${disruption.name}`);
+    await disruption(deployment, sim.pick(victims), victims, duration);
   }
 }

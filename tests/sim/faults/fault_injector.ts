@@ -1,358 +1,396 @@
-/** What happens to a cluster: processes die or hang, machines lose power, links are cut, connections break. */
-import type { World } from "../core/simulation.ts";
-import { inside } from "../checks/invariants.ts";
-import { randomIoError } from "./io_errors.ts";
-import type { Machine } from "../core/machine.ts";
-import type { Moves } from "../clients/reassigner.ts";
-import type { Network } from "../core/network.ts";
-import type { Place } from "../clients/simulated_client.ts";
+/** Injects random process, disk and network faults into a three-node cluster. */
+import type { TopicPartition } from "../../../storage/topic_partition.ts";
+import { healthProblems } from "../checks/health.ts";
 import type { SimulatedCluster } from "../clusters/simulated_cluster.ts";
-import { lackingIn } from "../checks/health.ts";
+import type { Machine } from "../core/machine.ts";
+import type { Network } from "../core/network.ts";
+import type { Simulation } from "../core/simulation.ts";
+import { randomIoError } from "./io_errors.ts";
+import { ReplicationFault } from "./replication_faults.ts";
 
-/** How long each trouble lasts at most, in milliseconds. */
+/** The maximum durations of a short fault and of a long one. */
 const SHORT_MS_MAX = 150;
 const LONG_MS_MAX = 1500;
 
-/** The time that a node has to shut down without a quorum, and with one, in milliseconds. */
+/** The time that a node has to shut down without a quorum, and with one. */
 const GRACE_MS = 2200;
 const STOP_MS_MAX = 15_000;
 
-/** How many changes of its disk a process gets past, at most, before it is killed at one. */
-const CHANGES_MAX = 100;
-const STARTUP_CHANGES_MAX = 40;
+/** The maximum number of disk writes that succeed before the process is killed at one. */
+const DISK_WRITES_MAX = 100;
+const STARTUP_DISK_WRITES_MAX = 40;
 
+/** A kind that is listed twice is twice as likely. Each kind is a method of `FaultInjector`. */
 export const DEFAULT_KINDS = [
   "kill",
   "kill",
   "killAll",
-  "killAtChange",
+  "killAtDiskWrite",
   "losePower",
   "killAllAndLosePower",
-  "leaveOne",
+  "leaveOneReplica",
   "wipe",
-  "move",
+  "reassign",
   "fillDisk",
   "slowDisk",
   "restart",
   "hang",
   "isolate",
-  "cutLink",
+  "blockLink",
   "breakConnections",
   "restartAll",
   "interruptStartup",
   "isolateController",
   "failIo",
 ] as const;
-export type Trouble = typeof DEFAULT_KINDS[number];
+
+/** These kinds are only useful with busy producers. */
+export const REPLICATION_KINDS = ["flapLeadership", "shrinkIsrToLeader", "loseIsrShrink"] as const;
+
+export type FaultKind = typeof DEFAULT_KINDS[number] | typeof REPLICATION_KINDS[number];
+
+/** Returns the event that is counted whenever a fault of this kind takes effect. */
+export const faultEvent = (kind: FaultKind): string => `fault: ${kind}`;
 
 /** These faults cause elections, truncations and checkpoints, so an I/O fault has writes to hit. */
-const CAUSES_OF_WRITES: readonly Trouble[] = [
+const CAUSES_OF_WRITES: readonly FaultKind[] = [
   "kill",
   "restart",
   "isolateController",
   "isolateController",
-  "move",
+  "reassign",
 ];
 
 /** An I/O fault that has not occurred after this many other faults is withdrawn. */
 const CAUSES_MAX = 2;
 
-export class Troubles {
-  private readonly world: World;
+/** Each fault method resolves when the fault has ended, with whether it took effect. */
+export class FaultInjector {
+  private readonly sim: Simulation;
   private readonly network: Network;
   private readonly machines: readonly Machine[];
-  private readonly moves: Moves;
 
-  /** @param places The partitions that may be reassigned. */
+  /** @param partitions The partitions whose replicas and leaders may be changed. */
   constructor(
-    cluster: SimulatedCluster,
-    private readonly places: readonly Place[],
-    private readonly kinds: readonly Trouble[] = DEFAULT_KINDS,
+    private readonly cluster: SimulatedCluster,
+    private readonly partitions: readonly TopicPartition[],
+    private readonly kinds: readonly FaultKind[] = DEFAULT_KINDS,
   ) {
-    this.world = cluster.world;
+    this.sim = cluster.sim;
     this.network = cluster.network;
     this.machines = cluster.machines;
-    this.moves = cluster.moves;
   }
 
-  /** Has one thing after the other happen, some at the same time. */
+  /** Injects `count` faults. Most run one after another, and some overlap. */
   async run(count: number): Promise<void> {
-    const { world } = this;
-    const all: Promise<void>[] = [];
+    const { sim } = this;
+    const faults: Promise<void>[] = [];
     for (let i = 0; i < count; i++) {
-      // Time without faults is the least useful, so this pause is shorter than most faults.
-      if (i > 0) await world.pause(world.between(1, SHORT_MS_MAX * (world.chance(70) ? 1 : 6)));
-      const trouble = world.watch(this[world.pick(this.kinds)]());
-      all.push(trouble);
-      await (world.chance(70) ? trouble : world.pause(world.between(1, LONG_MS_MAX)));
+      // Time without faults is the least useful, so this gap is shorter than most faults.
+      if (i > 0) await sim.sleep(sim.between(1, SHORT_MS_MAX * (sim.chance(70) ? 1 : 6)));
+      const fault = sim.watch(this.inject(sim.pick(this.kinds)));
+      faults.push(fault);
+      await (sim.chance(70) ? fault : sim.sleep(sim.between(1, LONG_MS_MAX)));
     }
-    await Promise.all(all);
+    await Promise.all(faults);
   }
 
-  private last(): Promise<void> {
-    const { world } = this;
-    return world.pause(world.between(1, world.chance(70) ? SHORT_MS_MAX : LONG_MS_MAX));
+  private async inject(kind: FaultKind): Promise<void> {
+    if (await this[kind]()) this.sim.count(faultEvent(kind));
   }
 
-  private get up(): Machine[] {
+  /** Sleeps for the random duration of a fault. */
+  private hold(): Promise<void> {
+    const { sim } = this;
+    return sim.sleep(sim.between(1, sim.chance(70) ? SHORT_MS_MAX : LONG_MS_MAX));
+  }
+
+  private get running(): Machine[] {
     return this.machines.filter(({ isUp }) => isUp);
   }
 
-  private async kill(): Promise<void> {
-    const { up } = this;
-    if (up.length === 0) return;
-    const machine = this.world.pick(up);
-    machine.end("killed");
-    await this.last();
-    machine.start();
+  private pickRunning(): Machine | null {
+    const { running } = this;
+    return running.length === 0 ? null : this.sim.pick(running);
   }
 
-  private async killAtChange(): Promise<void> {
-    const { up, world } = this;
-    if (up.length === 0) return;
-    const machine = world.pick(up);
-    await machine.endAtChange(world.between(0, CHANGES_MAX), this.last());
-    if (machine.isUp) return;
-    world.count("killed at a change of its disk");
-    machine.start();
+  private get isHealthy(): boolean {
+    return healthProblems(this.machines).length === 0;
   }
 
-  private async fillDisk(): Promise<void> {
-    const { up } = this;
-    if (up.length === 0) return;
-    const machine = this.world.pick(up);
+  /** Waits a limited time for every ISR to be complete. Returns whether it is. */
+  private async awaitHealthy(): Promise<boolean> {
+    const { sim } = this;
+    const deadline = sim.nowMs + LONG_MS_MAX;
+    while (!this.isHealthy && sim.nowMs < deadline) await sim.sleep(SHORT_MS_MAX / 10);
+    return this.isHealthy;
+  }
+
+  private async kill(): Promise<boolean> {
+    const machine = this.pickRunning();
+    if (machine === null) return false;
+    machine.crash("killed");
+    await this.hold();
+    machine.start();
+    return true;
+  }
+
+  private async killAtDiskWrite(): Promise<boolean> {
+    const machine = this.pickRunning();
+    if (machine === null) return false;
+    await machine.killAtDiskWrite(this.sim.between(0, DISK_WRITES_MAX), this.hold());
+    if (machine.isUp) return false;
+    machine.start();
+    return true;
+  }
+
+  private async fillDisk(): Promise<boolean> {
+    const machine = this.pickRunning();
+    if (machine === null) return false;
     await machine.fillDisk();
-    await this.last();
+    const hasExited = machine.exitError !== null;
+    await this.hold();
     machine.start();
+    return hasExited;
   }
 
-  private async slowDisk(): Promise<void> {
-    const { up } = this;
-    if (up.length > 0) await this.world.pick(up).slowDisk(this.last());
+  private async slowDisk(): Promise<boolean> {
+    const machine = this.pickRunning();
+    await machine?.slowDisk(this.hold());
+    return machine !== null;
   }
 
-  /** One keeps everything, is cut off and comes back; the others must wait for it. */
-  private async leaveOne(): Promise<void> {
-    const { world, machines, network } = this;
-    if (!await this.becomeInSync()) return;
-    const left = world.pick(machines);
-    const [first, second] = machines.filter((machine) => machine !== left);
-    first.end("power lost");
-    second.end("killed");
-    await this.last();
-    world.count("only one left");
-    // Mostly the others must do without it before they have what they lost.
-    const isEarly = world.chance(70);
-    if (isEarly) network.isolated.add(left.id);
+  /** Two nodes crash, and the only intact one is isolated. The others must wait for its return. */
+  private async leaveOneReplica(): Promise<boolean> {
+    const { sim, machines, network } = this;
+    if (!await this.awaitHealthy()) return false;
+    const survivor = sim.pick(machines);
+    const [first, second] = machines.filter((machine) => machine !== survivor);
+    first.crash("power lost");
+    second.crash("killed");
+    await this.hold();
+    // Usually the survivor is isolated before the others can fetch the records that they lost.
+    if (sim.chance(70)) network.isolated.add(survivor.id);
     for (const machine of [first, second]) machine.start();
-    await this.last();
-    network.isolated.add(left.id);
-    await this.last();
+    await this.hold();
+    network.isolated.add(survivor.id);
+    await this.hold();
     this.heal();
+    return true;
   }
 
-  /** Nobody can say afterwards which of them has lost something. */
-  private async killAllAndLosePower(): Promise<void> {
-    if (await this.becomeInSync()) await this.killAll(this.world.pick(this.machines));
+  /** All shutdowns are unclean, so the controller cannot know which node has lost records. */
+  private async killAllAndLosePower(): Promise<boolean> {
+    return await this.awaitHealthy() && await this.killAll(this.sim.pick(this.machines));
   }
 
-  private async killAll(powerless?: Machine): Promise<void> {
-    const { up } = this;
-    for (const machine of up) machine.end(machine === powerless ? "power lost" : "killed");
-    for (const machine of up) {
-      await this.world.pause(this.world.between(0, SHORT_MS_MAX));
+  private async killAll(losingPower?: Machine): Promise<boolean> {
+    const { running } = this;
+    for (const machine of running) machine.crash(machine === losingPower ? "power lost" : "killed");
+    for (const machine of running) {
+      await this.sim.sleep(this.sim.between(0, SHORT_MS_MAX));
       machine.start();
     }
+    return running.length > 0;
   }
 
-  /** Only where the others have everything: what all have lost is lost. */
-  private async losePower(): Promise<void> {
-    if (!await this.becomeInSync()) return;
-    const machine = this.world.pick(this.machines);
-    machine.end("power lost");
-    await this.last();
+  /** Requires a healthy cluster, because records that every replica loses cannot be recovered. */
+  private async losePower(): Promise<boolean> {
+    if (!await this.awaitHealthy()) return false;
+    const machine = this.sim.pick(this.machines);
+    machine.crash("power lost");
+    await this.hold();
     machine.start();
+    return true;
   }
 
-  /** Waits a while until each has everything. Returns whether it is so. */
-  private async becomeInSync(): Promise<boolean> {
-    const { world } = this;
-    const deadline = world.nowMs + LONG_MS_MAX;
-    while (!this.areInSync && world.nowMs < deadline) await world.pause(SHORT_MS_MAX / 10);
-    return this.areInSync;
-  }
-
-  /** A machine gets an empty disk. */
-  private async wipe(): Promise<void> {
-    if (!await this.becomeInSync()) return;
-    const machine = this.world.pick(this.machines);
-    machine.end("killed");
+  /** Replaces the disk of one machine with an empty one. */
+  private async wipe(): Promise<boolean> {
+    if (!await this.awaitHealthy()) return false;
+    const machine = this.sim.pick(this.machines);
+    machine.crash("killed");
     machine.wipe();
-    await this.last();
+    await this.hold();
     machine.start();
+    return true;
   }
 
-  /** Replicas go elsewhere, leaders and coordinators among them. */
-  private async move(): Promise<void> {
-    if (this.places.length === 0) return;
-    await this.moves.move(this.world.pick(this.places), () => this.last());
+  /** Reassigns a partition, which may move its leader or a coordinator. */
+  private async reassign(): Promise<boolean> {
+    if (this.partitions.length === 0) return false;
+    await this.cluster.reassigner.move(this.sim.pick(this.partitions), () => this.hold());
+    return true;
   }
 
-  private get areInSync(): boolean {
-    return lackingIn(this.machines).length === 0;
-  }
-
-  private async restart(): Promise<void> {
-    const ready = this.machines.filter(({ broker }) => broker !== null);
-    if (ready.length < this.machines.length) return;
-    const machine = this.world.pick(ready);
+  private async restart(): Promise<boolean> {
+    if (this.machines.some(({ broker }) => broker === null)) return false;
+    const machine = this.sim.pick(this.machines);
     // A slow disk prolongs the shutdown, so metadata changes arrive during it.
-    if (this.world.chance(30)) this.world.watch(machine.slowDisk(this.last()));
+    if (this.sim.chance(30)) this.sim.watch(machine.slowDisk(this.hold()));
     await this.stop(machine);
-    await this.last();
+    await this.hold();
     machine.start();
+    return true;
   }
 
-  /** A graceful shutdown must not stall. Without a quorum it may, and a supervisor then kills the node. */
+  /** A graceful shutdown may stall only without a quorum. A supervisor then kills the node. */
   private async stop(machine: Machine): Promise<void> {
-    const { world } = this;
-    const hasQuorum = () => this.up.length > this.machines.length / 2;
+    const { sim } = this;
+    const hasQuorum = () => this.running.length > this.machines.length / 2;
     const timers = [
-      world.clock.schedule(GRACE_MS, () => hasQuorum() || machine.end("killed")),
-      world.clock.schedule(STOP_MS_MAX, () => world.fail(`node ${machine.id} does not shut down`)),
+      sim.clock.schedule(GRACE_MS, () => hasQuorum() || machine.crash("killed")),
+      sim.clock.schedule(STOP_MS_MAX, () => sim.fail(`node ${machine.id} did not shut down`)),
     ];
     await machine.stop();
     for (const timer of timers) timer.cancel();
   }
 
   /** Stops all nodes, each gracefully or not, and starts them in another order. */
-  private async restartAll(): Promise<void> {
-    const { world, machines } = this;
-    await this.becomeInSync();
-    const gracefulPercent = world.pick([50, 100, 100]);
-    for (const machine of world.shuffled(machines)) {
-      if (world.chance(gracefulPercent)) await this.stop(machine);
-      else machine.end("killed");
+  private async restartAll(): Promise<boolean> {
+    const { sim, machines } = this;
+    await this.awaitHealthy();
+    const gracefulPercent = sim.pick([50, 100, 100]);
+    for (const machine of sim.shuffled(machines)) {
+      if (sim.chance(gracefulPercent)) await this.stop(machine);
+      else machine.crash("killed");
     }
-    world.count("all restarted");
-    for (const machine of world.shuffled(machines)) {
+    const wereAllDown = this.running.length === 0;
+    for (const machine of sim.shuffled(machines)) {
       machine.start();
-      await this.last();
+      await this.hold();
     }
+    return wereAllDown;
   }
 
   /** Restarts a node, and stops it again at a random point of its startup. */
-  private async interruptStartup(): Promise<void> {
-    const { world } = this;
-    const machine = world.pick(this.machines);
-    if (world.chance(50)) await this.stop(machine);
-    machine.end("killed");
+  private async interruptStartup(): Promise<boolean> {
+    const { sim } = this;
+    const machine = sim.pick(this.machines);
+    if (sim.chance(50)) await this.stop(machine);
+    machine.crash("killed");
     const started = machine.start().then(() => {});
-    if (world.chance(70)) {
-      const isOver = Promise.race([started, world.pause(LONG_MS_MAX)]);
-      await machine.endAtChange(world.between(0, STARTUP_CHANGES_MAX), isOver);
+    if (sim.chance(70)) {
+      const until = Promise.race([started, sim.sleep(LONG_MS_MAX)]);
+      await machine.killAtDiskWrite(sim.between(0, STARTUP_DISK_WRITES_MAX), until);
     } else {
-      await world.pause(world.between(0, SHORT_MS_MAX + machine.loadingMsMax));
+      await sim.sleep(sim.between(0, SHORT_MS_MAX + machine.loadingMsMax));
       await machine.abortStartup();
     }
-    await this.last();
+    const isInterrupted = !machine.isUp;
+    await this.hold();
     machine.start();
+    return isInterrupted;
   }
 
   /** The node must either keep working or exit. If it exits, a supervisor restarts it. */
-  private async failIo(): Promise<void> {
-    const { world } = this;
-    const machine = world.pick(this.machines);
-    if (world.chance(20)) {
-      machine.end("killed");
+  private async failIo(): Promise<boolean> {
+    const { sim } = this;
+    const machine = sim.pick(this.machines);
+    if (sim.chance(20)) {
+      machine.crash("killed");
       machine.start();
     }
-    let hasEnded = false;
-    world.watch(machine.exited.then(async (error) => {
-      hasEnded = true;
+    let hasExited = false;
+    sim.watch(machine.exited.then(async (error) => {
+      hasExited = true;
       if (error === null) return;
-      await world.pause(world.between(1, SHORT_MS_MAX));
+      await sim.sleep(sim.between(1, SHORT_MS_MAX));
       machine.start();
     }));
-    const isOver = Promise.withResolvers<void>();
-    const failure = randomIoError(world);
+    const withdrawn = Promise.withResolvers<void>();
+    const failure = randomIoError(sim);
     let hasFailed = false;
     const failing = machine.failIo((operation, path) => {
       const error = failure(operation, path);
       hasFailed ||= error !== null;
       return error;
-    }, isOver.promise);
-    for (let i = 0; i < CAUSES_MAX && !hasFailed && !hasEnded; i++) {
-      await this[world.pick(CAUSES_OF_WRITES)]();
-      await this.last();
+    }, withdrawn.promise);
+    for (let i = 0; i < CAUSES_MAX && !hasFailed && !hasExited; i++) {
+      await this.inject(sim.pick(CAUSES_OF_WRITES));
+      await this.hold();
     }
-    isOver.resolve();
+    withdrawn.resolve();
     await failing;
+    return hasFailed;
   }
 
-  /** Clients still reach the active controller, but the other voters do not, and may elect another. */
-  private async isolateController(): Promise<void> {
-    const { world, machines } = this;
-    const controller = machines.find(({ id, broker }) =>
-      broker !== null && inside(broker).metadata.raft.leaderAndEpoch.leaderId === id
-    );
-    if (controller === undefined) return;
-    world.count("controller isolated");
-    for (const other of machines) this.cut(controller.id, other.id);
-    await world.pause(world.between(1, LONG_MS_MAX));
-    if (world.chance(30)) controller.end("killed");
+  /** Clients still reach the active controller. The other voters do not, and may elect another. */
+  private async isolateController(): Promise<boolean> {
+    const { sim, machines, cluster: { activeController: controller } } = this;
+    if (controller === undefined) return false;
+    for (const other of machines) this.blockBothWays(controller.id, other.id);
+    await sim.sleep(sim.between(1, LONG_MS_MAX));
+    if (sim.chance(30)) controller.crash("killed");
     this.heal();
-    await this.last();
+    await this.hold();
     controller.start();
+    return true;
   }
 
-  private async hang(): Promise<void> {
-    const { up } = this;
-    if (up.length === 0) return;
-    const machine = this.world.pick(up);
+  private async hang(): Promise<boolean> {
+    const machine = this.pickRunning();
+    if (machine === null) return false;
     machine.hang();
-    await this.last();
+    await this.hold();
     machine.resume();
+    return true;
   }
 
-  private async isolate(): Promise<void> {
-    const { id } = this.world.pick(this.machines);
-    for (const other of this.machines) this.cut(id, other.id);
-    // Without that, clients reach it all the time.
-    if (this.world.chance(30)) this.network.isolated.add(id);
-    await this.last();
+  /** Isolates a node from its peers, and sometimes from clients too. */
+  private async isolate(): Promise<boolean> {
+    const { id } = this.sim.pick(this.machines);
+    for (const other of this.machines) this.blockBothWays(id, other.id);
+    if (this.sim.chance(30)) this.network.isolated.add(id);
+    await this.hold();
     this.heal();
+    return true;
   }
 
-  private async cutLink(): Promise<void> {
-    const [from, to] = [this.world.pick(this.machines), this.world.pick(this.machines)];
-    if (this.world.chance(50)) this.cut(from.id, to.id);
-    else this.cutOneWay(from.id, to.id);
-    await this.last();
+  private async blockLink(): Promise<boolean> {
+    const [from, to] = [this.sim.pick(this.machines), this.sim.pick(this.machines)];
+    if (this.sim.chance(50)) this.blockBothWays(from.id, to.id);
+    else this.blockOneWay(from.id, to.id);
+    await this.hold();
     this.heal();
+    return from !== to;
   }
 
-  private cut(a: number, b: number): void {
-    this.cutOneWay(a, b);
-    this.cutOneWay(b, a);
+  private blockBothWays(a: number, b: number): void {
+    this.blockOneWay(a, b);
+    this.blockOneWay(b, a);
   }
 
-  private cutOneWay(from: number, to: number): void {
+  private blockOneWay(from: number, to: number): void {
     if (from === to) return;
-    this.world.tell(`nothing gets from ${from} to ${to}`);
-    this.world.count("cut");
-    this.network.cut(from, to);
+    this.sim.log(`the link from node ${from} to node ${to} is blocked`);
+    this.network.block(from, to);
   }
 
   private heal(): void {
-    this.world.tell("all links work");
+    this.sim.log("the network heals");
     this.network.heal();
   }
 
-  private async breakConnections(): Promise<void> {
-    for (let i = this.world.between(1, 10); i > 0; i--) {
-      this.network.breakOne();
-      await this.world.pause(this.world.between(0, 20));
+  private async breakConnections(): Promise<boolean> {
+    let broken = 0;
+    for (let i = this.sim.between(1, 10); i > 0; i--) {
+      if (this.network.breakOne()) broken++;
+      await this.sim.sleep(this.sim.between(0, 20));
     }
+    return broken > 0;
+  }
+
+  private flapLeadership(): Promise<boolean> {
+    return new ReplicationFault(this.cluster, this.partitions).flapLeadership();
+  }
+
+  private async shrinkIsrToLeader(): Promise<boolean> {
+    return await this.awaitHealthy() &&
+      await new ReplicationFault(this.cluster, this.partitions).shrinkIsrToLeader();
+  }
+
+  private async loseIsrShrink(): Promise<boolean> {
+    return await this.awaitHealthy() &&
+      await new ReplicationFault(this.cluster, this.partitions).loseIsrShrink();
   }
 }

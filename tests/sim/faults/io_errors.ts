@@ -1,8 +1,7 @@
 /** Selects the disk operations that fail during an I/O fault. */
-import { type DiskOperation, FileSystemError } from "../../../lib/testing/memory_files.ts";
-import type { World } from "../core/simulation.ts";
-
-export type DiskFailure = (operation: DiskOperation, path: string) => Error | null;
+import { FileSystemError } from "../../../lib/testing/memory_files.ts";
+import type { DiskFailure } from "../core/machine.ts";
+import type { Simulation } from "../core/simulation.ts";
 
 const CODES = ["EIO", "ENOSPC", "EROFS", "EACCES", "EISDIR"];
 
@@ -23,20 +22,20 @@ const SELECTED_PERCENT = 50;
  * Fails one type of operation on one type of file, either once or every time. Each type is considered only
  * when it first occurs, so the frequency of a write does not matter.
  */
-export function randomIoError(world: World): DiskFailure {
-  const code = world.pick(CODES);
-  const target = world.pick(TARGETS);
-  let remaining = world.chance(50) ? 1 : Infinity;
+export function randomIoError(sim: Simulation): DiskFailure {
+  const code = sim.pick(CODES);
+  const target = sim.pick(TARGETS);
+  let remaining = sim.chance(50) ? 1 : Infinity;
   let selected: string | null = null;
   const skipped = new Set<string>();
   return (operation, path) => {
     if (operation === "read" || !target.test(path)) return null;
     const type = `${operation} ${fileTypeOf(path)}`;
     if (selected === null && !skipped.has(type)) {
-      if (world.chance(SELECTED_PERCENT)) {
+      if (sim.chance(SELECTED_PERCENT)) {
         selected = type;
-        world.tell(`${code} on ${operation} of ${path}`);
-        world.count(`I/O error: ${fileTypeOf(path)}`);
+        sim.log(`${code} on ${operation} of ${path}`);
+        sim.count(`I/O error: ${fileTypeOf(path)}`);
       } else skipped.add(type);
     }
     return type === selected && remaining-- > 0 ? new FileSystemError(code, path) : null;

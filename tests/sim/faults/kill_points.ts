@@ -1,10 +1,9 @@
 /**
- * What a node writes about transactions, seen as it is written, so that it can be killed there: after
- * the record of each state and before anything that follows from it, and between the markers of one
- * transaction.
+ * Watches a node's disk writes to find the points at which to kill it: right after each transaction
+ * state is written, and between the markers of one transaction.
  */
 import type { FileHandle } from "../../../lib/fs/files.ts";
-import type { DiskOperation, MemoryFiles } from "../../../lib/testing/memory_files.ts";
+import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../coordinator/transaction/transaction_coordinator.ts";
 import {
   isPrepared,
@@ -19,9 +18,10 @@ import { Reader } from "../../../protocol/codec/reader.ts";
 import type { BatchView } from "../../../protocol/records/batch.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
 import { RecordCursor } from "../../../protocol/records/record_cursor.ts";
-import type { World } from "../core/simulation.ts";
+import { DISK_WRITES } from "../core/machine.ts";
+import type { Simulation } from "../core/simulation.ts";
 
-/** States by the names that Kafka gives them; a transactional id that expires is dead. */
+/** The transaction states have Kafka's names. An expired transactional ID is `Dead`. */
 export const KILL_POINTS = [
   "Empty",
   "Ongoing",
@@ -30,20 +30,17 @@ export const KILL_POINTS = [
   "CompleteCommit",
   "CompleteAbort",
   "Dead",
-  "some of the markers",
-  "any change on the disk",
+  "some markers",
+  "any disk write",
 ] as const;
 export type KillPoint = typeof KILL_POINTS[number];
 
-/** A node from one start to its end. */
-export interface WatchedLife {
+export interface WatchedProcess {
   readonly disk: MemoryFiles;
-  readonly isAlive: boolean;
-  /** Called in the midst of the node's work, between one change on the disk and the next. */
+  isAlive(): boolean;
+  /** Called synchronously, between one disk write and the next. */
   reached(point: KillPoint): void;
 }
-
-const CHANGES: ReadonlySet<DiskOperation> = new Set(["make", "write", "rename", "link", "remove"]);
 
 const LOG_FILE = /([^/]+)-(\d+)\/\d+\.log$/;
 
@@ -57,42 +54,41 @@ function recordsIn(batch: BatchView): TransactionRecord[] {
 }
 
 export class KillPoints {
-  /** What is on file of each transactional id. */
-  private readonly known = new Map<string, TransactionMetadata>();
-  /** Transactions that are decided, by the producer's id: the partitions that have no marker yet. */
+  /** The last written state of each transactional ID. */
+  private readonly states = new Map<string, TransactionMetadata>();
+  /** The partitions that still lack a marker, by the producer ID of the prepared transaction. */
   private readonly unmarked = new Map<number, Set<string>>();
 
-  constructor(private readonly world: World) {}
+  constructor(private readonly sim: Simulation) {}
 
-  /** Watches what a node writes to its disk from now on. */
-  watch(life: WatchedLife): void {
-    const { disk } = life;
+  watch(process: WatchedProcess): void {
+    const { disk } = process;
     for (const name of ["openWrite", "openExisting"] as const) {
       const open = disk[name].bind(disk);
-      disk[name] = (path) => this.watched(open(path), path, life);
+      disk[name] = (path) => this.wrapHandle(open(path), path, process);
     }
     disk.failure = (operation) => {
-      if (life.isAlive && CHANGES.has(operation)) life.reached("any change on the disk");
+      if (process.isAlive() && DISK_WRITES.has(operation)) process.reached("any disk write");
       return null;
     };
   }
 
-  private watched(handle: FileHandle, path: string, life: WatchedLife): FileHandle {
+  private wrapHandle(handle: FileHandle, path: string, process: WatchedProcess): FileHandle {
     const [, topic, partition] = LOG_FILE.exec(path) ?? [];
     if (topic === undefined || topic === "__cluster_metadata") return handle;
     return {
       ...handle,
       writeAt: (bytes, position) => {
         handle.writeAt(bytes, position);
-        if (!life.isAlive) return;
+        if (!process.isAlive()) return;
         const points: KillPoint[] = [];
         for (const batch of batchesOf(bytes)) {
           if (topic === TRANSACTION_STATE_TOPIC) points.push(...this.statesIn(batch));
           else if (batch.isControl && this.isBetweenMarkers(batch, `${topic}-${partition}`)) {
-            points.push("some of the markers");
+            points.push("some markers");
           }
         }
-        for (const point of points) life.reached(point);
+        for (const point of points) process.reached(point);
       },
     };
   }
@@ -100,11 +96,11 @@ export class KillPoints {
   private statesIn(batch: BatchView): KillPoint[] {
     return recordsIn(batch).map(({ transactionalId, metadata }) => {
       if (metadata === null) {
-        this.known.delete(transactionalId);
+        this.states.delete(transactionalId);
         return "Dead";
       }
       this.checkEpoch(transactionalId, metadata);
-      this.known.set(transactionalId, metadata);
+      this.states.set(transactionalId, metadata);
       const { producerId, partitions } = metadata;
       if (isPrepared(metadata)) {
         const names = Array.from(
@@ -117,19 +113,22 @@ export class KillPoints {
     });
   }
 
-  /** Epochs of a producer never go back. */
+  /** The epoch of a producer ID never decreases. */
   private checkEpoch(id: string, { producerId, producerEpoch }: TransactionMetadata): void {
-    const before = this.known.get(id);
+    const before = this.states.get(id);
     if (before?.producerId !== producerId || before.producerEpoch <= producerEpoch) return;
-    this.world.fail(`${id} goes from epoch ${before.producerEpoch} back to ${producerEpoch}`);
+    this.sim.fail(`${id} went back from epoch ${before.producerEpoch} to ${producerEpoch}`);
   }
 
-  /** Whether other partitions have no marker yet. None has one before the decision is on file. */
+  /**
+   * Returns whether other partitions still lack their marker. Also checks that no marker precedes
+   * the prepare record.
+   */
   private isBetweenMarkers({ producerId }: BatchView, partition: string): boolean {
     const unmarked = this.unmarked.get(producerId);
     if (unmarked === undefined) {
-      this.world.fail(
-        `${partition} has a marker of producer ${producerId}, who has decided nothing`,
+      this.sim.fail(
+        `${partition} has a marker of producer ${producerId}, which has no prepared transaction`,
       );
       return false;
     }

@@ -1,11 +1,12 @@
-/** A partition of which one replica at a time is corrupted, and the checks of what it must retain. */
+/** Corrupts one replica of a partition at a time, and checks which records must survive. */
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
+import type { TopicPartition } from "../../../storage/topic_partition.ts";
 import { valuesIn } from "../../support/wire_records.ts";
-import { BrokenPromiseError, type World } from "../core/simulation.ts";
+import { batchesIn, describeBatch, internalsOf, isSameBytes } from "../core/internals.ts";
+import { InvariantViolationError, type Simulation } from "../core/simulation.ts";
 import { ADMIN_TIMEOUT_MS, type AdminClient } from "../clients/admin_client.ts";
 import { type Corruption, ReplicaFiles } from "../faults/corruption.ts";
-import { batchesIn, describeBatch, inside, isSameBytes } from "../checks/invariants.ts";
 import type { Machine } from "../core/machine.ts";
 import { type AcknowledgedRecord, PaddedProducer } from "../clients/padded_producer.ts";
 import {
@@ -15,7 +16,6 @@ import {
   type PartitionState,
   statesSince,
 } from "../checks/partition_history.ts";
-import type { Place } from "../clients/simulated_client.ts";
 import type { SimulatedCluster } from "../clusters/simulated_cluster.ts";
 
 const UNCLEAN_ELECTION = 1;
@@ -41,23 +41,30 @@ interface Round {
 export class CorruptedPartition {
   readonly name: string;
   readonly producer: PaddedProducer;
-  private readonly world: World;
+  private readonly sim: Simulation;
   private records: TrackedRecord[] = [];
   private round!: Round;
 
   constructor(
     private readonly cluster: SimulatedCluster,
     private readonly admin: AdminClient,
-    readonly place: Place,
+    readonly topicPartition: TopicPartition,
   ) {
-    this.world = cluster.world;
-    this.name = `${place.topic}-${place.partition}`;
-    this.producer = new PaddedProducer(cluster.newClient(), place, (record) => this.track(record));
+    this.sim = cluster.sim;
+    this.name = `${topicPartition.topic}-${topicPartition.partition}`;
+    this.producer = new PaddedProducer(
+      cluster.createClient(),
+      topicPartition,
+      (record) => this.track(record),
+    );
   }
 
   private replicaOn({ broker }: Machine) {
     if (broker === null) return undefined;
-    return inside(broker).replicas.find(this.place.topic, this.place.partition);
+    return internalsOf(broker).replicas.find(
+      this.topicPartition.topic,
+      this.topicPartition.partition,
+    );
   }
 
   private track(record: AcknowledgedRecord): void {
@@ -68,10 +75,10 @@ export class CorruptedPartition {
 
   /** The cluster must be healthy. */
   startRound(): void {
-    const victim = this.world.pick(this.cluster.machines);
-    const metadataOffset = inside(victim.broker!).metadata.loader.image.offset;
+    const victim = this.sim.pick(this.cluster.machines);
+    const metadataOffset = internalsOf(victim.broker!).metadata.loader.image.offset;
     this.round = { victim, corruptions: [], metadataOffset, hasUncleanElection: false };
-    this.world.tell(`the replica of ${this.name} on node ${victim.id} may be corrupted`);
+    this.sim.log(`the replica of ${this.name} on node ${victim.id} may be corrupted`);
   }
 
   get isCorrupted(): boolean {
@@ -87,29 +94,29 @@ export class CorruptedPartition {
 
   /** Called before a machine starts. */
   maybeCorrupt(machine: Machine): void {
-    const { world, round } = this;
+    const { sim, round } = this;
     if (machine !== round.victim || this.remaining.length > 0) return;
-    const files = new ReplicaFiles(world, machine.disk, this.name);
-    const corruption = world.chance(70) ? files.corruptSegment() : null;
+    const files = new ReplicaFiles(sim, machine.disk, this.name);
+    const corruption = sim.chance(70) ? files.corruptSegment() : null;
     if (corruption !== null) round.corruptions.push(corruption);
-    if (world.chance(20)) files.corruptDerivedFile();
+    if (sim.chance(20)) files.corruptDerivedFile();
   }
 
   private get states(): PartitionState[] {
     const [broker] = this.cluster.machines.flatMap(({ broker }) => broker ?? [])
       .sort((a, b) =>
-        inside(b).metadata.raft.highWatermark - inside(a).metadata.raft.highWatermark
+        internalsOf(b).metadata.raft.highWatermark - internalsOf(a).metadata.raft.highWatermark
       );
-    return statesSince(broker, this.place, this.round.metadataOffset);
+    return statesSince(broker, this.topicPartition, this.round.metadataOffset);
   }
 
-  private violation(problem: string): BrokenPromiseError {
-    return new BrokenPromiseError(`${this.name}: ${problem}\n${describeStates(this.states)}`);
+  private violation(problem: string): InvariantViolationError {
+    return new InvariantViolationError(`${this.name}: ${problem}\n${describeStates(this.states)}`);
   }
 
   /** Does the operator's part of the repair, if there is one. All nodes must be serving. */
   async repair(): Promise<void> {
-    const { world, round, round: { victim } } = this;
+    const { sim, round, round: { victim } } = this;
     // Zeros after the end of a log are preallocated space.
     const logEndOffset = this.replicaOn(victim)?.log.logEndOffset ?? 0;
     const undetected = this.remaining.filter(({ firstOffset }) => firstOffset < logEndOffset);
@@ -117,26 +124,26 @@ export class CorruptedPartition {
       if (undetected.some(({ isScanned }) => isScanned)) {
         throw this.violation(`node ${victim.id} has opened a corrupt log`);
       }
-      world.count("corruption found by a forced scan");
+      sim.count("corruption found by a forced scan");
       await victim.stop();
-      new ReplicaFiles(world, victim.disk, this.name).removeIndexes();
+      new ReplicaFiles(sim, victim.disk, this.name).removeIndexes();
       await victim.start();
     }
-    const deadline = world.nowMs + OPERATOR_DELAY_MS;
-    while (this.replicaOn(victim) === undefined && world.nowMs < deadline) await world.pause(10);
+    const deadline = sim.nowMs + OPERATOR_DELAY_MS;
+    while (this.replicaOn(victim) === undefined && sim.nowMs < deadline) await sim.sleep(10);
     if (this.replicaOn(victim) !== undefined) return;
     if (!this.states.some((state) => isLastReplica(state, victim.id))) {
       throw this.violation(
         `the replica on node ${victim.id} is offline although others are intact`,
       );
     }
-    world.count("unclean election after corruption");
+    sim.count("unclean election after corruption");
     round.hasUncleanElection = true;
     await this.electUnclean();
   }
 
   private async electUnclean(): Promise<void> {
-    const { topic, partition } = this.place;
+    const { topic, partition } = this.topicPartition;
     await this.admin.request(
       ElectLeaders,
       2,
@@ -183,6 +190,6 @@ export class CorruptedPartition {
           `and only node ${victim.id} was corrupted, from offset ${firstOffset}`,
       );
     }
-    this.world.count("records lost with the last replica");
+    this.sim.count("records lost with the last replica");
   }
 }

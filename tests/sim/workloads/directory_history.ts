@@ -8,9 +8,10 @@ import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import { Copier } from "../clients/copier.ts";
 import { Producer } from "../clients/producer.ts";
-import { Reader } from "../clients/consumer.ts";
-import { RoamingClient } from "../clients/simulated_client.ts";
-import { NODE_IDS, ScriptedCluster } from "../clusters/scripted_cluster.ts";
+import { Consumer } from "../clients/consumer.ts";
+import { SimulatedClient } from "../clients/simulated_client.ts";
+import { ScriptedCluster } from "../clusters/scripted_cluster.ts";
+import { NODE_IDS } from "../core/machine.ts";
 
 const DIRECTORIES = ["/a", "/b"];
 const CONFIG = { "metadata.log.dir": "/metadata", "log.dirs": DIRECTORIES.join() };
@@ -27,61 +28,63 @@ const PAUSES_MS_MAX = [3, 30, 300];
 
 class DirectoryHistory {
   private clients = 0;
-  private readonly admin: RoamingClient;
+  private readonly admin: SimulatedClient;
 
   constructor(private readonly cluster: ScriptedCluster) {
-    this.admin = this.newClient();
+    this.admin = this.createClient();
   }
 
-  private newClient(): RoamingClient {
-    const { world, network } = this.cluster;
-    return new RoamingClient(world, network, 110 + this.clients++, NODE_IDS);
+  private createClient(): SimulatedClient {
+    const { sim, network } = this.cluster;
+    return new SimulatedClient(sim, network, 110 + this.clients++, NODE_IDS);
   }
 
   async run(): Promise<void> {
-    const { cluster, cluster: { world } } = this;
+    const { cluster, cluster: { sim } } = this;
     for (const topic of TOPICS) await cluster.createTopic(topic, this.shuffledNodes());
-    const producer = new Producer(this.newClient(), "producer", INPUT);
-    const copier = new Copier(this.newClient(), this.newClient(), INPUT, OUTPUT);
-    let isOver = false;
+    const producer = new Producer(this.createClient(), "producer", INPUT);
+    const copier = new Copier(this.createClient(), this.createClient(), INPUT, OUTPUT);
+    let isDone = false;
     let isProduced = false;
-    const producing = world.watch(producer.run(() => isOver));
-    const copying = world.watch(copier.run(() => isProduced));
+    const producing = sim.watch(producer.run(() => isDone));
+    const copying = sim.watch(copier.run(() => isProduced));
     for (let round = 0; round < ROUNDS; round++) await this.runRound();
-    isOver = true;
+    isDone = true;
     await producing;
     isProduced = true;
     await copying;
     for (const partition of [INPUT, OUTPUT]) {
-      const reader = new Reader(this.newClient(), partition, true);
-      await reader.readUntil(await new Reader(this.newClient(), partition, false).whereItEnds());
-      assertEquals(reader.records.map(({ value }) => value), producer.acknowledged);
+      const consumer = new Consumer(this.createClient(), partition, true);
+      await consumer.readUntil(
+        await new Consumer(this.createClient(), partition, false).endOffset(),
+      );
+      assertEquals(consumer.records.map(({ value }) => value), producer.acknowledged);
     }
   }
 
   private async runRound(): Promise<void> {
-    const { cluster, cluster: { world } } = this;
+    const { cluster, cluster: { sim } } = this;
     const [victim, other] = this.shuffledNodes().map((id) => cluster.node(id));
-    const directory = world.pick(DIRECTORIES);
+    const directory = sim.pick(DIRECTORIES);
     await this.moveReplicas();
-    world.tell(`${directory} of node ${victim.id} fails`);
+    sim.log(`${directory} of node ${victim.id} fails`);
     victim.mayExit = true;
     victim.disk.failure = (_, path) =>
       path.startsWith(`${directory}/`) ? new FileSystemError("EIO", path) : null;
     await this.moveReplicas();
-    if (world.chance(50)) await other.stop();
-    if (other.isUp && world.chance(30)) other.end("killed");
-    if (world.chance(50)) await victim.stop();
-    victim.end("killed");
+    if (sim.chance(50)) await other.stop();
+    if (other.isUp && sim.chance(30)) other.crash("killed");
+    if (sim.chance(50)) await victim.stop();
+    victim.crash("killed");
     victim.disk.failure = () => null;
-    const remedy = world.pick(["repaired", "replaced", "removed"]);
+    const remedy = sim.pick(["repaired", "replaced", "removed"]);
     if (remedy === "replaced") victim.disk.remove(directory);
-    world.tell(`${directory} of node ${victim.id} is ${remedy}`);
-    const kept = DIRECTORIES.filter((path) => remedy !== "removed" || path !== directory);
-    victim.config["log.dirs"] = kept.join();
+    sim.log(`${directory} of node ${victim.id} is ${remedy}`);
+    const remaining = DIRECTORIES.filter((path) => remedy !== "removed" || path !== directory);
+    victim.config["log.dirs"] = remaining.join();
     await Promise.all([
       victim.start(),
-      world.pause(world.between(0, 500)).then(() => other.start()),
+      sim.sleep(sim.between(0, 500)).then(() => other.start()),
     ]);
     await this.restoreReplicas();
     if (remedy !== "removed") return;
@@ -93,26 +96,26 @@ class DirectoryHistory {
   }
 
   private async moveReplicas(): Promise<void> {
-    const { world } = this.cluster;
-    for (let steps = world.between(1, STEPS_MAX); steps > 0; steps--) {
-      const name = world.pick(TOPICS);
-      if (world.chance(40)) {
-        await this.reassign(name, this.shuffledNodes().slice(world.between(0, 1)));
+    const { sim } = this.cluster;
+    for (let steps = sim.between(1, STEPS_MAX); steps > 0; steps--) {
+      const name = sim.pick(TOPICS);
+      if (sim.chance(40)) {
+        await this.reassign(name, this.shuffledNodes().slice(sim.between(0, 1)));
       } else {
-        const [id, path] = [world.pick(NODE_IDS), world.pick(DIRECTORIES)];
-        world.tell(`${name} moves to ${path} on node ${id}`);
+        const [id, path] = [sim.pick(NODE_IDS), sim.pick(DIRECTORIES)];
+        sim.log(`${name} moves to ${path} on node ${id}`);
         const dirs = [{ path, topics: [{ name, partitions: [0] }] }];
-        await this.admin.ask(id, AlterReplicaLogDirs, 2, [{ dirs }]);
+        await this.admin.send(id, AlterReplicaLogDirs, 2, [{ dirs }]);
       }
-      await world.pause(world.between(0, world.pick(PAUSES_MS_MAX)));
+      await sim.sleep(sim.between(0, sim.pick(PAUSES_MS_MAX)));
     }
   }
 
   private async reassign(name: string, replicas: readonly number[]): Promise<void> {
-    const { world } = this.cluster;
-    world.tell(`${name} is reassigned to ${replicas}`);
+    const { sim } = this.cluster;
+    sim.log(`${name} is reassigned to ${replicas}`);
     const topics = [{ name, partitions: [{ partitionIndex: 0, replicas }] }];
-    await this.admin.ask(world.pick(NODE_IDS), AlterPartitionReassignments, 1, [{ topics }]);
+    await this.admin.send(sim.pick(NODE_IDS), AlterPartitionReassignments, 1, [{ topics }]);
   }
 
   /** Waits until every topic has a leader and all nodes in its ISR. */
@@ -130,8 +133,7 @@ class DirectoryHistory {
   }
 
   private shuffledNodes(): number[] {
-    const left = [...NODE_IDS];
-    return NODE_IDS.map(() => left.splice(this.cluster.world.between(0, left.length - 1), 1)[0]);
+    return this.cluster.sim.shuffled(NODE_IDS);
   }
 }
 

@@ -1,22 +1,22 @@
 /** Admin clients change topics and settings while nodes start, stop, fail over and have I/O errors. */
-import type { World } from "../core/simulation.ts";
+import type { TopicPartition } from "../../../storage/topic_partition.ts";
+import { internalsOf } from "../core/internals.ts";
+import { NODE_IDS } from "../core/machine.ts";
+import type { Simulation } from "../core/simulation.ts";
 import { AdminClient } from "../clients/admin_client.ts";
-import { inside } from "../checks/invariants.ts";
-import { NODES } from "../clusters/prepared_cluster.ts";
 import { Producer } from "../clients/producer.ts";
-import { Reader } from "../clients/consumer.ts";
-import type { Place } from "../clients/simulated_client.ts";
+import { Consumer } from "../clients/consumer.ts";
 import { configSettings, SettingsClient } from "../clients/settings_client.ts";
-import type { Scenario } from "../clusters/simulated_cluster.ts";
 import { TopicChurn } from "../clients/topic_churn.ts";
+import type { Scenario } from "./scenario.ts";
 import { checkConsumed } from "./transaction_scenario.ts";
-import { DEFAULT_KINDS, type Trouble, Troubles } from "../faults/fault_injector.ts";
+import { DEFAULT_KINDS, FaultInjector, type FaultKind } from "../faults/fault_injector.ts";
 import { CHURN_PREFIX } from "../checks/health.ts";
 
-const WRITTEN: Place = { topic: "a", partition: 0 };
+const WRITTEN: TopicPartition = { topic: "a", partition: 0 };
 
 /** Transitions of nodes and of the active controller are more frequent than in other scenarios. */
-const KINDS: readonly Trouble[] = [
+const KINDS: readonly FaultKind[] = [
   ...DEFAULT_KINDS,
   "restart",
   "restart",
@@ -31,10 +31,10 @@ const LOADING_MS_MAX = 300;
 const CLIENT_TIMEOUTS_MS = [60, 200, 700];
 
 /** In most histories, snapshots and checkpoints are frequent enough to coincide with faults. */
-function randomConfig(world: World): Record<string, string> {
+function randomConfig(sim: Simulation): Record<string, string> {
   const snapshots = {
-    "metadata.log.max.record.bytes.between.snapshots": `${world.between(1000, 5000)}`,
-    "internal.metadata.log.segment.bytes": `${world.between(2000, 8000)}`,
+    "metadata.log.max.record.bytes.between.snapshots": `${sim.between(1000, 5000)}`,
+    "internal.metadata.log.segment.bytes": `${sim.between(2000, 8000)}`,
     "metadata.max.retention.bytes": "1",
     "internal.metadata.delete.delay.millis": "100",
   };
@@ -48,33 +48,34 @@ function randomConfig(world: World): Record<string, string> {
   return {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",
-    ...(world.chance(60) ? snapshots : {}),
-    ...(world.chance(60) ? checkpoints : {}),
+    ...(sim.chance(60) ? snapshots : {}),
+    ...(sim.chance(60) ? checkpoints : {}),
   };
 }
 
 export const metadataScenario: Scenario = async (cluster, faults, kinds = KINDS) => {
-  const { world, machines } = cluster;
-  cluster.start(randomConfig(world), LOADING_MS_MAX);
-  const newAdmin = () => new AdminClient(cluster.newClient(world.pick(CLIENT_TIMEOUTS_MS)));
-  const producer = new Producer(cluster.newClient(), "p0", WRITTEN);
-  const topics = [0, 1].map((i) => new TopicChurn(newAdmin(), `${CHURN_PREFIX}${i}`));
-  const settings = new SettingsClient(newAdmin(), "s", configSettings(["a", "b"], NODES));
-  let isOver = false;
+  const { sim, machines } = cluster;
+  cluster.start(randomConfig(sim), LOADING_MS_MAX);
+  const createAdmin = () =>
+    new AdminClient(cluster.createClient({ timeoutMs: sim.pick(CLIENT_TIMEOUTS_MS) }));
+  const producer = new Producer(cluster.createClient(), "p0", WRITTEN);
+  const topics = [0, 1].map((i) => new TopicChurn(createAdmin(), `${CHURN_PREFIX}${i}`));
+  const settings = new SettingsClient(createAdmin(), "s", configSettings(["a", "b"], NODE_IDS));
+  let isDone = false;
   const running = [producer, settings, ...topics]
-    .map((each) => world.watch(each.run(() => isOver)));
-  await new Troubles(cluster, [WRITTEN], kinds).run(faults);
+    .map((each) => sim.watch(each.run(() => isDone)));
+  await new FaultInjector(cluster, [WRITTEN], kinds).run(faults);
   // The last fault may have restarted a node that is still loading its logs.
-  await world.pause(world.between(1, LOADING_MS_MAX));
-  isOver = true;
+  await sim.sleep(sim.between(1, LOADING_MS_MAX));
+  isDone = true;
   await cluster.heal();
   await Promise.all(running);
-  const consumer = new Reader(cluster.newClient(), WRITTEN, false);
+  const consumer = new Consumer(cluster.createClient(), WRITTEN, false);
   await checkConsumed(cluster, consumer, producer.acknowledged);
   await cluster.untilIdle();
   cluster.invariants.checkEnd();
   for (const { id, broker } of machines) {
-    const { image } = inside(broker!).metadata.loader;
+    const { image } = internalsOf(broker!).metadata.loader;
     settings.check(id, image);
     for (const topic of topics) topic.check(broker!, image);
   }

@@ -1,13 +1,12 @@
 /**
- * Several nodes that replicate partitions, in one process and on one clock: with a controller that decides at
- * once, and a network that takes its time, loses connections and is cut.
+ * A fixture for step-by-step replication tests: the replica managers and fetch handlers of several
+ * brokers, with a controller that the test operates. Random histories run in `tests/sim/` instead.
  */
 import { alterPartition } from "../../../cluster/controller/alter_partition.ts";
 import type { Decide } from "../../../cluster/controller/operation.ts";
 import { requestOf, TestCluster } from "../../../cluster/testing/test_cluster.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
-import type { Random } from "../../../lib/random.ts";
 import { PeerGoneError } from "../../../peers/peer_gone.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import {
@@ -28,7 +27,6 @@ const TURNS_MAX = 1000;
 
 export interface ReplicaClusterOptions {
   readonly nodes?: readonly number[];
-  readonly random?: Random;
   readonly configs?: Readonly<Record<string, string>>;
   /** The rack of each node, where tests say which. */
   readonly racks?: Readonly<Record<number, string>>;
@@ -39,14 +37,10 @@ export class ReplicaCluster {
   readonly controller: TestCluster;
   readonly nodes = new Map<number, ReplicaNode>();
   readonly logger = new LogRecorder();
-  /** How long a message takes, in milliseconds. */
-  latencyMs: () => number = () => 0;
   /** Has an answer wait on its way; null where it need not. */
   holdAnswer: (from: number, to: number, answer: unknown) => Promise<void> | null = () => null;
   /** Nodes that the controller has not heard for long. */
   readonly silent = new Set<number>();
-  /** Nodes that get no news of the metadata. */
-  readonly uninformed = new Set<number>();
   /** Links that carry nothing, as `FROM-TO`; what is sent waits until they do. */
   private readonly cuts = new Map<string, PromiseWithResolvers<void>>();
   private readonly disks = new Map<number, MemoryFiles>();
@@ -83,11 +77,6 @@ export class ReplicaCluster {
     return files;
   }
 
-  /** What a node that was killed has left. */
-  diskOf(id: number): MemoryFiles {
-    return this.disks.get(id)!;
-  }
-
   /** The controller takes a broker for gone. */
   fence(id: number): void {
     this.controller.fence(id);
@@ -103,9 +92,7 @@ export class ReplicaCluster {
 
   /** Brings the metadata to all nodes that hear of it. */
   inform(): void {
-    for (const node of this.nodes.values()) {
-      if (!this.uninformed.has(node.id)) node.follow(this.controller.records);
-    }
+    for (const node of this.nodes.values()) node.follow(this.controller.records);
   }
 
   createTopic(name: string, replicas: number[][], configs: Record<string, string> = {}): void {
@@ -183,10 +170,6 @@ export class ReplicaCluster {
   }
 
   private async travel(from: number, to: number): Promise<void> {
-    const latencyMs = this.latencyMs();
-    if (latencyMs > 0) {
-      await new Promise<void>((resolve) => this.clock.schedule(latencyMs, resolve));
-    }
     await this.cuts.get(`${from}-${to}`)?.promise;
   }
 

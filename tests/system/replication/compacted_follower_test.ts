@@ -20,24 +20,24 @@ Deno.test("replicas that copied a compacted log lose nothing if all of them are 
     {
       using client = await cluster.connect(1);
       for (const [i, key] of ["a", "k", "k", "b", "c"].entries()) {
-        const timestamp = cluster.world.clock.now() - 100_000 + i * 2000;
+        const timestamp = cluster.sim.clock.now() - 100_000 + i * 2000;
         const record = { timestamp, key: encoder.encode(key), value: encoder.encode(`${i}`) };
         assertEquals((await produceBatch(client, "t", buildBatch([record]))).errorCode, 0);
       }
     }
-    await cluster.until("t is compacted", () => cluster.world.story.includes("compacted"));
-    await cluster.world.pause(1000); // The other cleaners have had their turn, and sleep for 15 s.
+    await cluster.until("t is compacted", () => cluster.sim.eventLog.includes("compacted"));
+    await cluster.sim.sleep(1000); // The other cleaners have had their turn, and sleep for 15 s.
     await cluster.request(AlterPartitionReassignments, 0, {
       timeoutMs: 1000,
       topics: [{ name: "t", partitions: [{ partitionIndex: 0, replicas: [2, 3] }] }],
     });
     await cluster.until("node 1 has no replica", () => cluster.replicaOn(1, "t") === undefined);
     await cluster.inSync("t", [2, 3]);
-    await cluster.world.pause(2000);
-    for (const id of [2, 3]) cluster.node(id).end("killed");
+    await cluster.sim.sleep(2000);
+    for (const id of [2, 3]) cluster.node(id).crash("killed");
     await cluster.start(2, 3);
     await cluster.inSync("t", [2, 3]);
-    await cluster.world.pause(500);
+    await cluster.sim.sleep(500);
     const leader = cluster.leaderOf("t")!;
     assertEquals(cluster.replicaOn(leader, "t")!.log.logEndOffset, 5);
   }));

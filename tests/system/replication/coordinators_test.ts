@@ -1,7 +1,8 @@
 /** Coordinators on several nodes: who has a group or a transaction, and what all others say of it. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { errorName } from "../../../protocol/errors.ts";
+import { errorName, isRetriable } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
+import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../../protocol/messages/09_offset_fetch.ts";
 import { DescribeGroups } from "../../../protocol/messages/15_describe_groups.ts";
@@ -19,8 +20,8 @@ import { OffsetDelete } from "../../../protocol/messages/47_offset_delete.ts";
 import { DescribeTransactions } from "../../../protocol/messages/65_describe_transactions.ts";
 import { ListTransactions } from "../../../protocol/messages/66_list_transactions.ts";
 import { ClusterClient, GROUP, TRANSACTION } from "../../support/cluster_client.ts";
-import { batchOf } from "../../support/wire_records.ts";
-import { PartitionReader } from "../../support/visible_records.ts";
+import { batchOf, NAMED_VERSION } from "../../support/wire_records.ts";
+import { visibleRecords } from "../../support/visible_records.ts";
 import { TestCluster } from "../../support/test_cluster.ts";
 
 const NODES = [1, 2, 3];
@@ -178,12 +179,21 @@ class Producer {
   }
 }
 
-/** What a partition has for readers of committed data, once no transaction is open there. */
+const FETCH_ATTEMPTS_MAX = 1000;
+
+/** Returns the values that a read_committed consumer gets once no transaction is open. */
 async function committedIn(client: ClusterClient, partition: number): Promise<string[]> {
   const leader = await client.leader(TOPIC, partition);
-  const reader = new PartitionReader(leader, `${TOPIC}-${partition}`, true);
-  while (!await reader.read() || !reader.isStable || !reader.isAtEnd) await client.pause();
-  return reader.records.map(({ value }) => value);
+  const partitions = [{ partition, fetchOffset: 0, partitionMaxBytes: 1 << 20 }];
+  const request = { maxBytes: 1 << 20, isolationLevel: 1, topics: [{ topic: TOPIC, partitions }] };
+  for (let attempt = 0; attempt < FETCH_ATTEMPTS_MAX; attempt++) {
+    const [fetched] = (await leader.request(Fetch, NAMED_VERSION, request)).responses[0].partitions;
+    if (!isRetriable(fetched.errorCode)) assertEquals(errorName(fetched.errorCode), "NONE");
+    const { records, next } = visibleRecords(fetched.records, 0, fetched.abortedTransactions ?? []);
+    if (next > 0 && next === fetched.highWatermark) return records.map(({ value }) => value);
+    await client.pause();
+  }
+  throw new Error(`${TOPIC}-${partition} still has an open transaction`);
 }
 
 async function committedOffset(client: ClusterClient, groupId: string): Promise<number> {

@@ -1,7 +1,8 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
+import { NODE_IDS } from "../../sim/core/machine.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
-import { NODE_IDS, ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
+import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 
 const VALUES = Array.from({ length: 12 }, (_, i) => `${i}`.padEnd(930, "."));
 const DIRECTORY = "/data/t-0";
@@ -45,10 +46,10 @@ for (const [what, lose] of Object.entries(LOSSES)) {
       cluster.node(1).mayExit = true;
       lose(cluster.node(1).disk);
       await cluster.start(1, 3);
-      await cluster.world.pause(500);
+      await cluster.sim.sleep(500);
       await cluster.start(2);
       await cluster.inSync("t");
-      await cluster.world.pause(500);
+      await cluster.sim.sleep(500);
       const all = VALUES.map((value) => parseInt(value)).join();
       const held = NODE_IDS.map((id) => cluster.valuesOn(id, "t").map((v) => parseInt(v)).join());
       assertEquals(held.join(" | "), [all, all, all].join(" | "));

@@ -1,16 +1,16 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
-import { Machine } from "../../sim/core/machine.ts";
-import { NODE_IDS, ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
+import { Machine, NODE_IDS } from "../../sim/core/machine.ts";
+import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 
 const MIN_ISR = "min.insync.replicas";
 
 Deno.test("ELR: records acknowledged after the minimum ISR was lowered to 1 survive", () =>
   ScriptedCluster.run({}, async (cluster) => {
     // With a broker-only node, both replicas can be down while the quorum is available.
-    const { world, network } = cluster;
-    const broker = new Machine(world, network, 4, NODE_IDS, undefined, { roles: "broker" });
+    const { sim, network } = cluster;
+    const broker = new Machine(sim, network, 4, NODE_IDS, undefined, { roles: "broker" });
     try {
       await broker.start();
       await cluster.createTopic("t", [1, 4], { [MIN_ISR]: "2" });
@@ -35,6 +35,6 @@ Deno.test("ELR: records acknowledged after the minimum ISR was lowered to 1 surv
       );
       assertEquals(cluster.valuesOn(1, "t"), ["a", "b"]);
     } finally {
-      broker.end("killed");
+      broker.crash("killed");
     }
   }));

@@ -4,7 +4,8 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
 import { inspectLog } from "../../../storage/recovery/inspect_log.ts";
 import { repairLog } from "../../../storage/recovery/repair_log.ts";
-import { NODE_IDS, ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
+import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
+import { NODE_IDS } from "../../sim/core/machine.ts";
 
 const PAGE_BYTES = 4096;
 const UNCLEAN_ELECTION = 1;
@@ -69,7 +70,7 @@ for (const minIsr of [1, 2]) {
         await cluster.stop(3, 2, 1);
         corrupt(cluster, 1, how);
         await cluster.start(1, 3);
-        await cluster.world.pause(500);
+        await cluster.sim.sleep(500);
         await cluster.start(2);
         await assertReplicated(cluster);
       }));
@@ -79,7 +80,7 @@ for (const minIsr of [1, 2]) {
     Deno.test(`${what} in a different log of each killed node loses nothing at min.insync.replicas=${minIsr}`, () =>
       ScriptedCluster.run({}, async (cluster) => {
         for (const id of NODE_IDS) await fill(cluster, `t${id}`, minIsr);
-        for (const id of NODE_IDS) cluster.node(id).end("killed");
+        for (const id of NODE_IDS) cluster.node(id).crash("killed");
         for (const id of NODE_IDS) corrupt(cluster, id, how, `t${id}`);
         await cluster.start(...NODE_IDS);
         for (const id of NODE_IDS) await assertReplicated(cluster, `t${id}`);
@@ -90,7 +91,7 @@ for (const minIsr of [1, 2]) {
 Deno.test("a replica with an unreadable leader epoch checkpoint is replicated again", () =>
   ScriptedCluster.run({}, async (cluster) => {
     for (const id of NODE_IDS) await fill(cluster, `t${id}`, 2);
-    for (const id of NODE_IDS) cluster.node(id).end("killed");
+    for (const id of NODE_IDS) cluster.node(id).crash("killed");
     const garble: Corruption = (disk, directory) =>
       disk.putText(`${directory}/leader-epoch-checkpoint`, "garbage\n");
     for (const id of NODE_IDS) corrupt(cluster, id, garble, `t${id}`);
@@ -111,7 +112,7 @@ Deno.test("a replica that knows of its loss waits for a stopped replica, also af
     await cluster.start(1);
     await cluster.stop(1);
     await cluster.start(1);
-    await cluster.world.pause(LONG_WAIT_MS);
+    await cluster.sim.sleep(LONG_WAIT_MS);
     assertEquals(cluster.leaderOf("t"), undefined);
     await cluster.start(2);
     await cluster.inSync("t", [1, 2]);
@@ -123,7 +124,7 @@ Deno.test("the last ISR member leads again after a kill although another replica
     await cluster.createTopic("t", [1, 2], { "min.insync.replicas": "1" });
     await cluster.stop(2);
     await cluster.produce("t", VALUES);
-    cluster.node(1).end("killed");
+    cluster.node(1).crash("killed");
     await cluster.start(1);
     await cluster.inSync("t", [1]);
     assertEquals(cluster.valuesOn(1, "t"), VALUES);
@@ -138,7 +139,7 @@ Deno.test("a corrupt log with records that no other replica has stays untouched 
     await cluster.stop(1);
     corrupt(cluster, 1, badSector);
     await cluster.start(1, 2);
-    await cluster.world.pause(LONG_WAIT_MS);
+    await cluster.sim.sleep(LONG_WAIT_MS);
     assertEquals(cluster.leaderOf("t"), undefined);
     const { size } = cluster.node(1).disk.status(segmentIn("/data/t-0"))!;
     assertEquals(size, VALUES.length * BATCH_BYTES);
@@ -158,12 +159,12 @@ Deno.test("a replicated log is truncated at a hole even if no other replica has 
     await cluster.produce("t", VALUES.slice(0, 10));
     await cluster.stop(2);
     await cluster.produce("t", VALUES.slice(10));
-    cluster.node(1).end("killed");
+    cluster.node(1).crash("killed");
     corrupt(cluster, 1, zeroPage);
     await cluster.start(1, 2);
     await cluster.inSync("t", [1, 2]);
     for (const id of [1, 2]) assertEquals(cluster.valuesOn(id, "t"), VALUES.slice(0, 10));
-    assert(cluster.world.story.includes("a replicated log cannot have a hole"));
+    assert(cluster.sim.eventLog.includes("a replicated log cannot have a hole"));
   }));
 
 Deno.test("a follower whose log was repaired does not rejoin the ISR with the gap", () =>
@@ -172,7 +173,7 @@ Deno.test("a follower whose log was repaired does not rejoin the ISR with the ga
     await cluster.stop(3);
     corrupt(cluster, 3, flipBit);
     const { disk } = cluster.node(3);
-    repairLog(disk, cluster.world.clock, inspectLog(disk, "/data/t-0"));
+    repairLog(disk, cluster.sim.clock, inspectLog(disk, "/data/t-0"));
     await cluster.start(3);
     await assertReplicated(cluster);
   }));

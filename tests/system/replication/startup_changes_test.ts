@@ -4,7 +4,8 @@ import { patchMethod } from "../../../lib/testing/patches.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
-import { NODE_IDS, ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
+import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
+import { NODE_IDS } from "../../sim/core/machine.ts";
 
 const TOPIC_RESOURCE = 2;
 const BROKER_RESOURCE = 4;
@@ -21,8 +22,8 @@ async function duringStartup(cluster: ScriptedCluster, change: () => Promise<voi
     (recover) =>
       async function (...args: Parameters<typeof recover>) {
         await recover.apply(this, args);
-        await cluster.world.watch(change());
-        await cluster.world.pause(REPLAY_MS);
+        await cluster.sim.watch(change());
+        await cluster.sim.sleep(REPLAY_MS);
       },
   )();
   await cluster.start(3).finally(restore);

@@ -72,14 +72,14 @@ class Scenario {
   }
 
   async produce(id: number, acks: number, batches = 3): Promise<void> {
-    const { world } = this.cluster;
+    const { sim } = this.cluster;
     using client = await this.cluster.connect(id);
     for (let i = 0; i < batches; i++) {
-      const records = textBatch(["value"], { timestamp: world.clock.now() });
+      const records = textBatch(["value"], { timestamp: sim.clock.now() });
       const topicData = [{ name: "t", partitionData: [{ index: 0, records }] }];
       const { responses } = await client.request(Produce, 9, { acks, timeoutMs: 5000, topicData });
       assertEquals(errorName(responses[0].partitionResponses[0].errorCode), "NONE");
-      await world.pause(5);
+      await sim.sleep(5);
     }
   }
 
@@ -125,12 +125,12 @@ Deno.test("no fsync blocks the event loop during a topic's whole life cycle", ()
 
     await cluster.node(1).stop();
     await scenario.start(1);
-    cluster.node(1).end("killed");
+    cluster.node(1).crash("killed");
     await scenario.start(1);
 
-    await cluster.world.pause(RETENTION_MS);
+    await cluster.sim.sleep(RETENTION_MS);
     await cluster.until("retention has run", () => scenario.segments(2).length === 1);
-    cluster.node(1).end("killed");
+    cluster.node(1).crash("killed");
     cluster.node(1).wipe();
     await scenario.start(1);
 

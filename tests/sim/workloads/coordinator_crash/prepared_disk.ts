@@ -1,4 +1,4 @@
-/** The disk that all runs begin with: of a node that was stopped in order, and has the topics. */
+/** Prepares the initial disk of all histories: a node with topics, after a graceful shutdown. */
 import { TRANSACTION_STATE_TOPIC } from "../../../../coordinator/transaction/transaction_coordinator.ts";
 import {
   newTransaction,
@@ -13,55 +13,59 @@ import { buildBatch } from "../../../../protocol/records/builder.ts";
 import { produceBatch } from "../../../support/wire_records.ts";
 import { createTopic } from "../../../support/test_broker.ts";
 import { WireClient } from "../../../support/wire_client.ts";
-import { FLEETING, INPUT, PARTITIONS, TIMEOUT_MS } from "./application.ts";
-import { PORT, SimulatedNode } from "../../faults/crashing_node.ts";
+import { INPUT, PARTITIONS, TIMEOUT_MS, TRANSIENT_TOPIC } from "./application.ts";
+import { CrashingNode } from "../../faults/crashing_node.ts";
 import { partitionOf } from "../../clients/transactional_producer.ts";
-import { drive, World } from "../../core/simulation.ts";
+import { runUntilDone, Simulation } from "../../core/simulation.ts";
 
-const PARTITIONS_EACH = 2;
+/** The transactional ID whose producer starts each history with almost no epochs left. */
+export const EXHAUSTED_ID = "t0";
 
-/** So small that all logs go on in new segments, and those of coordinators are compacted. */
+const PARTITIONS_PER_TOPIC = 2;
+
+/** Small enough that all logs roll segments, and that the coordinators' logs are compacted. */
 const SEGMENT_BYTES = 3000;
 const COMPACTED_SEGMENT_BYTES = 1200;
 
-/** How many epochs are left to the producer that has used up nearly all. */
+/** The number of epochs that the producer of `EXHAUSTED_ID` has left. */
 const EPOCHS_LEFT = 5;
 
-/** With this client id internal topics can be written to. */
+/** This client ID may produce to internal topics. */
 const ADMIN_CLIENT_ID = "__admin_client";
 
 export interface PreparedDisk {
   readonly files: MemoryFiles;
-  /** An existing folder, for the locks of nodes: they are the system's. */
-  readonly folder: string;
-  /** What the clock said in the end. */
+  /** The wall-clock time of the shutdown. Histories start at this time. */
   readonly endMs: number;
 }
 
-/** Makes a disk on which the producer of `oldId` has used up nearly all its epochs. */
-export async function prepareDisk(folder: string, oldId: string): Promise<PreparedDisk> {
-  const world = new World(0, new Map());
-  const node = new SimulatedNode(world, folder, new MemoryFiles(() => world.clock.now()));
-  await drive(
-    world,
-    node.during(async () => {
-      using client = WireClient.over(node.network.connect(PORT)!, ADMIN_CLIENT_ID);
+export async function prepareDisk(): Promise<PreparedDisk> {
+  const sim = new Simulation(0, new Map());
+  const node = new CrashingNode(sim, new MemoryFiles(() => sim.clock.now()));
+  await runUntilDone(
+    sim,
+    node.runWithoutCrash(async () => {
+      using client = WireClient.over(await node.connect(), ADMIN_CLIENT_ID);
       await createTopics(client);
-      await useUpEpochs(client, oldId, world.clock.now());
+      await exhaustEpochs(client, EXHAUSTED_ID, sim.clock.now());
     }),
   );
-  return { files: node.disk, folder, endMs: world.clock.now() };
+  return { files: node.disk, endMs: sim.clock.now() };
 }
 
 async function createTopics(client: WireClient): Promise<void> {
   const configs = { "internal.segment.bytes": String(SEGMENT_BYTES) };
-  const names = new Set([FLEETING, INPUT, ...PARTITIONS.map((name) => partitionOf(name).topic)]);
+  const names = new Set([
+    TRANSIENT_TOPIC,
+    INPUT,
+    ...PARTITIONS.map((name) => partitionOf(name).topic),
+  ]);
   for (const name of names) {
-    await createTopic(client, name, { partitions: PARTITIONS_EACH, configs });
+    await createTopic(client, name, { partitions: PARTITIONS_PER_TOPIC, configs });
   }
   for (const name of [TRANSACTION_STATE_TOPIC, "__consumer_offsets"]) {
     await createTopic(client, name, {
-      partitions: PARTITIONS_EACH,
+      partitions: PARTITIONS_PER_TOPIC,
       configs: {
         "internal.segment.bytes": String(COMPACTED_SEGMENT_BYTES),
         "cleanup.policy": "compact",
@@ -71,8 +75,8 @@ async function createTopics(client: WireClient): Promise<void> {
   }
 }
 
-/** Writes into the coordinator's log what a long life of the producer would have. */
-async function useUpEpochs(client: WireClient, transactionalId: string, nowMs: number) {
+/** Writes the transaction state that a long-running producer would have reached. */
+async function exhaustEpochs(client: WireClient, transactionalId: string, nowMs: number) {
   const { producerId } = await client.request(InitProducerId, 4, {
     transactionalId: null,
     transactionTimeoutMs: TIMEOUT_MS,
@@ -89,7 +93,7 @@ async function useUpEpochs(client: WireClient, transactionalId: string, nowMs: n
     client,
     TRANSACTION_STATE_TOPIC,
     buildBatch([{ key, value, timestamp: nowMs }]),
-    { partition: hashOf(transactionalId) % PARTITIONS_EACH },
+    { partition: hashOf(transactionalId) % PARTITIONS_PER_TOPIC },
   );
   if (errorCode !== ErrorCode.NONE) throw new Error(`Produce: ${errorName(errorCode)}`);
 }

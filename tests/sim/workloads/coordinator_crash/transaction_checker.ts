@@ -1,53 +1,63 @@
 /**
- * Holds what consumers read, all along and at the end, against what producers did and were told: what
- * is committed is there once and in order, in all partitions and offsets; nothing else is.
+ * Compares what consumers read, during and after the workload, with the responses that producers
+ * received. The records and offsets of committed transactions must be visible exactly once and in
+ * order, and no others may be.
  */
 import { ErrorCode, errorName, isRetriable } from "../../../../protocol/errors.ts";
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { ListTransactions } from "../../../../protocol/messages/66_list_transactions.ts";
 import { INPUT, PARTITIONS } from "./application.ts";
 import type {
-  History,
   PartitionName,
   SimulatedTransaction,
+  TransactionHistory,
 } from "../../clients/transaction_history.ts";
-import { PartitionReader, type ReadRecord } from "../../../support/visible_records.ts";
+import type { ConsumedRecord } from "../../../support/visible_records.ts";
+import { Consumer } from "../../clients/consumer.ts";
+import { partitionOf } from "../../clients/transactional_producer.ts";
 import { RETRY_MS, type UnreliableClient } from "../../clients/unreliable_client.ts";
-import { BrokenPromiseError, type World } from "../../core/simulation.ts";
+import { InvariantViolationError, type Simulation } from "../../core/simulation.ts";
 
 const OFFSET_FETCH_VERSION = 8;
 const NO_OFFSET = -1;
 
-/** How long transactions may stay open once nobody works on them any more, in milliseconds. */
+/** The time within which all transactions must complete after the workload ends. */
 const STABLE_MS_MAX = 3000;
 
-const listed = (values: readonly unknown[]) => JSON.stringify(values);
+const toJson = (values: readonly unknown[]) => JSON.stringify(values);
 
-export class Checker {
-  /** Consumers that have read along from the beginning. */
-  private readonly readers: readonly PartitionReader[];
-  /** The committed offsets that were seen, by transactional id. */
+export class TransactionChecker {
+  /** The read_committed consumers that run during the workload. */
+  private readonly consumers: ReadonlyMap<PartitionName, Consumer>;
+  /** The fetched consumer offsets of each transactional ID, in order. */
   private readonly offsets: ReadonlyMap<string, number[]>;
 
   constructor(
-    private readonly world: World,
+    private readonly sim: Simulation,
     private readonly client: UnreliableClient,
-    private readonly history: History,
-    /** The groups, by transactional id. */
+    private readonly history: TransactionHistory,
+    /** The group ID of each transactional ID. */
     private readonly groups: ReadonlyMap<string, string>,
   ) {
-    this.readers = PARTITIONS.map((partition) => new PartitionReader(client, partition, true));
+    this.consumers = new Map(PARTITIONS.map((name) => [name, this.createConsumer(name, true)]));
     this.offsets = new Map(Array.from(groups.keys(), (id) => [id, []]));
   }
 
-  /** Looks at one thing or another while producers work. */
-  async lookOn(): Promise<void> {
-    const { world } = this;
-    if (world.chance(80)) await world.pick(this.readers).read();
-    else await this.readOffset(world.pick([...this.groups.keys()]), world.chance(50));
+  private createConsumer(name: PartitionName, isReadCommitted: boolean): Consumer {
+    const { topic, index: partition } = partitionOf(name);
+    return new Consumer(this.client.base, { topic, partition }, isReadCommitted, 0);
   }
 
-  /** Reads the offset that a transactional id has committed. Returns whether it is stable. */
+  /** Fetches from a random partition, or fetches a random group's offset. */
+  async poll(): Promise<void> {
+    const { sim } = this;
+    if (sim.chance(80)) await sim.pick([...this.consumers.values()]).read();
+    else await this.readOffset(sim.pick([...this.groups.keys()]), sim.chance(50));
+  }
+
+  /**
+   * Fetches the offset that a transactional ID has committed. Returns false if it is not stable.
+   */
   private async readOffset(transactionalId: string, requireStable: boolean): Promise<boolean> {
     const { groups: [{ topics }] } = await this.client.request(OffsetFetch, OFFSET_FETCH_VERSION, {
       groups: [{
@@ -56,80 +66,81 @@ export class Checker {
       }],
       requireStable,
     });
-    const answer = topics[0]?.partitions[0];
-    if (answer === undefined || isRetriable(answer.errorCode)) return false;
-    if (answer.errorCode !== ErrorCode.NONE) {
-      throw new BrokenPromiseError(`OffsetFetch: ${errorName(answer.errorCode)}`);
+    const response = topics[0]?.partitions[0];
+    if (response === undefined || isRetriable(response.errorCode)) return false;
+    if (response.errorCode !== ErrorCode.NONE) {
+      throw new InvariantViolationError(`OffsetFetch: ${errorName(response.errorCode)}`);
     }
-    this.offsets.get(transactionalId)!.push(answer.committedOffset);
+    this.offsets.get(transactionalId)!.push(response.committedOffset);
     return true;
   }
 
-  private async until(isSo: () => Promise<boolean>, what: string): Promise<void> {
-    const { world } = this;
-    const deadline = world.nowMs + STABLE_MS_MAX;
-    while (!await isSo()) {
-      if (world.nowMs > deadline) throw new BrokenPromiseError(what);
-      await world.pause(RETRY_MS);
+  private async until(isMet: () => Promise<boolean>, problem: string): Promise<void> {
+    const { sim } = this;
+    const deadline = sim.nowMs + STABLE_MS_MAX;
+    while (!await isMet()) {
+      if (sim.nowMs > deadline) throw new InvariantViolationError(problem);
+      await sim.sleep(RETRY_MS);
     }
   }
 
-  /** Whether no transaction is open, or decided and not at its end. */
-  private async isAllOver(): Promise<boolean> {
+  /** Returns whether no transaction is ongoing or prepared. */
+  private async areAllComplete(): Promise<boolean> {
     const { errorCode, transactionStates } = await this.client.request(ListTransactions, 0, {
       stateFilters: ["Ongoing", "PrepareCommit", "PrepareAbort"],
     });
     return errorCode === ErrorCode.NONE && transactionStates.length === 0;
   }
 
-  /** Nobody works any more: reads everything to its end, and looks whether it is as it has to be. */
+  /** Reads every partition to its end and runs all checks. The workload must have stopped. */
   async check(): Promise<void> {
-    await this.until(() => this.isAllOver(), "a transaction does not come to its end");
-    const counted = new Map<PartitionName, ReadonlySet<string>>();
-    for (const reader of this.readers) {
-      const { partition } = reader;
+    await this.until(() => this.areAllComplete(), "a transaction did not complete");
+    const visibleValues = new Map<PartitionName, ReadonlySet<string>>();
+    for (const [partition, consumer] of this.consumers) {
       await this.until(async () => {
-        while (await reader.read());
-        return reader.isStable && reader.isAtEnd;
-      }, `the last stable offset of ${partition} stays behind`);
-      const [all, committed] = [false, true].map((isCommitted) =>
-        new PartitionReader(this.client, partition, isCommitted)
+        while (await consumer.read());
+        return consumer.isStable && consumer.isAtEnd;
+      }, `the last stable offset of ${partition} is stuck below the high watermark`);
+      const [all, committed] = [false, true].map((isReadCommitted) =>
+        this.createConsumer(partition, isReadCommitted)
       );
       for (const each of [all, committed]) {
         await this.until(async () => {
           while (await each.read());
           return each.isAtEnd;
-        }, `${partition} cannot be read to its end`);
+        }, `failed to read ${partition} to its end`);
       }
-      this.checkWritten(partition, all.records);
-      this.checkSame(partition, reader.records, committed.records);
+      this.checkLog(partition, all.records);
+      this.checkSameRecords(partition, consumer.records, committed.records);
       this.checkOrder(partition, committed.records);
-      counted.set(partition, new Set(committed.records.map(({ value }) => value)));
+      visibleValues.set(partition, new Set(committed.records.map(({ value }) => value)));
     }
-    const whole = this.history.transactions.filter((each) => this.isThere(each, counted));
+    const visible = this.history.transactions.filter((each) => this.isVisible(each, visibleValues));
     for (const transactionalId of this.groups.keys()) {
       await this.checkOffsets(
         transactionalId,
-        whole.filter((each) => each.transactionalId === transactionalId && each.hasOffset),
+        visible.filter((each) => each.transactionalId === transactionalId && each.hasOffset),
       );
     }
   }
 
-  /** Every record is there once, where its producer was told, and epochs do not go back. */
-  private checkWritten(partition: PartitionName, records: readonly ReadRecord[]): void {
+  /**
+   * Each record is in the log once, at its acknowledged offset, and producer epochs never decrease.
+   */
+  private checkLog(partition: PartitionName, records: readonly ConsumedRecord[]): void {
     const offsets = new Map<string, number>();
     const epochs = new Map<number, number>();
     for (const { offset, value, producerId, producerEpoch } of records) {
-      const known = offsets.get(value);
-      if (known !== undefined) {
-        throw new BrokenPromiseError(
-          `${partition}: ${value} is there twice, at ${known} and ${offset}`,
+      const previous = offsets.get(value);
+      if (previous !== undefined) {
+        throw new InvariantViolationError(
+          `${partition}: ${value} is duplicated, at offsets ${previous} and ${offset}`,
         );
       }
       offsets.set(value, offset);
       if ((epochs.get(producerId) ?? 0) > producerEpoch) {
-        throw new BrokenPromiseError(
-          `${partition}: producer ${producerId} goes back to epoch ${producerEpoch}`,
+        throw new InvariantViolationError(
+          `${partition}: producer ${producerId} went back to epoch ${producerEpoch}`,
         );
       }
       epochs.set(producerId, producerEpoch);
@@ -137,81 +148,90 @@ export class Checker {
     for (const { written } of this.history.transactions) {
       for (const { value, offset } of written.get(partition) ?? []) {
         if (offset === null || offsets.get(value) === offset) continue;
-        throw new BrokenPromiseError(
-          `${partition}: ${value} is not at ${offset} but at ${offsets.get(value)}`,
+        throw new InvariantViolationError(
+          `${partition}: ${value} was acknowledged at offset ${offset}, but is at ` +
+            `${offsets.get(value)}`,
         );
       }
     }
   }
 
-  /** Whoever reads along gets what is read later. */
-  private checkSame(
+  /** A consumer that ran during the workload has read the same records as a new one. */
+  private checkSameRecords(
     partition: PartitionName,
-    along: readonly ReadRecord[],
-    later: readonly ReadRecord[],
+    running: readonly ConsumedRecord[],
+    fresh: readonly ConsumedRecord[],
   ): void {
-    const i = later.findIndex(({ offset }, i) => along[i]?.offset !== offset);
-    if (i < 0 && along.length === later.length) return;
-    const [was, is] = [along, later].map((records) => listed(records.slice(Math.max(0, i), i + 3)));
-    throw new BrokenPromiseError(
-      `${partition}: who read along got ${was}, who reads later gets ${is}`,
+    const i = fresh.findIndex(({ offset }, i) => running[i]?.offset !== offset);
+    if (i < 0 && running.length === fresh.length) return;
+    const [before, after] = [running, fresh].map((records) =>
+      toJson(records.slice(Math.max(0, i), i + 3))
+    );
+    throw new InvariantViolationError(
+      `${partition}: the running consumer read ${before}, but a new consumer reads ${after}`,
     );
   }
 
-  /** The transactions of one id follow each other, as do the records of one transaction. */
-  private checkOrder(partition: PartitionName, records: readonly ReadRecord[]): void {
+  /** The transactions of one ID are in order, and so are the records of one transaction. */
+  private checkOrder(partition: PartitionName, records: readonly ConsumedRecord[]): void {
     const last = new Map<string, readonly [transaction: number, record: number]>();
     for (const { value } of records) {
-      const [transactionalId, ...place] = value.split("/");
-      const [transaction, record] = place.map(Number);
+      const [transactionalId, ...numbers] = value.split("/");
+      const [transaction, record] = numbers.map(Number);
       const before = last.get(transactionalId) ?? [-1, -1];
-      const follows = transaction > before[0] || (transaction === before[0] && record > before[1]);
-      if (!follows) {
-        throw new BrokenPromiseError(`${partition}: ${value} comes after ${before.join("/")}`);
+      const isInOrder = transaction > before[0] ||
+        (transaction === before[0] && record > before[1]);
+      if (!isInOrder) {
+        throw new InvariantViolationError(`${partition}: ${value} comes after ${before.join("/")}`);
       }
       last.set(transactionalId, [transaction, record]);
     }
   }
 
-  /** Whether a transaction counts. It does so in all partitions, if it may, and must if that was told. */
-  private isThere(
+  /**
+   * Returns whether a transaction is visible. Throws if it is only partly visible, or if that
+   * contradicts its outcome.
+   */
+  private isVisible(
     { number, transactionalId, outcome, written }: SimulatedTransaction,
-    counted: ReadonlyMap<PartitionName, ReadonlySet<string>>,
+    visibleValues: ReadonlyMap<PartitionName, ReadonlySet<string>>,
   ): boolean {
     const records = Array.from(
       written,
-      ([partition, values]) => values.map(({ value }) => counted.get(partition)!.has(value)),
+      ([partition, values]) => values.map(({ value }) => visibleValues.get(partition)!.has(value)),
     ).flat();
-    const there = records.filter((isThere) => isThere).length;
-    const isWhole = there === records.length;
-    const isRight = outcome === "committed"
-      ? isWhole
-      : there === 0 || (outcome === "committing" && isWhole);
-    if (!isRight) {
-      throw new BrokenPromiseError(
-        `${transactionalId}/${number} is ${outcome}, and ${there} of ${records.length} records count`,
+    const visibleCount = records.filter((isVisible) => isVisible).length;
+    const isComplete = visibleCount === records.length;
+    const isConsistent = outcome === "committed"
+      ? isComplete
+      : visibleCount === 0 || (outcome === "committing" && isComplete);
+    if (!isConsistent) {
+      throw new InvariantViolationError(
+        `${transactionalId}/${number} is ${outcome}, but ${visibleCount} of ${records.length} ` +
+          "records are visible",
       );
     }
-    return there > 0;
+    return visibleCount > 0;
   }
 
-  /** The offset is that of the last transaction that counts, and was never one of any other. */
+  /** Only offsets of committed transactions were fetched, in order, ending with the last one. */
   private async checkOffsets(
     transactionalId: string,
-    counting: readonly SimulatedTransaction[],
+    committed: readonly SimulatedTransaction[],
   ): Promise<void> {
     await this.until(
       () => this.readOffset(transactionalId, true),
-      `an offset of ${transactionalId} stays pending`,
+      `an offset of ${transactionalId} is still pending`,
     );
-    const seen = this.offsets.get(transactionalId)!;
-    const numbers = [NO_OFFSET, ...counting.map(({ number }) => number)];
-    const isRight = seen.every((offset, i) =>
-      numbers.includes(offset) && offset >= (seen[i - 1] ?? NO_OFFSET)
+    const fetched = this.offsets.get(transactionalId)!;
+    const numbers = [NO_OFFSET, ...committed.map(({ number }) => number)];
+    const isConsistent = fetched.every((offset, i) =>
+      numbers.includes(offset) && offset >= (fetched[i - 1] ?? NO_OFFSET)
     );
-    if (isRight && seen.at(-1) === numbers.at(-1)) return;
-    throw new BrokenPromiseError(
-      `${transactionalId}: offsets ${listed(seen)}, transactions ${listed(numbers)}`,
+    if (isConsistent && fetched.at(-1) === numbers.at(-1)) return;
+    throw new InvariantViolationError(
+      `${transactionalId}: fetched offsets ${toJson(fetched)} do not match the committed ` +
+        `transactions ${toJson(numbers)}`,
     );
   }
 }

@@ -3,8 +3,8 @@ import { ClusterClient, mayPass, requireNoError } from "../../../../client/clust
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { CreateTopics } from "../../../../protocol/messages/19_create_topics.ts";
 import { ElectLeaders } from "../../../../protocol/messages/43_elect_leaders.ts";
-import { BrokenPromiseError } from "../../core/simulation.ts";
-import { Life } from "../../core/simulated_process.ts";
+import { InvariantViolationError } from "../../core/simulation.ts";
+import { SimulatedProcess } from "../../core/simulated_process.ts";
 import { CLIENT_PORT } from "../../core/machine.ts";
 import type { Deployment } from "../../clusters/deployment.ts";
 
@@ -22,25 +22,25 @@ export class Admin {
 
   /** Runs one command against a random broker. Returns null if it fails with a retriable error. */
   async attempt<T>(command: (client: ClusterClient) => Promise<T>): Promise<T | null> {
-    const { world, network, brokers } = this.deployment;
+    const { sim, network, brokers } = this.deployment;
     using client = new ClusterClient({
-      bootstrapServers: `10.0.0.${world.pick(brokers).address}:${CLIENT_PORT}`,
+      bootstrapServers: `10.0.0.${sim.pick(brokers).address}:${CLIENT_PORT}`,
       requestTimeoutMs: ADMIN_TIMEOUT_MS,
-      clock: world.clock,
-      connect: network.connect({ machine: this.address, life: new Life(world.clock) }),
+      clock: sim.clock,
+      connect: network.connect({ machine: this.address, process: new SimulatedProcess(sim.clock) }),
     });
     try {
       return await command(client);
     } catch (error) {
-      if (!mayPass(error)) throw new BrokenPromiseError(`an admin command failed: ${error}`);
-      world.tell(`an admin command will be retried: ${error.message}`);
+      if (!mayPass(error)) throw new InvariantViolationError(`an admin command failed: ${error}`);
+      sim.log(`an admin command will be retried: ${error.message}`);
       return null;
     }
   }
 
   /** Repeats a command until it returns true. */
   async repeat(command: (client: ClusterClient) => Promise<boolean>): Promise<void> {
-    while (await this.attempt(command) !== true) await this.deployment.world.pause(RETRY_MS);
+    while (await this.attempt(command) !== true) await this.deployment.sim.sleep(RETRY_MS);
   }
 
   createTopic(name: string, partitions: number, replicationFactor: number): Promise<void> {

@@ -1,24 +1,24 @@
-/** What must hold after any operator action, once the faults have ended. */
+/** The conditions that must hold after any operator action, once the faults have ended. */
 import { imageRecords } from "../../../../cluster/image/image_records.ts";
 import type { MetadataImage } from "../../../../cluster/image/metadata_image.ts";
 import type { Broker } from "../../../../server/broker.ts";
-import { BrokenPromiseError } from "../../core/simulation.ts";
-import { inside, Invariants } from "../../checks/invariants.ts";
-import { IN_SYNC_MIN, type Machine } from "../../core/machine.ts";
+import { internalsOf } from "../../core/internals.ts";
+import { InvariantViolationError } from "../../core/simulation.ts";
+import { Invariants } from "../../checks/invariants.ts";
+import { type Machine, MIN_ISR } from "../../core/machine.ts";
 import { Admin } from "./admin.ts";
 import type { Deployment } from "../../clusters/deployment.ts";
 import { Workload } from "./workload.ts";
 
 const REPLICATION_FACTOR = 3;
 
-const raftOf = (broker: Broker) => inside(broker).metadata.raft;
+const raftOf = (broker: Broker) => internalsOf(broker).metadata.raft;
 
-export const imageOf = (broker: Broker): MetadataImage =>
-  (broker as unknown as { metadata: { loader: { image: MetadataImage } } }).metadata.loader.image;
+export const imageOf = (broker: Broker): MetadataImage => internalsOf(broker).metadata.loader.image;
 
 /** Whether `observer` lists the running node `voter`, with its current disk, as a voter. */
 export function listsAsVoter(observer: Broker, voter: Broker): boolean {
-  const { metadataDirectoryId } = inside(voter).directories;
+  const { metadataDirectoryId } = internalsOf(voter).directories;
   return raftOf(observer).voters.some(({ id, directoryId }) =>
     id === voter.nodeId && directoryId === metadataDirectoryId
   );
@@ -27,7 +27,7 @@ export function listsAsVoter(observer: Broker, voter: Broker): boolean {
 /** Whether `observer` has the registration of the running node `broker`, and not that of another disk. */
 export function isRegistered(observer: Broker, broker: Broker): boolean {
   const directories = imageOf(observer).brokers.get(broker.nodeId)?.directories ?? [];
-  return directories.includes(inside(broker).directories.metadataDirectoryId);
+  return directories.includes(internalsOf(broker).directories.metadataDirectoryId);
 }
 
 export function activeController({ controllers }: Deployment): Machine | undefined {
@@ -82,13 +82,13 @@ async function checkMetadata(deployment: Deployment): Promise<void> {
       const other = batches.get(baseOffset) ?? batch;
       batches.set(baseOffset, other);
       if (other === batch) continue;
-      throw new BrokenPromiseError(
+      throw new InvariantViolationError(
         `the metadata logs diverge at offset ${baseOffset}: node ${id} has ${batch}, others ${other}`,
       );
     }
     const records = Array.from(imageRecords(imageOf(broker!)), (record) => JSON.stringify(record));
     if (images.add(records.sort().join()).size > 1) {
-      throw new BrokenPromiseError(`the metadata image of node ${id} diverges`);
+      throw new InvariantViolationError(`the metadata image of node ${id} diverges`);
     }
   }
 }
@@ -96,9 +96,9 @@ async function checkMetadata(deployment: Deployment): Promise<void> {
 /** Checks the minimum that each replica enforces, not the one that it reports. */
 function checkMinIsr({ brokers }: Deployment): void {
   for (const { id, broker } of brokers) {
-    for (const { topic, index, image, minInSync } of inside(broker!).replicas.openPartitions) {
-      if (minInSync === IN_SYNC_MIN && image?.replicas.length === REPLICATION_FACTOR) continue;
-      throw new BrokenPromiseError(
+    for (const { topic, index, image, minInSync } of internalsOf(broker!).replicas.openPartitions) {
+      if (minInSync === MIN_ISR && image?.replicas.length === REPLICATION_FACTOR) continue;
+      throw new InvariantViolationError(
         `node ${id}: ${topic}-${index} has replicas ${image?.replicas} and a minimum ISR of ${minInSync}`,
       );
     }
@@ -107,9 +107,9 @@ function checkMinIsr({ brokers }: Deployment): void {
 
 /** Kills a voter, requires metadata changes and acks=all to work without it, and restarts it. */
 async function checkFailureTolerance(deployment: Deployment): Promise<Workload> {
-  const { world, controllers } = deployment;
-  const victim = (world.chance(50) && activeController(deployment)) || world.pick(controllers);
-  victim.end("killed");
+  const { sim, controllers } = deployment;
+  const victim = (sim.chance(50) && activeController(deployment)) || sim.pick(controllers);
+  victim.crash("killed");
   const workload = new Workload(deployment, "tolerance");
   const creating = new Admin(deployment).createTopic("tolerance", 1, REPLICATION_FACTOR);
   await deployment.within("the quorum tolerates one failure", creating);
@@ -124,8 +124,8 @@ export async function checkCluster(
   deployment: Deployment,
   workloads: readonly Workload[],
 ): Promise<void> {
-  const { world, machines } = deployment;
-  world.tell("the operator is done");
+  const { sim, machines } = deployment;
+  sim.log("the operator is done");
   await untilHealthy(deployment);
   for (const workload of workloads) await workload.stop();
   await checkMetadata(deployment);
@@ -133,7 +133,7 @@ export async function checkCluster(
   for (const workload of [...workloads, last]) await workload.verify();
   await checkMetadata(deployment);
   checkMinIsr(deployment);
-  const replicas = new Invariants(world, machines);
-  await deployment.until("all replicas catch up", () => replicas.areAtRest ? [] : ["timed out"]);
+  const replicas = new Invariants(sim, machines);
+  await deployment.until("all replicas catch up", () => replicas.hasConverged ? [] : ["timed out"]);
   replicas.checkEnd();
 }

@@ -24,73 +24,73 @@ function strayCopyOf(deployment: Deployment, original: Machine): Machine {
     roles !== "controller" && `PLAINTEXT://10.0.0.${id}:${CLIENT_PORT}`,
     roles !== "broker" && `CONTROLLER://10.0.0.${id}:${CONTROLLER_PORT}`,
   ].filter(Boolean).join();
-  const config = { "advertised.listeners": deployment.world.chance(30) ? advertised : null };
+  const config = { "advertised.listeners": deployment.sim.chance(30) ? advertised : null };
   const voters = deployment.controllers.map(({ id }) => id);
-  const stray = deployment.newMachine(id, voters, { address: STRAY_ADDRESS, roles, config });
+  const stray = deployment.createMachine(id, voters, { address: STRAY_ADDRESS, roles, config });
   stray.mayExit = true;
   deployment.strays.push(stray);
   return stray;
 }
 
-/** Fails the history if `original` loses its vote or its broker registration before `isOver`. */
-async function watchOriginal(deployment: Deployment, original: Machine, isOver: () => boolean) {
-  const { world, machines } = deployment;
-  for (; !isOver(); await world.pause(POLL_MS)) {
+/** Fails the history if `original` loses its vote or its broker registration before `isDone`. */
+async function watchOriginal(deployment: Deployment, original: Machine, isDone: () => boolean) {
+  const { sim, machines } = deployment;
+  for (; !isDone(); await sim.sleep(POLL_MS)) {
     for (const { id, broker } of machines) {
       if (broker === null) continue;
       if (original.roles !== "broker" && !listsAsVoter(broker, original.broker!)) {
-        world.fail(`live voter ${original.id} was displaced, according to node ${id}`);
+        sim.fail(`live voter ${original.id} was displaced, according to node ${id}`);
       }
       if (original.roles !== "controller" && !isRegistered(broker, original.broker!)) {
-        world.fail(`live broker ${original.id} was displaced, according to node ${id}`);
+        sim.fail(`live broker ${original.id} was displaced, according to node ${id}`);
       }
     }
   }
 }
 
 /** Keeps `original` away until the stray process has replaced it, and then brings it back. */
-async function awaitTakeover({ world, network }: Deployment, original: Machine, stray: Machine) {
-  if (world.chance(50)) original.end("killed");
-  world.tell(`node ${original.id} is isolated`);
+async function awaitTakeover({ sim, network }: Deployment, original: Machine, stray: Machine) {
+  if (sim.chance(50)) original.crash("killed");
+  sim.log(`node ${original.id} is isolated`);
   network.isolated.add(original.address);
-  const deadlineMs = world.nowMs + TAKEOVER_MS_MAX;
-  while (stray.broker === null && world.nowMs < deadlineMs) await world.pause(POLL_MS);
-  await world.pause(world.between(0, LINGER_MS_MAX));
+  const deadlineMs = sim.nowMs + TAKEOVER_MS_MAX;
+  while (stray.broker === null && sim.nowMs < deadlineMs) await sim.sleep(POLL_MS);
+  await sim.sleep(sim.between(0, LINGER_MS_MAX));
   network.heal();
-  world.tell("the network heals");
+  sim.log("the network heals");
   original.start();
 }
 
 export async function duplicateNodeId(deployment: Deployment): Promise<void> {
-  const { world, machines } = deployment;
+  const { sim, machines } = deployment;
   await deployment.startCluster(0);
   await new Admin(deployment).createTopic(TOPIC, PARTITIONS.length, 3);
   await untilHealthy(deployment);
   const workload = new Workload(deployment, "p");
-  const original = world.pick(machines);
+  const original = sim.pick(machines);
   const stray = strayCopyOf(deployment, original);
 
   // If the original is unreachable for a while, the stray looks like its replacement and may take over.
-  const isOriginalLive = world.chance(50);
+  const isOriginalLive = sim.chance(50);
   const others = machines.filter((machine) => machine !== original);
-  let isOver = false;
-  if (isOriginalLive) world.watch(watchOriginal(deployment, original, () => isOver));
+  let isDone = false;
+  if (isOriginalLive) sim.watch(watchOriginal(deployment, original, () => isDone));
   else deployment.allowExit(original, /node\.id|epoch has changed/);
-  world.watch((async () => {
-    await world.pause(world.between(0, RESTART_MS));
-    for (; !isOver; await world.pause(RESTART_MS)) {
+  sim.watch((async () => {
+    await sim.sleep(sim.between(0, RESTART_MS));
+    for (; !isDone; await sim.sleep(RESTART_MS)) {
       if (stray.isUp) continue;
-      world.tell(`a stray copy of node ${original.id} starts`);
-      stray.start().then((broker) => broker && world.count("operator: stray took over"));
+      sim.log(`a stray copy of node ${original.id} starts`);
+      stray.start().then((broker) => broker && sim.count("operator: stray took over"));
     }
   })());
-  if (!isOriginalLive && world.chance(60)) await awaitTakeover(deployment, original, stray);
-  const victims = isOriginalLive ? others : [original, original, world.pick(others)];
-  await disrupt(deployment, victims, world.between(isOriginalLive ? 0 : 1, 3));
-  await world.pause(world.between(0, LINGER_MS_MAX));
-  isOver = true;
-  world.tell("the operator stops the stray process");
-  if (world.chance(50)) await stray.stop();
-  stray.end("killed");
+  if (!isOriginalLive && sim.chance(60)) await awaitTakeover(deployment, original, stray);
+  const victims = isOriginalLive ? others : [original, original, sim.pick(others)];
+  await disrupt(deployment, victims, sim.between(isOriginalLive ? 0 : 1, 3));
+  await sim.sleep(sim.between(0, LINGER_MS_MAX));
+  isDone = true;
+  sim.log("the operator stops the stray process");
+  if (sim.chance(50)) await stray.stop();
+  stray.crash("killed");
   await checkCluster(deployment, [workload]);
 }

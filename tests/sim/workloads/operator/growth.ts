@@ -80,8 +80,10 @@ async function replicate(client: ClusterClient, firstReplica: number): Promise<b
 }
 
 export async function growFromOneNode(deployment: Deployment): Promise<void> {
-  const { world, machines } = deployment;
-  for (const id of VOTERS) machines.push(deployment.newMachine(id, [], { config: CLUSTER_CONFIG }));
+  const { sim, machines } = deployment;
+  for (const id of VOTERS) {
+    machines.push(deployment.createMachine(id, [], { config: CLUSTER_CONFIG }));
+  }
   const [first, ...added] = machines;
   const clusterConfig = first.config;
   first.config = {
@@ -91,25 +93,25 @@ export async function growFromOneNode(deployment: Deployment): Promise<void> {
   };
   await first.start();
   const admin = new Admin(deployment);
-  const client = deployment.newClient();
+  const client = deployment.createClient();
   await admin.createTopic(TOPIC, PARTITIONS.length, 1);
-  for (const keyType of KEY_TYPES) if (world.chance(50)) await client.coordinatorOf(keyType, "old");
+  for (const keyType of KEY_TYPES) if (sim.chance(50)) await client.coordinatorOf(keyType, "old");
   const workload = new Workload(deployment, "p");
-  await disrupt(deployment, [first], world.between(0, 1));
+  await disrupt(deployment, [first], sim.between(0, 1));
 
-  world.tell("the operator reconfigures node 1");
-  if (world.chance(70)) await first.stop();
-  first.end("killed");
+  sim.log("the operator reconfigures node 1");
+  if (sim.chance(70)) await first.stop();
+  first.crash("killed");
   first.config = clusterConfig;
   await first.start();
   for (const machine of added) machine.start();
-  const disruptions = world.watch(disrupt(deployment, machines, world.between(0, 4)));
-  const steps = world.watch((async () => {
+  const disruptions = sim.watch(disrupt(deployment, machines, sim.between(0, 4)));
+  const steps = sim.watch((async () => {
     for (const { id } of added) {
       await admin.repeat((client) => addVoter(client, id));
-      world.tell(`the operator has added voter ${id}`);
+      sim.log(`the operator has added voter ${id}`);
     }
-    const preferredLeader = world.pick(VOTERS);
+    const preferredLeader = sim.pick(VOTERS);
     await admin.repeat((client) => replicate(client, preferredLeader));
     await admin.createTopic("new", 1, -1);
     for (const keyType of KEY_TYPES) await client.coordinatorOf(keyType, "new");

@@ -1,5 +1,5 @@
 /** Seeded histories in which an operator changes the cluster's membership while faults occur. */
-import { BrokenPromiseError, type Counts, drive, World } from "../../core/simulation.ts";
+import { type EventCounts, runHistory, Simulation } from "../../core/simulation.ts";
 import { Deployment } from "../../clusters/deployment.ts";
 import { duplicateNodeId } from "./duplicate_id.ts";
 import { growFromOneNode } from "./growth.ts";
@@ -20,27 +20,21 @@ const HISTORY_MS_MAX = 120_000;
 
 /**
  * Runs one history and returns its event log. The seed chooses the action, unless `action` does.
- * Throws `BrokenPromiseError` with the seed and the event log if an invariant is violated.
+ * Throws `InvariantViolationError` with the seed and the event log if an invariant is violated.
  */
 export async function simulateOperator(
   seed: number,
-  counts: Counts,
+  counts: EventCounts,
   action?: OperatorAction,
 ): Promise<string> {
-  const world = new World(seed, counts);
-  const picked = world.pick(OPERATOR_ACTIONS);
+  const sim = new Simulation(seed, counts);
+  const picked = sim.pick(OPERATOR_ACTIONS);
   const name = action ?? picked;
-  const deployment = new Deployment(world);
-  world.count(`operator: ${name}`);
+  const deployment = new Deployment(sim);
+  sim.count(`operator: ${name}`);
+  const replay = `OPERATOR_SEED=${seed} OPERATOR_RUNS=1 OPERATOR_ACTION=${name}`;
   try {
-    await drive(world, ACTIONS[name](deployment), HISTORY_MS_MAX);
-    if (world.failure !== null) throw world.failure;
-    return world.story;
-  } catch (error) {
-    const reason = error instanceof BrokenPromiseError ? error.message : (error as Error).stack;
-    throw new BrokenPromiseError(
-      `OPERATOR_SEED=${seed} OPERATOR_RUNS=1 OPERATOR_ACTION=${name}: ${reason}\n${world.story}`,
-    );
+    return await runHistory(sim, replay, ACTIONS[name](deployment), HISTORY_MS_MAX);
   } finally {
     deployment.abandon();
   }

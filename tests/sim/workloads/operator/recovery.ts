@@ -11,7 +11,7 @@ import type { Deployment } from "../../clusters/deployment.ts";
 import { disrupt } from "../../faults/disruptions.ts";
 import { PARTITIONS, TOPIC, Workload } from "./workload.ts";
 
-/** How many actions the majority takes without the survivor, at most. */
+/** The maximum number of actions that the majority takes without the survivor. */
 const LOST_ACTIONS_MAX = 5;
 const ACTION_GAP_MS_MAX = 400;
 
@@ -20,80 +20,80 @@ const REUSED_TOPICS = ["x", "y"];
 
 /** Tries once to get a producer id and write a record with it. The record may be lost. */
 async function produceOnce(deployment: Deployment): Promise<void> {
-  const { world, brokers } = deployment;
-  const client = deployment.newClient();
+  const { sim, brokers } = deployment;
+  const client = deployment.createClient();
   const request = { transactionalId: null, transactionTimeoutMs: 1000 };
-  const [init] = await client.ask(world.pick(brokers).id, InitProducerId, 4, [request]);
+  const [init] = await client.send(sim.pick(brokers).id, InitProducerId, 4, [request]);
   if (init?.errorCode !== 0) return;
   const { producerId } = init;
-  const records = batchOf(["unpromised"], { producerId, producerEpoch: 0, baseSequence: 0 });
+  const records = batchOf(["unchecked"], { producerId, producerEpoch: 0, baseSequence: 0 });
   const partitionData = PARTITIONS.map(({ partition: index }) => ({ index, records }));
   const produce = { acks: -1, timeoutMs: 200, topicData: [{ name: TOPIC, partitionData }] };
-  await Promise.all(brokers.map(({ id }) => client.ask(id, Produce, NAMED_VERSION, [produce])));
+  await Promise.all(brokers.map(({ id }) => client.send(id, Produce, NAMED_VERSION, [produce])));
 }
 
 /** The other controllers continue without the survivor, and the brokers follow them. */
 async function continueWithout(deployment: Deployment, survivor: Machine): Promise<void> {
-  const { world, network, machines } = deployment;
+  const { sim, network, machines } = deployment;
   const admin = new Admin(deployment);
-  const failure = world.pick(["isolate", "stop", "kill", "kill"]);
+  const failure = sim.pick(["isolate", "stop", "kill", "kill"]);
   if (failure === "isolate") network.isolated.add(survivor.address);
   else if (failure === "stop") await survivor.stop();
-  else survivor.end("killed");
+  else survivor.crash("killed");
   const brokerOnly = machines.filter(({ roles }) => roles === "broker");
   const actions = [
-    () => admin.attempt((client) => requestTopic(client, world.pick(REUSED_TOPICS), 1, 3)),
+    () => admin.attempt((client) => requestTopic(client, sim.pick(REUSED_TOPICS), 1, 3)),
     () => produceOnce(deployment),
     async () => {
-      const broker = world.pick(brokerOnly);
-      broker.end("killed");
-      await world.pause(world.between(0, ACTION_GAP_MS_MAX));
+      const broker = sim.pick(brokerOnly);
+      broker.crash("killed");
+      await sim.sleep(sim.between(0, ACTION_GAP_MS_MAX));
       broker.start();
     },
   ];
-  for (let left = world.between(0, LOST_ACTIONS_MAX); left > 0; left--) {
-    await world.pause(world.between(0, ACTION_GAP_MS_MAX));
-    await world.pick(actions)();
+  for (let remaining = sim.between(0, LOST_ACTIONS_MAX); remaining > 0; remaining--) {
+    await sim.sleep(sim.between(0, ACTION_GAP_MS_MAX));
+    await sim.pick(actions)();
   }
-  survivor.end("killed");
+  survivor.crash("killed");
   network.heal();
 }
 
 export async function recoverLostMajority(deployment: Deployment): Promise<void> {
-  const { world, machines } = deployment;
+  const { sim, machines } = deployment;
   await deployment.startCluster(1);
   const admin = new Admin(deployment);
   await admin.createTopic(TOPIC, PARTITIONS.length, 3);
   const before = new Workload(deployment, "before");
-  await disrupt(deployment, machines, world.between(0, 1));
+  await disrupt(deployment, machines, sim.between(0, 1));
   await before.stop();
   // Every replica has these records now, and at least one replica keeps its disk, so they must survive.
   await untilHealthy(deployment);
 
   const { controllers } = deployment;
-  const survivor = (world.chance(50) && activeController(deployment)) || world.pick(controllers);
+  const survivor = (sim.chance(50) && activeController(deployment)) || sim.pick(controllers);
   const lost = controllers.filter((machine) => machine !== survivor);
   await continueWithout(deployment, survivor);
   for (const machine of lost) {
-    machine.end("killed");
+    machine.crash("killed");
     machine.wipe();
   }
 
   const brokerOnly = machines.filter(({ roles }) => roles === "broker");
   for (const machine of brokerOnly) {
     // The guide says to stop all brokers first. One that was overlooked may exit, but must not diverge.
-    if (world.chance(30)) {
+    if (sim.chance(30)) {
       deployment.allowExit(machine, /replaced by takhin cluster recover|was unregistered/);
       continue;
     }
-    if (world.chance(30)) await machine.stop();
-    machine.end("killed");
+    if (sim.chance(30)) await machine.stop();
+    machine.crash("killed");
   }
-  world.tell(`the operator recovers the quorum from node ${survivor.id}`);
+  sim.log(`the operator recovers the quorum from node ${survivor.id}`);
   await recoverMetadata({
     files: survivor.disk,
-    clock: world.clock,
-    random: new SeededRandom(world.seed),
+    clock: sim.clock,
+    random: new SeededRandom(sim.seed),
   }, "/data");
   const intact = [survivor, ...brokerOnly];
   for (const machine of intact) machine.start();
@@ -103,11 +103,11 @@ export async function recoverLostMajority(deployment: Deployment): Promise<void>
   });
   await deployment.within("all partitions get a leader", admin.electUncleanLeaders());
   for (const machine of lost) machine.start();
-  await disrupt(deployment, machines, world.between(0, 2));
+  await disrupt(deployment, machines, sim.between(0, 2));
   await untilHealthy(deployment);
   await deployment.within(
     "topics can be created",
-    admin.createTopic(world.pick(REUSED_TOPICS), 1, 3),
+    admin.createTopic(sim.pick(REUSED_TOPICS), 1, 3),
   );
   await checkCluster(deployment, [before, new Workload(deployment, "after")]);
 }
