@@ -8,6 +8,7 @@ import { TopicConfig } from "./topic/topic_config.ts";
 
 export const GROUP_METADATA_TOPIC = "__consumer_offsets";
 export const TRANSACTION_STATE_TOPIC = "__transaction_state";
+export const SHARE_GROUP_STATE_TOPIC = "__share_group_state";
 export const SCHEMAS_TOPIC = "_schemas";
 
 export const CLEANUP_POLICY = "cleanup.policy";
@@ -99,7 +100,7 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
     }),
   },
   {
-    name: "__share_group_state",
+    name: SHARE_GROUP_STATE_TOPIC,
     isCoordinatorTopic: true,
     cleanupPolicy: "delete",
     defaults: (config) => ({

@@ -1,5 +1,5 @@
 /** Reads and changes `min.insync.replicas` across a cluster, using only Kafka's admin requests. */
-import { TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
+import { SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
@@ -18,7 +18,7 @@ const TOPICS_PER_REQUEST = 500;
 /** Internal topics that are created with a topic-level minimum, and the broker config it is copied from. */
 const PINNED_TOPICS: ReadonlyMap<string, string> = new Map([
   [TRANSACTION_STATE_TOPIC, "transaction.state.log.min.isr"],
-  ["__share_group_state", "share.coordinator.state.topic.min.isr"],
+  [SHARE_GROUP_STATE_TOPIC, "share.coordinator.state.topic.min.isr"],
 ]);
 
 export interface MinIsrChange {
