@@ -19,7 +19,7 @@ const SECURITY_WORD = new RegExp(
  * Keys that Kafka's own brokers do not use for their listeners either: settings of ZooKeeper, of
  * embedded clients, of logging, and of plugins that connect to something else.
  */
-const FOREIGN_KEY = new RegExp(
+const UNRELATED_KEY = new RegExp(
   "^(?:" + [
     "(?:zookeeper|password\\.encoder|rlmm\\.config|rsm\\.config|remote\\.log|kafka\\.rest)\\.",
     "(?:producer|consumer|admin|client|schema\\.registry|kafkastore)\\.",
@@ -66,7 +66,7 @@ export function mentionsSecureProtocol(value: string): boolean {
 /** Whether a key that Takhin does not know appears to configure the security of this broker. */
 export function isUnknownSecurityKey(name: string, value: string): boolean {
   if (brokerConfigKey(name) !== undefined) return false;
-  if (FOREIGN_KEY.test(name)) return false;
+  if (UNRELATED_KEY.test(name)) return false;
   if (CLIENT_SECURITY_KEYS.includes(name.replace(LISTENER_PREFIX, ""))) return false;
   const plain = normalized(name);
   if (/^listeners?\.names?\./.test(plain) || SECURITY_WORD.test(plain)) return true;

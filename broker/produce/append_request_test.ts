@@ -87,7 +87,7 @@ Deno.test("produce: why a compressed batch cannot be read is told and logged", a
   sound.updateCrc();
   const answer = await produceBatch(made.client, "t", sound.bytes);
   assertEquals(answer.errorCode, ErrorCode.UNKNOWN_SERVER_ERROR);
-  assert(answer.errorMessage?.includes("depend on each other"), String(answer.errorMessage));
+  assert(answer.errorMessage?.includes("dependent blocks"), String(answer.errorMessage));
   assertEquals(made.node.logger.of("append failed").map(({ level }) => level), ["warn"]);
   assertEquals(await readValues(made.client, "t"), []);
 });

@@ -248,8 +248,8 @@ Deno.test("group delete: what happened to each group, and exit code 1 where one 
   const { code, out, err } = await group("delete", "a", "classic", "nix", "b");
   assertEquals([code, out], [1, "Group a is deleted.\nGroup b is deleted.\n"]);
   assertEquals(lines(err), [
-    "takhin: NON_EMPTY_GROUP: classic: The group still has members.",
-    "takhin: GROUP_ID_NOT_FOUND: nix: No such group.",
+    "takhin: NON_EMPTY_GROUP: classic: The group is not empty.",
+    "takhin: GROUP_ID_NOT_FOUND: nix: The group id does not exist.",
   ]);
   assertEquals(Object.keys(fake.groups), ["classic", "modern"]);
   fake.groups.a = {};

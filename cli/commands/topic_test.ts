@@ -101,7 +101,7 @@ Deno.test("topic: an unknown one is named once, and the others are shown and del
   const { topic } = made;
   for (const name of ["a", "b"]) await topic("create", name);
   const unknown =
-    "takhin: UNKNOWN_TOPIC_OR_PARTITION: topic nix: No such topic or partition here.\n";
+    "takhin: UNKNOWN_TOPIC_OR_PARTITION: topic nix: This server does not host this topic-partition.\n";
   const shown = await topic("describe", "a", "nix", "b", "--json");
   assertEquals([shown.code, lines(shown.out).length, shown.err], [1, 2, unknown]);
   const deleted = await topic("delete", "a", "nix", "b");

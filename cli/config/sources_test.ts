@@ -138,11 +138,11 @@ Deno.test("config sources: a bad value is told with its place, and with what led
   const properties = (line: string) => refused({ file: ["a.properties", `node.id=1\n${line}\n`] });
   const wrong = "Invalid value";
   const cases: [message: string, begin: string, cause: string][] = [
-    [properties("num.partitions=0"), `PATH:2: ${wrong} 0`, "it must be at least 1"],
+    [properties("num.partitions=0"), `PATH:2: ${wrong} 0`, "Value must be at least 1"],
     [properties('num.partitions="3"'), `PATH:2: ${wrong} "3"`, "leave them out"],
     [properties("num.partitions=3 # three"), `PATH:2: ${wrong} 3 #`, "on a line of its own"],
     [properties('log.dirs="/data"'), "PATH:2: log.dirs: ", "leave them out"],
-    [refused({ set: { "num.partitions": "x" } }), `--set: ${wrong} x`, "not a number"],
+    [refused({ set: { "num.partitions": "x" } }), `--set: ${wrong} x`, "Not a number"],
     [
       refused({ environment: { TAKHIN_NUM_PARTITIONS: "'3'" } }),
       `TAKHIN_NUM_PARTITIONS: ${wrong} '3'`,

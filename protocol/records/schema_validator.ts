@@ -1,31 +1,38 @@
 /**
- * Whether records bear the ids of schemas that belong to their topic (`confluent.value.schema.validation`). The
- * broker knows nothing of schemas: it is given this where nodes are put together.
+ * Broker-side schema ID validation (`confluent.value.schema.validation`): checks that records carry
+ * the ID of a schema registered for their topic. The broker does not depend on the schema registry;
+ * the server injects an implementation.
  */
 import type { BatchView } from "../../protocol/records/batch.ts";
 
-/** How the subject is named that a schema has to belong to. */
+/** Determines the subject under which a record's schema must be registered. */
 export type SubjectNameStrategy =
   | "TopicNameStrategy"
   | "RecordNameStrategy"
   | "TopicRecordNameStrategy";
 
-/** What a topic asks of its records; null where a key, or a value, may be anything. */
+/** A topic's validation settings. Null means that the key or value is not validated. */
 export interface SchemaRules {
   readonly key: SubjectNameStrategy | null;
   readonly value: SubjectNameStrategy | null;
 }
 
 export interface RefusedRecord {
-  /** From 0 in its batch. */
+  /** The zero-based index of the record in its batch. */
   readonly batchIndex: number;
   readonly message: string;
 }
 
-/** A batch that is damaged is left to the log, which refuses it with the right error. */
+/** Corrupt batches pass, so that the log rejects them with the correct error. */
 export interface SchemaValidator {
-  /** Whether it is known at once that nothing is wrong with any record of a batch. */
+  /**
+   * The synchronous fast path: returns true if all records of the batch are already known to be
+   * valid.
+   */
   accepts(batch: BatchView, topic: string, rules: SchemaRules): boolean;
-  /** The records that are not acceptable by all that is registered by now. Throws `KafkaError` where that cannot be read. */
+  /**
+   * Returns the records that are invalid according to the latest registry state. Throws
+   * `KafkaError` if that state cannot be read.
+   */
   refusals(batch: BatchView, topic: string, rules: SchemaRules): Promise<readonly RefusedRecord[]>;
 }
