@@ -39,7 +39,7 @@ Deno.test("a key that does not exist is refused, with the nearest one", async ()
 
 Deno.test("a value that a key cannot have is refused, with what it may be", async () => {
   const word = await refused(["--set", "num.partitions=three"]);
-  assertAll(word, ["three", "num.partitions", "not a number"]);
+  assertAll(word, ["three", "num.partitions", "Not a number"]);
   const low = await refused(["--set", "num.partitions=0"]);
   assertAll(low, ["num.partitions", "at least 1"]);
   const listed = await refused(["--set", "log.cleanup.policy=shred"]);
