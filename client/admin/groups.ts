@@ -1,4 +1,5 @@
 /** Groups as their coordinators tell of them: listed, described, deleted. */
+import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
 import { DecodeError, Reader } from "../../protocol/codec/reader.ts";
 import { decode } from "../../protocol/codec/codec.ts";
 import { ConsumerProtocolAssignment } from "../../protocol/data/consumer_protocol_assignment.ts";
@@ -16,8 +17,6 @@ import {
 } from "../availability.ts";
 import type { BrokerMonitor } from "../broker_monitor.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
-
-const OFFSETS_TOPIC = "__consumer_offsets";
 
 export const GROUP_TYPES = ["Classic", "Consumer", "Share", "Streams"] as const;
 
@@ -122,7 +121,7 @@ export async function listAvailableGroups(
     return groups ?? [];
   }));
   const offsetsTopic = topics.find(({ name, errorCode }) =>
-    name === OFFSETS_TOPIC && errorCode === ErrorCode.NONE
+    name === GROUP_METADATA_TOPIC && errorCode === ErrorCode.NONE
   );
   // If the placement of the coordinators is unknown, any broker may be one.
   const partitions = offsetsTopic?.partitions
