@@ -9,6 +9,7 @@ import { Heartbeat } from "../protocol/messages/12_heartbeat.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { ClientConnection, ConnectionError, SilenceError } from "./connection.ts";
 import { FakeBroker, responseFrame } from "./testing/fake_broker.ts";
+import { waitUntil } from "../lib/testing/wait.ts";
 
 /** The server side of one connection, controlled at the byte level. */
 class Peer implements AsyncDisposable {
@@ -140,7 +141,7 @@ Deno.test("ClientConnection: the read timeout closes an unresponsive connection,
     clock.advance(900);
     const before = peer.client.heardMs;
     await peer.send(Uint8Array.of(byte));
-    while (peer.client.heardMs === before) await new Promise((resolve) => setTimeout(resolve, 0));
+    await waitUntil(() => peer.client.heardMs !== before);
   }
   await peer.send(response.subarray(-1));
   await slow;

@@ -11,6 +11,7 @@ import { ListenError } from "../broker/network/server.ts";
 import { batchOf, produceBatch, readValues } from "../tests/support/wire_records.ts";
 import { createTopic, describeTopics, TestBroker } from "../tests/support/test_broker.ts";
 import { WireClient } from "../tests/support/wire_client.ts";
+import { waitUntil } from "../lib/testing/wait.ts";
 
 const ANY_PORT = "PLAINTEXT://127.0.0.1:0";
 
@@ -190,9 +191,7 @@ Deno.test("broker: partitions are spread over its folders, which the controller 
     node.broker["metadata"].loader.image.topicsByName.get("t")!.partitions
       .map(({ directories }) => directories[0]);
   // Logs are made and reported in the background.
-  while (assigned().some((id) => id !== idOfFirst && id !== idOfSecond)) {
-    await client.request(Metadata, 12, { topics: [] });
-  }
+  await waitUntil(() => assigned().every((id) => id === idOfFirst || id === idOfSecond));
   const folders = (path: string) =>
     [...Deno.readDirSync(path)].map(({ name }) => name).filter((name) => name.startsWith("t-"));
   const [inFirst, inSecond] = [node.folder, second.path].map(folders);

@@ -19,8 +19,8 @@ import { LoginRefusedError } from "../../security/sasl/exchange.ts";
 import { plainMessage } from "../../security/sasl/plain.ts";
 import { saltPassword, SCRAM_SHA_256 } from "../../security/sasl/scram_keys.ts";
 import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
-import { until } from "../../tests/support/multi_disk_node.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 const MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule";
 const CONFIGS = {
@@ -167,7 +167,7 @@ Deno.test("login: users of PLAIN can be altered at run time; what cannot work ch
     }
   };
   assertEquals(await alter(`${MODULE} required user_admin="new" user_carol="c";`), null);
-  await until(() => canLogIn("carol", "c"));
+  await waitUntil(() => canLogIn("carol", "c"));
   assertEquals([await canLogIn("admin", "new"), await canLogIn("admin", "a-secret")], [
     true,
     false,

@@ -1,6 +1,5 @@
 import { ConfigError } from "../../config/parse.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { pause, systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { readTestText } from "../../lib/testing/testdata.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
@@ -9,6 +8,7 @@ import { logInAt } from "../../security/sasl/client_login.ts";
 import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
+import { waitFor } from "../../lib/testing/wait.ts";
 
 const MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule";
 const LOGIN = `${MODULE} required username="node" password="n" user_node="n" user_alice="a";`;
@@ -54,11 +54,11 @@ Deno.test("nodes log in at each other, under TLS, and have rights like anybody e
   assertEquals(await create("node", "n", 1, "t"), 0);
   const produce = async (id: number) => {
     const client = await as("node", "n", id);
-    for (;; await pause(systemClock, 1)) {
+    return await waitFor(async () => {
       const { errorCode } = await produceBatch(client, "t", batchOf(["a"]));
       // A node hears of the topic a moment later: clients ask again.
       if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return errorCode;
-    }
+    }, `node ${id} to know the topic`);
   };
   const codes = await Promise.all([1, 2, 3].map(produce));
   assertEquals(codes.filter((code) => code === 0).length, 1, String(codes));

@@ -15,7 +15,6 @@ import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts"
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
 import { makeApiKey } from "../../security/api_keys.ts";
-import { until } from "../../tests/support/multi_disk_node.ts";
 import {
   batchOf,
   fetchPartitions,
@@ -24,6 +23,7 @@ import {
 } from "../../tests/support/wire_records.ts";
 import { SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { createTopic } from "../../tests/support/test_broker.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 const {
   NONE,
@@ -125,7 +125,7 @@ Deno.test("rights: groups are found, listed and read by who may describe them", 
   const fetched = await alice.request(OffsetFetch, 8, { groups });
   assertEquals(fetched.groups.find(({ groupId }) => groupId === "h")!.errorCode, NO_GROUP);
   // Coordinators load after the topic of their offsets has been made.
-  await until(async () => (await alice.request(ListGroups, 4, {})).errorCode === NONE);
+  await waitUntil(async () => (await alice.request(ListGroups, 4, {})).errorCode === NONE);
 });
 
 Deno.test("rights: a producer needs a topic that it may write, or the right to all", async () => {

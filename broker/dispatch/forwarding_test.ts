@@ -1,5 +1,4 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { pause, systemClock } from "../../lib/async/clock.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { decodeFrame, encodeFrame } from "../../peers/frames.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
@@ -24,6 +23,7 @@ import { ANONYMOUS } from "../../security/principal.ts";
 import { principalBytes } from "../authentication/principal_serde.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 const timeoutMs = 10_000;
 const TOPIC = 2;
@@ -147,8 +147,7 @@ Deno.test("forwarding: a topic that is asked for comes into being, whichever nod
   const { other } = await cluster.controllers();
   const client = cluster.connect(other);
   const ask = () => client.request(Metadata, 12, { topics: [{ name: "t" }] });
-  // In memory an answer needs no turn of the event loop: without a pause, no timer would ever have one.
-  while ((await ask()).topics[0].errorCode !== ErrorCode.NONE) await pause(systemClock, 1);
+  await waitUntil(async () => (await ask()).topics[0].errorCode === ErrorCode.NONE);
 });
 
 Deno.test("forwarding: an envelope has to hold what the controller decides, in a form that it knows", async () => {

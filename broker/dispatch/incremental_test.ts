@@ -19,6 +19,7 @@ import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 const NAMES = Array.from({ length: 40 }, (_, i) => `name${i}`);
 const INDEXES = NAMES.map((_, i) => i);
@@ -123,11 +124,11 @@ class ShortSteps implements Clock {
 
 /** Asks for the groups' coordinator until it is made and has loaded its partition. */
 async function untilCoordinated(client: WireClient): Promise<void> {
-  for (;;) {
+  await waitUntil(async () => {
     await client.request(FindCoordinator, 4, { coordinatorKeys: ["g"] });
     const { groups } = await client.request(DescribeGroups, 5, { groups: ["g"] });
-    if (groups[0].errorCode === ErrorCode.NONE) return;
-  }
+    return groups[0].errorCode === ErrorCode.NONE;
+  }, "the group coordinator to load");
 }
 
 Deno.test("requests that name much are worked off in steps, with the same answer", async (t) => {

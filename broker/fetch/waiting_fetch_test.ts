@@ -15,6 +15,7 @@ import {
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 import type { FetchParams } from "./read_partitions.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 /** A node whose clock stands still, so that only what the test does ends a wait. */
 class StillNode implements AsyncDisposable {
@@ -41,7 +42,7 @@ class StillNode implements AsyncDisposable {
 
   /** Lets the event loop turn until so many fetches wait. */
   async reaches(waiting: number): Promise<void> {
-    while (this.waiting !== waiting) await new Promise((resolve) => setTimeout(resolve));
+    await waitUntil(() => this.waiting === waiting, `${waiting} waiting fetches`);
   }
 
   /** Sends a fetch and returns once it waits; `answer` is what it gets in the end. */

@@ -22,6 +22,7 @@ import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group
 import { PARTITIONS_PER_CHANGE_MAX } from "./shared/atomic_change_limits.ts";
 import { createTopic, describeTopics, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
+import { waitFor, waitUntil } from "../../lib/testing/wait.ts";
 
 const GROUP = "readers";
 
@@ -36,12 +37,12 @@ async function nodeWithCoordinator(): Promise<TestBroker> {
 
 /** Asks for the coordinator until it is made and has loaded its partition. */
 async function untilFound(client: WireClient): Promise<void> {
-  for (;;) {
+  await waitUntil(async () => {
     const { coordinators } = await client.request(FindCoordinator, 6, { coordinatorKeys: [GROUP] });
-    if (coordinators[0].errorCode !== ErrorCode.NONE) continue;
+    if (coordinators[0].errorCode !== ErrorCode.NONE) return false;
     const { groups } = await client.request(DescribeGroups, 5, { groups: [GROUP] });
-    if (groups[0].errorCode === ErrorCode.NONE) return;
-  }
+    return groups[0].errorCode === ErrorCode.NONE;
+  }, "the group coordinator to load");
 }
 
 function subscription(...topics: string[]): Uint8Array {
@@ -157,10 +158,10 @@ Deno.test("groups: two members share a generation, one after the other leaves", 
   const joining = join(two, memberId);
   const beat = (client: WireClient, generationId: number, memberId: string) =>
     client.request(Heartbeat, 4, { groupId: GROUP, generationId, memberId });
-  let told: number;
-  do told = (await beat(one, first.generationId, first.memberId)).errorCode; while (
-    told === ErrorCode.NONE
-  );
+  const told = await waitFor(async () => {
+    const code = (await beat(one, first.generationId, first.memberId)).errorCode;
+    return code === ErrorCode.NONE ? null : code;
+  }, "a heartbeat to report the rebalance");
   assertEquals(told, ErrorCode.REBALANCE_IN_PROGRESS);
   const [again, joined] = await Promise.all([join(one, first.memberId), joining]);
   assertEquals([again.generationId, joined.generationId], [2, 2]);
@@ -217,7 +218,7 @@ Deno.test("groups: whoever waits in a group when the node stops is sent to look 
   await soleMember(one);
   const { memberId } = await join(two);
   const waiting = join(two, memberId);
-  while (await stateOf(one) !== "PreparingRebalance");
+  await waitUntil(async () => await stateOf(one) === "PreparingRebalance");
   await node.broker.close();
   assertEquals((await waiting).errorCode, ErrorCode.NOT_COORDINATOR);
 });
@@ -262,7 +263,7 @@ Deno.test("groups: the offsets of a topic go with the topic", async () => {
   const client = await node.connect();
   await commit(client, 7);
   await client.request(DeleteTopics, 5, { topicNames: ["t"], timeoutMs: 10_000 });
-  while ((await committed(client)).length > 0);
+  await waitUntil(async () => (await committed(client)).length === 0);
   await createTopic(client, "t", { partitions: 2 });
   assertEquals(await committed(client), []);
 });

@@ -10,6 +10,7 @@ import type { Decoded } from "../../protocol/schema/schema.ts";
 import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
+import { Deadline, waitFor, waitUntil } from "../../lib/testing/wait.ts";
 
 Deno.test("log dirs: each folder with its room, and the size of each replica", async () => {
   await using node = await TestBroker.start();
@@ -85,6 +86,14 @@ async function placesOf(client: WireClient, topic: string): Promise<string[]> {
   );
 }
 
+/** Waits until a directory has exactly these partitions of topic `t`, and returns all directories. */
+function waitForReplicas(client: WireClient, index: number, partitions: string): Promise<string[]> {
+  return waitFor(async () => {
+    const directories = await placesOf(client, "t");
+    return directories[index] === partitions ? directories : null;
+  }, `directory ${index} to have partitions ${partitions}`);
+}
+
 function moveTo(
   client: WireClient,
   path: string,
@@ -116,8 +125,7 @@ Deno.test("alter log dirs: a replica goes to another folder while it is read and
   ]);
   const unknown = "UNKNOWN_TOPIC_OR_PARTITION";
   assertEquals(errorsIn(answer), ["t-0 NONE", `t-5 ${unknown}`, `none-1 ${unknown}`]);
-  let places = await placesOf(client, "t");
-  while (places[paths.indexOf(to)] !== "0,1") places = await placesOf(client, "t");
+  const places = await waitForReplicas(client, paths.indexOf(to), "0,1");
   assertEquals(places[paths.indexOf(from)], "");
   await produceBatch(client, "t", batchOf(["y"]));
   await node.restart();
@@ -137,16 +145,18 @@ Deno.test("alter log dirs: a coordinator goes on with its partition in another f
     return topics[0].partitions[0].errorCode;
   };
   const coordinator = { keyType: 0, coordinatorKeys: ["readers"] };
-  for (let code = -1; code !== ErrorCode.NONE;) {
+  await waitUntil(async () => {
     const { coordinators } = await client.request(FindCoordinator, 4, coordinator);
-    code = coordinators[0].errorCode === ErrorCode.NONE ? await commit(1) : -1;
-  }
+    return coordinators[0].errorCode === ErrorCode.NONE && await commit(1) === ErrorCode.NONE;
+  }, "the first offset commit");
   const offsets = "__consumer_offsets";
   const partitions = Array.from({ length: 50 }, (_, i) => i);
   for (const [to, path] of paths.entries()) {
     await moveTo(client, path, [{ name: offsets, partitions }]);
     let places = await placesOf(client, offsets);
+    const deadline = new Deadline("the offsets topic to move");
     while (places[to].split(",").length < 50 || places[1 - to] !== "") {
+      deadline.check();
       assertEquals(await commit(to + 2), ErrorCode.NONE);
       places = await placesOf(client, offsets);
     }
@@ -191,8 +201,8 @@ Deno.test("alter log dirs: a copy is shown as one, with what it lacks", async ()
     const { results } = await client.request(DescribeLogDirs, 4, { topics: null });
     return results.find(({ logDir }) => logDir === to)!.topics[0].partitions[0];
   };
-  let now = await future();
-  while (now.offsetLag === 2) now = await future();
+  await waitUntil(async () => (await future()).offsetLag !== 2, "the first batch to be copied");
+  const now = await future();
   assertEquals(
     [now.partitionIndex, now.partitionSize, now.offsetLag, now.isFutureKey],
     [0, batch.length, 1, true],
@@ -200,7 +210,6 @@ Deno.test("alter log dirs: a copy is shown as one, with what it lacks", async ()
   await node.restart({ crash: true });
   const again = await node.connect();
   // The rate of another run does not count: the move ends with the one piece that is left.
-  let places = await placesOf(again, "t");
-  while (places[paths.indexOf(to)] !== "0") places = await placesOf(again, "t");
+  const places = await waitForReplicas(again, paths.indexOf(to), "0");
   assertEquals(places.join(""), "0");
 });

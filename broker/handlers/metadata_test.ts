@@ -5,6 +5,7 @@ import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
 import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
+import { waitFor, waitUntil } from "../../lib/testing/wait.ts";
 
 const VERSION = 12;
 const UNKNOWN_ID = "AAAAAAAAAAAAAAAAAAAAQA";
@@ -20,10 +21,10 @@ async function nodeWithTopics(configs: Configs = {}) {
 
 /** Asks by name until a topic is there. */
 async function untilCreated(client: WireClient, name: string) {
-  for (;;) {
+  return await waitFor(async () => {
     const { topics: [topic] } = await client.request(Metadata, VERSION, { topics: [{ name }] });
     if (topic.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return topic;
-  }
+  }, `topic ${name} to be created`);
 }
 
 Deno.test("Metadata: it tells the brokers, the cluster's id, and the topics with their partitions", async () => {
@@ -127,10 +128,11 @@ Deno.test("Metadata: a topic that cannot be made is a warning in the log", async
   await using node = await TestBroker.start({ "default.replication.factor": "3" });
   const client = await node.connect();
   const request = { topics: [{ name: "wanted" }], allowAutoTopicCreation: true };
-  while (node.logger.of("topic was not made").length === 0) {
+  await waitUntil(async () => {
     const { topics } = await client.request(Metadata, VERSION, request);
     assertEquals(topics[0].errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  }
+    return node.logger.of("topic was not made").length > 0;
+  }, "the warning");
   const [{ level, fields }] = node.logger.of("topic was not made");
   assertEquals([level, fields.topic], ["warn", "wanted"]);
 });

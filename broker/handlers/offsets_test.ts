@@ -15,6 +15,7 @@ import {
 } from "../../tests/support/wire_records.ts";
 import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 const [LATEST, EARLIEST, MAX_TIMESTAMP] = [-1, -2, -3];
 
@@ -172,7 +173,10 @@ Deno.test("DeleteRecords: compacted and internal topics keep their records", asy
   ]);
   const name = "__transaction_state";
   const request = { topics: [{ name }], allowAutoTopicCreation: true };
-  while ((await client.request(Metadata, 12, request)).topics[0].errorCode !== ErrorCode.NONE);
+  await waitUntil(async () => {
+    const { topics } = await client.request(Metadata, 12, request);
+    return topics[0].errorCode === ErrorCode.NONE;
+  }, "the internal topic to be created");
   assertEquals(await deleteRecords(client, 0, name), [ErrorCode.INVALID_TOPIC_EXCEPTION, -1]);
 });
 

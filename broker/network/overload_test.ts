@@ -3,6 +3,7 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { userNamed } from "../../security/principal.ts";
 import { type Peer, request, Served } from "../testing/test_server.ts";
 import type { ConnectionSecurity } from "./server.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 const MIB = 1024 * 1024;
 
@@ -127,7 +128,7 @@ Deno.test("overload: the largest unauthenticated senders are closed when their b
   await scene.settle();
   assertEquals(scene.served.server.bufferBytes.requests, 0);
   assertEquals(await scene.produce(producer), 0);
-  while (scene.served.server.connectionCount > 70) await nextTurn();
+  await waitUntil(() => scene.served.server.connectionCount <= 70);
   await small.send(new Uint8Array(1_004));
   assertEquals(await small.answer(), 0);
   assertEquals(await small.ask(PASSWORD), PASSWORD);

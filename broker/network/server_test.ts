@@ -12,6 +12,7 @@ import {
   request,
   Served,
 } from "../testing/test_server.ts";
+import { Deadline } from "../../lib/testing/wait.ts";
 
 Deno.test("server: requests of several connections are answered, each on its own", async () => {
   await using served = new Served().start();
@@ -134,7 +135,9 @@ Deno.test("server: a request that stops half-way gives way to another that waits
   const sending = waiting.send(beginningOf(4_000_000, 4 + 4_000_000));
   using small = await served.connect();
   assertEquals(await small.ask(3), 3, "small requests have memory of their own");
+  const deadline = new Deadline("a log line");
   while (served.logger.lines.length === 0) {
+    deadline.check();
     clock.advance(5_000);
     await new Promise((resolve) => setTimeout(resolve));
   }

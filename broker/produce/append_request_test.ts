@@ -23,6 +23,7 @@ import {
   TestBroker,
 } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 /** A node with a topic `t` of one partition. */
 async function nodeWithTopic(configs: Configs = {}) {
@@ -241,7 +242,10 @@ Deno.test("produce: only administrators may write to internal topics", async () 
   await using node = await TestBroker.start({ "offsets.topic.num.partitions": "1" });
   const client = await node.connect();
   const request = { topics: [{ name: "__consumer_offsets" }], allowAutoTopicCreation: true };
-  while ((await client.request(Metadata, 9, request)).topics[0].errorCode !== ErrorCode.NONE);
+  await waitUntil(async () => {
+    const { topics } = await client.request(Metadata, 9, request);
+    return topics[0].errorCode === ErrorCode.NONE;
+  }, "the internal topic to be created");
   const answer = await produceBatch(client, "__consumer_offsets", batchOf(["a"]));
   assertEquals(answer.errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
   const admin = await node.connect("__admin_client");

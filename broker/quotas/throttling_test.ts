@@ -14,6 +14,7 @@ import { recordBytes } from "../fetch/fetch_partition.ts";
 import { batchOfSize, NAMED_VERSION } from "../../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 const TOPIC = "t";
 /** The windows but the current one, in milliseconds: over so much time what was just done counts. */
@@ -112,10 +113,10 @@ Deno.test("throttling: a Produce that is not answered mutes its connection, too"
   const answer = client.receive(Metadata, 12).finally(() => answered = true);
   // It is muted once the records are there.
   const reader = await throttling.node.connect("quiet");
-  for (let there = 0; there === 0;) {
+  await waitUntil(async () => {
     const { responses } = await fetchOnce(reader, 0);
-    there = recordBytes(responses[0].partitions[0]);
-  }
+    return recordBytes(responses[0].partitions[0]) > 0;
+  }, "the records to be readable");
   throttling.clock.advance(expected - 1);
   await throttling.admin.request(Metadata, 12, { topics: [] });
   assert(!answered);

@@ -9,6 +9,7 @@ import type { Client } from "../network/client.ts";
 import type { Outcome } from "../network/connection.ts";
 import { listenerSpecs } from "../network/listeners.ts";
 import { type ConnectionSecurity, Server } from "../network/server.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 /** A request: a key that is not Produce's, a version, a correlation id. */
 export function request(correlationId: number): Uint8Array {
@@ -84,9 +85,10 @@ export class AwaitedClock extends ManualClock {
 
   /** Fulfils once so many have begun to wait for so long. */
   async awaited(delayMs: number, times: number): Promise<void> {
-    while (this.delaysMs.filter((each) => each === delayMs).length < times) {
-      await new Promise((resolve) => setTimeout(resolve));
-    }
+    await waitUntil(
+      () => this.delaysMs.filter((each) => each === delayMs).length >= times,
+      `${times} timers of ${delayMs} ms`,
+    );
   }
 }
 
@@ -127,9 +129,10 @@ export class Served implements AsyncDisposable {
 
   /** Fulfils once so many connections are open. */
   async reaches(connections: number): Promise<void> {
-    while (this.server.connectionCount !== connections) {
-      await new Promise((resolve) => setTimeout(resolve));
-    }
+    await waitUntil(
+      () => this.server.connectionCount === connections,
+      `${connections} connections`,
+    );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -18,6 +18,7 @@ import {
   placed,
 } from "../testing/test_moves.ts";
 import { partition, removal, topic } from "../testing/test_replicas.ts";
+import { Deadline } from "../../lib/testing/wait.ts";
 
 Deno.test("moves: the event loop is held for some bytes at most", async () => {
   const node = nodeWith();
@@ -216,7 +217,9 @@ Deno.test("moves: a log is not compacted while it is moved, but afterwards", asy
   move(node, "/b");
   await cleanerLooks();
   assertEquals([compacted(), isMoved(node, "/b")()], [0, false]);
+  const deadline = new Deadline("the replica to move");
   while (!isMoved(node, "/b")()) {
+    deadline.check();
     await cleanerLooks();
     assertEquals(compacted(), 0);
   }

@@ -21,6 +21,7 @@ import {
   topicConfig,
 } from "../testing/test_moves.ts";
 import { TestReplicas, topic } from "../testing/test_replicas.ts";
+import { Deadline } from "../../lib/testing/wait.ts";
 
 Deno.test("moves: a log goes to another directory with all that it has", async () => {
   const node = nodeWith();
@@ -74,7 +75,9 @@ Deno.test("moves: what is written meanwhile comes along, whatever waits goes on"
   move(node, "/b");
   const values = ["0"];
   const waiting: number[] = [];
+  const deadline = new Deadline("the replica to move");
   while (!isMoved(node, "/b")()) {
+    deadline.check();
     const partition = node.replicas.require("t", 0);
     partition.append(textBatch([String(values.length)]), "client", 1);
     values.push(String(values.length));

@@ -1,9 +1,9 @@
 import { assert, assertEquals } from "../testing/assert.ts";
-import { inLaterTurn } from "../async/clock.ts";
 import { joinPath, systemFiles } from "../fs/files.ts";
 import { SeededRandom } from "../testing/seeded_random.ts";
 import { ConnectionDescriptors, type ConnectionEnds } from "./connection_descriptors.ts";
 import { canSendFiles, sendFile } from "./send_file.ts";
+import { waitUntil } from "../testing/wait.ts";
 
 const BYTES = 3_000_000;
 
@@ -78,7 +78,7 @@ Deno.test({
     client.close();
     assertEquals(await server.read(new Uint8Array(1)), null);
     // The first bytes make the other end say that it has gone.
-    while (sendFile(descriptor, file, 0, BYTES) > 0) await new Promise<void>(inLaterTurn);
+    await waitUntil(() => sendFile(descriptor, file, 0, BYTES) <= 0);
     await close();
     server.close();
     assertEquals(connectionDescriptor(server), null);

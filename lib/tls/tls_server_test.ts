@@ -9,6 +9,7 @@ import { OpensslTls, opensslTls } from "./openssl_tls.ts";
 import { RuntimeTls } from "./runtime_tls.ts";
 import { TlsServer } from "./tls_server.ts";
 import { type SecuredSocket, type TlsEngine, TlsError, type TlsSettings } from "./tls_settings.ts";
+import { Deadline } from "../testing/wait.ts";
 
 const pem = await readTestText("tls/server.pem");
 const authority = await readTestText("tls/ca.crt");
@@ -331,10 +332,11 @@ Deno.test("tls server: stalled handshakes do not delay others, and time out", as
 
 Deno.test("tls server: handshake messages that arrive together do not block the event loop", async () => {
   const clients = new StallingClients(50);
-  while (clients.messages < 50) await clients.turn();
+  const deadline = new Deadline("the handshake messages");
+  for (; clients.messages < 50; deadline.check()) await clients.turn();
   clients.messageMs = 5;
   clients.secondMessages.resolve(1);
   await clients.turn();
   assert(clients.messages <= 55);
-  while (clients.messages < 100) await clients.turn();
+  for (; clients.messages < 100; deadline.check()) await clients.turn();
 });

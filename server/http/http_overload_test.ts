@@ -9,14 +9,11 @@ import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { Bodies, type BodyRefusal, type BoundedRequest } from "./bodies.ts";
 import { httpRules } from "./http_policy.ts";
 import { type HttpHandler, HttpServer } from "./http_server.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 const MIB = 1024 * 1024;
 
 const nextTurn = () => new Promise((resolve) => setTimeout(resolve));
-
-async function eventually(holds: () => boolean): Promise<void> {
-  while (!holds()) await nextTurn();
-}
 
 /** A server whose only route needs the password "right". Other requests are rejected once `rejection` resolves. */
 class Scene implements AsyncDisposable {
@@ -93,7 +90,7 @@ for (const password of ["wrong", "right"]) {
   Deno.test(`http overload: bodies that are announced with the ${password} password reserve nothing`, async () => {
     await using scene = new Scene();
     for (let i = 0; i < 4; i++) await scene.connect(post(password, 64 * MIB, 0));
-    await eventually(() => scene.requests === 4);
+    await waitUntil(() => scene.requests === 4);
     assertEquals(await statusOf(await scene.connect(post("right", MIB))), 200);
   });
 }
@@ -120,7 +117,7 @@ Deno.test("http overload: incomplete headers time out, but an authenticated conn
 Deno.test("http overload: a body that stalls gets 408", async () => {
   await using scene = new Scene();
   const slow = await scene.connect(post("right", 1000, 10));
-  await eventually(() => scene.requests === 1);
+  await waitUntil(() => scene.requests === 1);
   await nextTurn();
   scene.clock.advance(31_000);
   assertEquals(await statusOf(slow), 408);
@@ -181,11 +178,11 @@ Deno.test("http overload: pipelined requests yield to the event loop until one i
   scene.rejection.resolve();
   scene.requestMs = 1;
   await scene.connect(post("wrong", 0).repeat(40) + post("right", 0).repeat(40));
-  await eventually(() => scene.requests > 0);
+  await waitUntil(() => scene.requests > 0);
   for (let i = 0; i < 20; i++) await nextTurn();
   assert(scene.requests < 20);
   for (; scene.requests <= 40; await nextTurn()) scene.clock.advance(0);
-  await eventually(() => scene.requests === 80);
+  await waitUntil(() => scene.requests === 80);
 });
 
 Deno.test("http overload: unauthenticated HTTP/2 connections open a bounded number of streams per iteration", async () => {
@@ -194,7 +191,7 @@ Deno.test("http overload: unauthenticated HTTP/2 connections open a bounded numb
   try {
     const headers = (i: number) => ({ padding: `${i}`.padEnd(1000, "~") });
     for (let i = 0; i < 50; i++) session.request(headers(i)).on("error", () => {}).end();
-    await eventually(() => scene.requests > 0);
+    await waitUntil(() => scene.requests > 0);
     for (let i = 0; i < 20; i++) await nextTurn();
     assert(scene.requests < 10);
     for (; scene.requests < 50; await nextTurn()) scene.clock.advance(0);

@@ -11,11 +11,11 @@ import {
   Credentials,
   plainJaas,
 } from "../../tests/support/credentials.ts";
-import { until } from "../../tests/support/multi_disk_node.ts";
 import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
 import { SECURED, SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 const start = (configs: Configs = {}) =>
   TestBroker.start({ ...SECURED, ...configs }, { httpAddress: "127.0.0.1:0" });
@@ -137,14 +137,14 @@ Deno.test("metrics and health: with an authorizer, names need DESCRIBE on the cl
     name: "hidden-topic",
     partitions: [{ partitionIndex: 0, committedOffset: 0 }],
   }];
-  await until(async () => {
+  await waitUntil(async () => {
     await admin.request(FindCoordinator, 4, { keyType: 0, coordinatorKeys: ["hidden-group"] });
     const response = await admin.request(OffsetCommit, 8, { groupId: "hidden-group", topics });
     return response.topics[0].partitions[0].errorCode === 0;
   });
   const monitor = bearer(await credentials.createKey("monitor", { role: "view" }));
   const named = 'consumergroup="hidden-group",topic="hidden-topic"';
-  await until(async () => (await get(node, monitor, "/metrics")).text.includes(named));
+  await waitUntil(async () => (await get(node, monitor, "/metrics")).text.includes(named));
 
   const queries = ["", "?topic=hidden-topic", "?group=hidden-group", "?name[]=kafka_log_log_size"];
   const paths = [...queries.map((query) => `/metrics${query}`), "/health", "/health/ready"];

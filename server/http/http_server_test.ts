@@ -3,11 +3,11 @@ import { systemClock } from "../../lib/async/clock.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { ListenError } from "../../broker/network/server.ts";
-import { until } from "../../tests/support/multi_disk_node.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { httpRules } from "./http_policy.ts";
 import { type HttpHandler, type HttpRoutes, HttpServer } from "./http_server.ts";
 import { isOwnName, parseOwnName } from "./allowed_hosts.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 interface Settings {
   readonly port?: number;
@@ -236,7 +236,7 @@ Deno.test("http: further clients wait until others leave", async () => {
   await first.read(new Uint8Array(1024));
   const second = ask(url, { Host: "localhost" });
   const isFull = () => served.logger.of("new clients wait until others leave").length === 1;
-  await until(() => Promise.resolve(isFull()));
+  await waitUntil(() => Promise.resolve(isFull()));
   first.close();
   assertEquals(statusOf(await second), 200);
 });

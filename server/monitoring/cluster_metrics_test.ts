@@ -3,21 +3,12 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
-import { pause, systemClock } from "../../lib/async/clock.ts";
 import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
 import { Scraped } from "../../tests/support/scraped_metrics.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
+import { waitFor } from "../../lib/testing/wait.ts";
 
 const GROUP = "g";
-
-/** Asks until there is an answer that is not null. */
-async function until<T>(ask: () => Promise<T | null>): Promise<T> {
-  for (;;) {
-    const answer = await ask();
-    if (answer !== null) return answer;
-    await pause(systemClock, 1);
-  }
-}
 
 /** Two nodes with topic `a`, a partition on each, and `b`, with a replica on both. */
 async function observedCluster() {
@@ -39,7 +30,7 @@ async function observedCluster() {
   });
   assertEquals(topics.map(({ errorCode }) => errorCode), [ErrorCode.NONE, ErrorCode.NONE]);
   const produce = (partition: number, name: string, values: string[]) =>
-    until(async () => {
+    waitFor(async () => {
       const batch = batchOf(values);
       const answer = await produceBatch(clients[partition], name, batch, { partition });
       return answer.errorCode === ErrorCode.NONE ? batch.length : null;
@@ -53,12 +44,12 @@ Deno.test("metrics: a group's lag counts partitions of which its coordinator has
   await using _ = cluster;
   await produce(0, "a", ["1", "2", "3"]);
   await produce(1, "a", ["1", "2", "3", "4", "5"]);
-  const coordinator = await until(async () => {
+  const coordinator = await waitFor(async () => {
     const found = await clients[0].request(FindCoordinator, 2, { key: GROUP, keyType: 0 });
     return found.errorCode === ErrorCode.NONE ? found.nodeId : null;
   });
   const partitions = [0, 1].map((partitionIndex) => ({ partitionIndex, committedOffset: 1 }));
-  await until(async () => {
+  await waitFor(async () => {
     const { topics } = await clients[coordinator - 1].request(OffsetCommit, 7, {
       groupId: GROUP,
       generationIdOrMemberEpoch: -1,
@@ -66,7 +57,7 @@ Deno.test("metrics: a group's lag counts partitions of which its coordinator has
     });
     return topics[0].partitions.every(({ errorCode }) => errorCode === ErrorCode.NONE) || null;
   });
-  const lags = await until(async () => {
+  const lags = await waitFor(async () => {
     const found = (await scrape(coordinator)).family("kafka_consumergroup_lag");
     // A leader that is held up is left out for now.
     return Object.keys(found).length === 2 ? found : null;
@@ -80,6 +71,6 @@ Deno.test("metrics: bytes that come from a leader are counted where they come", 
   await using _ = cluster;
   const bytes = await produce(0, "b", ["1", "2", "3"]);
   const name = "kafka_server_brokertopicmetrics_replicationbytesin_total";
-  const came = await until(async () => (await scrape(2)).values.get(name) || null);
+  const came = await waitFor(async () => (await scrape(2)).values.get(name) || null);
   assertEquals(came, bytes);
 });

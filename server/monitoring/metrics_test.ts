@@ -13,6 +13,7 @@ import {
 import { Scraped } from "../../tests/support/scraped_metrics.ts";
 import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 const HTTP = { "takhin.http.address": "127.0.0.1:0" };
 
@@ -25,23 +26,23 @@ async function observedNode(configs: Configs = {}) {
 
 /** Commits offsets by partition of topic `a`, for a group without members. */
 async function commit(client: WireClient, groupId: string, offsets: readonly number[]) {
-  for (;;) {
+  await waitUntil(async () => {
     const { errorCode } = await client.request(FindCoordinator, 2, { key: groupId, keyType: 0 });
-    if (errorCode === ErrorCode.NONE) break;
-  }
+    return errorCode === ErrorCode.NONE;
+  }, "the group coordinator");
   const partitions = offsets.map((committedOffset, partitionIndex) => ({
     partitionIndex,
     committedOffset,
   }));
-  for (;;) {
+  await waitUntil(async () => {
     const { topics } = await client.request(OffsetCommit, 7, {
       groupId,
       generationIdOrMemberEpoch: -1,
       topics: [{ name: "a", partitions }],
     });
     const codes = topics[0].partitions.map(({ errorCode }) => errorCode);
-    if (codes.every((code) => code === ErrorCode.NONE)) return;
-  }
+    return codes.every((code) => code === ErrorCode.NONE);
+  }, "the offset commit");
 }
 
 const TRAFFIC = "kafka_server_brokertopicmetrics_";

@@ -2,6 +2,7 @@ import type { Caller } from "../host.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { RestProxy } from "./proxy.ts";
+import { Deadline } from "../../lib/testing/wait.ts";
 
 const V2 = "application/vnd.kafka.v2+json";
 const JSON_V2 = "application/vnd.kafka.json.v2+json";
@@ -55,7 +56,9 @@ Deno.test("each node of a cluster writes to all partitions, and consumers of sev
   const shares = async () =>
     (await Promise.all(readers.map((ask) => ask("GET", `${consumer}/assignments`))))
       .map((text) => JSON.parse(text).partitions.length);
+  const deadline = new Deadline("all records and a balanced assignment");
   while (values.length < 18 || (await shares()).join() !== "3,3") {
+    deadline.check();
     for (const ask of readers) {
       const records = await ask("GET", `${consumer}/records?timeout=200`, undefined, JSON_V2);
       values.push(...JSON.parse(records).map((each: { value: number }) => each.value));

@@ -4,9 +4,9 @@ import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import type { Configs } from "../../server/local_cluster/node_configs.ts";
-import { pause } from "../support/pause.ts";
 import type { ClusterNetwork } from "./network.ts";
 import { type ClusterNode, startNode } from "./node.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 const LOCAL = "127.0.0.1";
 
@@ -104,7 +104,8 @@ export class ClusterProcesses implements AsyncDisposable {
   /** Fulfils once a node has ended by itself. */
   async ended(id: number): Promise<void> {
     const node = this.nodes.get(id)!;
-    while (await exists(`/proc/${node.pid}`)) await pause(LOOK_MS);
+    const hasExited = async () => !await exists(`/proc/${node.pid}`);
+    await waitUntil(hasExited, `node ${id} to exit`, { intervalMs: LOOK_MS });
     await this.kill(id);
   }
 

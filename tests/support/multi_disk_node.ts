@@ -5,15 +5,7 @@ import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts
 import { batchOf, produceBatch } from "./wire_records.ts";
 import { type Configs, describeTopics, TestBroker } from "./test_broker.ts";
 import type { WireClient } from "./wire_client.ts";
-
-/** How often is asked for what the node decides in a later turn. */
-const ATTEMPTS_MAX = 50_000;
-
-/** Asks until it is so. */
-export async function until(isSo: () => Promise<boolean>): Promise<void> {
-  for (let i = 0; i < ATTEMPTS_MAX; i++) if (await isSo()) return;
-  throw new Error(`not so after ${ATTEMPTS_MAX} attempts: ${isSo}`);
-}
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 interface MachineOptions {
   readonly disks?: number;
@@ -115,7 +107,7 @@ export class Machine implements AsyncDisposable {
 
   /** Waits until a partition has no leader: the controller has heard that its directory failed. */
   noLeader(topic: string, partition: number): Promise<void> {
-    return until(async () => (await this.leaders(topic))[partition] === -1);
+    return waitUntil(async () => (await this.leaders(topic))[partition] === -1);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -7,6 +7,7 @@ import type { LiveChanges, LiveError, LiveList, LiveRecords } from "../api/live.
 import type { Topic, TopicDetails } from "../api/topics.ts";
 import { ConsoleNode } from "../http/testing/console_node.ts";
 import { LiveClient } from "./testing/live_client.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 
@@ -89,7 +90,10 @@ Deno.test("live: numbers come whole at first, then what has changed", async () =
   assertEquals(first.items.map(({ name, records }) => [name, records]), [["orders", 0]]);
   await produce(api, numbers(0, 5));
   let changed = first;
-  while (changed.items[0]?.records !== 5) changed = await page.next<LiveList<Topic>>("list");
+  await waitUntil(async () => {
+    if (changed.items[0]?.records !== 5) changed = await page.next<LiveList<Topic>>("list");
+    return changed.items[0]?.records === 5;
+  }, "the list to show five records");
   await createTopic(await api.node.connect(), "payments");
   const added = await page.next<LiveList<Topic>>("list");
   assertEquals(added.items.some(({ name }) => name === "payments"), true);

@@ -1,11 +1,11 @@
 import { createTopic } from "../../../tests/support/test_broker.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { pause, systemClock } from "../../../lib/async/clock.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { registryOf } from "../../registry/serdes.ts";
 import { Search, type SearchRequest } from "../api/searches.ts";
 import { ConsoleNode } from "../http/testing/console_node.ts";
+import { Deadline, waitFor } from "../../../lib/testing/wait.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 
@@ -36,12 +36,15 @@ async function search(api: ConsoleNode, request: SearchRequest): Promise<Search>
 }
 
 async function ended(api: ConsoleNode, id: string): Promise<Search> {
-  for (;;) {
-    const { body } = await api.ask("GET", `/searches/${id}`);
-    const state = Search.parse(body);
-    if (state.state !== "waiting" && state.state !== "running") return state;
-    await pause(systemClock, 20);
-  }
+  return await waitFor(
+    async () => {
+      const { body } = await api.ask("GET", `/searches/${id}`);
+      const state = Search.parse(body);
+      if (state.state !== "waiting" && state.state !== "running") return state;
+    },
+    `search ${id} to end`,
+    { intervalMs: 20 },
+  );
 }
 
 const textsOf = ({ items }: Search) => items.map(({ value }) => value?.data);
@@ -81,7 +84,9 @@ Deno.test("search: pauses when it has found enough, and goes on where it was", a
     500,
   ]);
   const texts = textsOf(first);
+  const deadline = new Deadline("all results");
   for (let { id, next } = first, found = 0; found < 2_000;) {
+    deadline.check();
     const { body } = await api.ask("GET", `/searches/${id}?after=${next}`);
     texts.push(...textsOf(body));
     ({ next, found } = body);

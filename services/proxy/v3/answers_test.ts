@@ -1,6 +1,7 @@
 /** Confluent's REST proxy answers these with the same status, code and contents. */
 import { askAll, type Question } from "../testing/questions.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
+import { Deadline } from "../../../lib/testing/wait.ts";
 
 const NOT_FOUND = "HTTP 404 Not Found";
 
@@ -293,7 +294,10 @@ Deno.test("version 3 tells of groups as Confluent's proxy does", async () => {
     [`POST ${c}/subscription {"topics":["t"]}`, 204],
   ], { type });
   const assigned = async () => (await proxy.ask("GET", `${c}/assignments`)).body.partitions.length;
-  while (await assigned() === 0) await proxy.ask("GET", `${c}/records?timeout=100`);
+  const deadline = new Deadline("an assignment");
+  for (; await assigned() === 0; deadline.check()) {
+    await proxy.ask("GET", `${c}/records?timeout=100`);
+  }
   const offsets = [{ topic: "t", partition: 0, offset: 1 }];
   await proxy.ask("POST", `${c}/offsets`, { type, body: { offsets } });
   const { data: [member] } =

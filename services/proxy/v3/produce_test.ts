@@ -5,6 +5,7 @@ import { Call } from "../http/call.ts";
 import { Services } from "../services.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 import { produceRoutes } from "./produce.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const text = (bytes: Uint8Array | null) => bytes === null ? null : new TextDecoder().decode(bytes);
 
@@ -165,7 +166,7 @@ Deno.test("a client that hangs up in the middle of a record leaves nothing behin
   // The runtime tells both ends.
   await writer.abort(new Error("connection reset"));
   await reader.cancel();
-  while (services.streams.size > 0) await new Promise((resolve) => setTimeout(resolve, 1));
+  await waitUntil(() => services.streams.size === 0);
   await services[Symbol.asyncDispose]();
   assertEquals((await recordsOf(proxy, "t")).length, 1);
 });

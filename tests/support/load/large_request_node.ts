@@ -9,6 +9,7 @@ import { logInAt } from "../../../security/sasl/client_login.ts";
 import { SECURED, SecuredBroker } from "../secured_broker.ts";
 import { createTopic } from "../test_broker.ts";
 import { WireClient } from "../wire_client.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 /** `alice` has no ACLs, `bob` has all permissions on resources with the prefix `even-`, `admin` is a super user. */
 export const USERS = ["alice", "bob", "admin"] as const;
@@ -41,7 +42,7 @@ export class LargeRequestNode implements AsyncDisposable {
     } as const;
     const types = ["TOPIC", "GROUP", "TRANSACTIONAL_ID"] as const;
     await secured.allow(...types.map((type) => ({ ...permission, type })));
-    while (!await areCoordinatorsLoaded(secured.admin));
+    await waitUntil(() => areCoordinatorsLoaded(secured.admin));
     return new LargeRequestNode(secured, topicId);
   }
 

@@ -7,6 +7,7 @@ import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs
 import { AnswerProbe } from "../../support/load/latency_probe.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const TOPICS = 1000;
 /** How often the probe asks, unless it still waits for an answer. */
@@ -37,7 +38,7 @@ Deno.test("clients are answered while a thousand topics are made with their logs
   const beganMs = performance.now();
   await node.withClient(async (client) => {
     await createTopics(client);
-    while (await countLogs(client) < TOPICS);
+    await waitUntil(async () => await countLogs(client) >= TOPICS);
   });
   const tookMs = performance.now() - beganMs;
   const { count } = await probe.answers();

@@ -7,6 +7,7 @@ import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
 
@@ -62,7 +63,7 @@ async function busyNode(): Promise<TestBroker> {
     });
     return topics[0].partitions[0].errorCode === ErrorCode.NONE;
   };
-  while (!await isCommitted());
+  await waitUntil(isCommitted, "the offset commit");
   return node;
 }
 

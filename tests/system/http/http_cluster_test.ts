@@ -13,6 +13,7 @@ import { type Cluster, startCluster } from "../../../mod.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { pause } from "../../support/pause.ts";
+import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 
 const HTTP = {
   "takhin.http.address": "127.0.0.1:0",
@@ -22,10 +23,14 @@ const HTTP = {
 
 /** Where a node serves HTTP since it was started last. */
 async function httpUrl(logger: LogRecorder, node: number): Promise<string> {
-  for (;; await pause(20)) {
-    const line = logger.of("HTTP is served").findLast(({ fields }) => fields.node === node);
-    if (line !== undefined) return String(line.fields.address);
-  }
+  return await waitFor(
+    () => {
+      const line = logger.of("HTTP is served").findLast(({ fields }) => fields.node === node);
+      if (line !== undefined) return String(line.fields.address);
+    },
+    `the HTTP address of node ${node}`,
+    { intervalMs: 20 },
+  );
 }
 
 class Site implements AsyncDisposable {
@@ -167,11 +172,15 @@ Deno.test("three nodes: each tells who is connected to any, and what is wrong wi
   assertEquals((await json(url, "/history")).missingNodes, []);
   await site.cluster.kill(2);
   const wanted = ["nodeAway 2", "underReplicated 1"];
-  for (;; await pause(20)) {
-    const { problems }: Pick<Overview, "problems"> = await json(url, "/cluster");
-    const told = problems.map(({ code, nodeId }) => `${code} ${nodeId}`);
-    if (wanted.every((each) => told.includes(each))) break;
-  }
+  await waitUntil(
+    async () => {
+      const { problems }: Pick<Overview, "problems"> = await json(url, "/cluster");
+      const told = problems.map(({ code, nodeId }) => `${code} ${nodeId}`);
+      return wanted.every((each) => told.includes(each));
+    },
+    `the problems ${wanted}`,
+    { intervalMs: 20 },
+  );
 });
 
 Deno.test("three nodes: one that does not find the others knows API keys, and tells how it is", async () => {

@@ -11,7 +11,7 @@ import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { NodeProcess } from "../../support/node_process.ts";
-import { pause } from "../../support/pause.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 export const RECORDS_PER_PARTITION = 10;
 export const COMMITTED = 4;
@@ -109,16 +109,11 @@ export class OutageCluster implements AsyncDisposable {
   }
 }
 
-/** How often and how long `until` polls. */
 const POLL_MS = 50;
-const POLLS_MAX = 1_200;
 
-export async function until(condition: () => Promise<boolean>): Promise<void> {
-  for (let poll = 0; poll < POLLS_MAX; poll++) {
-    if (await condition()) return;
-    await pause(POLL_MS);
-  }
-  throw new Error(`timed out waiting for ${condition}`);
+/** Polls slowly, because each poll is a request to a real process. */
+export function until(condition: () => Promise<boolean>): Promise<void> {
+  return waitUntil(condition, String(condition), { intervalMs: POLL_MS });
 }
 
 export function produce(

@@ -13,6 +13,7 @@ import {
   type Surface,
 } from "./surfaces.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null;
@@ -52,8 +53,10 @@ async function checkSurfaces(cluster: OutageCluster, down: readonly number[]): P
 }
 
 async function nextWith(tail: LiveClient, unavailable: readonly number[]): Promise<void> {
-  while (
-    (await tail.next<LiveRecords>("records")).unavailablePartitions.join() !== unavailable.join()
+  await waitUntil(
+    async () =>
+      (await tail.next<LiveRecords>("records")).unavailablePartitions.join() === unavailable.join(),
+    `the tail to report unavailable partitions [${unavailable}]`,
   );
 }
 

@@ -13,17 +13,13 @@ import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
 import type { Record } from "../../../protocol/records/read.ts";
 import { type RegisteredSchema, registryOf } from "../../../services/registry/serdes.ts";
-import { pause, systemClock } from "../../../lib/async/clock.ts";
 import type { SampleSchema } from "./samples.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const POLL_MS = 10;
-const POLLS_MAX = 3_000;
 
-export async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  for (let polls = 0; !await holds(); polls++) {
-    if (polls === POLLS_MAX) throw new Error(`timed out waiting until ${what}`);
-    await pause(systemClock, POLL_MS);
-  }
+export function until(what: string, holds: () => Promise<boolean>): Promise<void> {
+  return waitUntil(holds, what, { intervalMs: POLL_MS });
 }
 
 export class Site implements AsyncDisposable {

@@ -4,6 +4,7 @@ import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { describeTopics } from "../../support/test_broker.ts";
 import { TestCluster, type TestNode } from "../../support/test_cluster.ts";
 import type { WireClient } from "../../support/wire_client.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 /** So long that only what is noticed at once ends a test. */
 const LONG_SESSION = { "broker.session.timeout.ms": "3600000" };
@@ -25,12 +26,10 @@ async function makeTopic(client: WireClient, ...nodes: readonly TestNode[]): Pro
 
 /** Fulfils once the node that is asked knows another leader. */
 async function ledBy(client: WireClient, leader: TestNode): Promise<void> {
-  for (;;) {
+  await waitUntil(async () => {
     const [{ partitions }] = await describeTopics(client, "t");
-    if (partitions.length > 0 && partitions[0].leaderId === leader.id) return;
-    // The network in memory answers at once, and timers are to have their turn.
-    await new Promise((resolve) => setTimeout(resolve));
-  }
+    return partitions.length > 0 && partitions[0].leaderId === leader.id;
+  }, `node ${leader.id} to lead the partition`);
 }
 
 Deno.test("a broker that was killed is fenced at once, and others lead its partitions", async () => {

@@ -1,23 +1,22 @@
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
-import { inLaterTurn, pause, systemClock } from "../../../lib/async/clock.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
 import { DirectoryUnusableError } from "../../../storage/manager/log_directory.ts";
 import { startBroker } from "../../../server/start_broker.ts";
 import { TestCluster, type TestNode } from "../../support/test_cluster.ts";
+import { waitFor } from "../../../lib/testing/wait.ts";
 
 /** The quorum as a node tells it; asked again, as clients do, while another one takes the lead. */
 async function quorumAt(cluster: TestCluster, node: TestNode, version = 2) {
-  for (;;) {
+  return await waitFor(async () => {
     const { topics: [{ partitions: [quorum] }] } = await cluster.connect(node).request(
       DescribeQuorum,
       version,
       { topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }] },
     );
     if (quorum.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) return quorum;
-    await pause(systemClock, 1);
-  }
+  }, "a quorum leader");
 }
 
 Deno.test("three nodes keep one metadata log, and each tells how far all are", async () => {
@@ -58,11 +57,10 @@ Deno.test("brokers that are no controllers follow one that serves no clients", a
 
 /** Asks a node until so many vote, as it tells. */
 async function untilVote(cluster: TestCluster, node: TestNode, count: number) {
-  for (;;) {
+  return await waitFor(async () => {
     const quorum = await quorumAt(cluster, node);
     if (quorum.currentVoters.length === count) return quorum;
-    await new Promise<void>((resolve) => inLaterTurn(resolve));
-  }
+  }, `${count} voters`);
 }
 
 Deno.test("a node that was alone becomes one of three voters, and may go then", async () => {

@@ -23,6 +23,7 @@ import { ClusterClient, GROUP, TRANSACTION } from "../../support/cluster_client.
 import { batchOf, NAMED_VERSION } from "../../support/wire_records.ts";
 import { visibleRecords } from "../../support/visible_records.ts";
 import { TestCluster } from "../../support/test_cluster.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const NODES = [1, 2, 3];
 const TOPIC = "orders";
@@ -292,7 +293,7 @@ async function moveTo(
   assertEquals(errorName(moved.errorCode), "NONE");
   const topicPartitions = [{ topic, partitions }];
   await client.node(1).request(ElectLeaders, 2, { topicPartitions, timeoutMs: 10_000 });
-  while (await client.coordinator(keyType, key) !== node) await client.pause();
+  await waitUntil(async () => await client.coordinator(keyType, key) === node);
 }
 
 Deno.test("coordinators move with their partitions, and what they have acknowledged goes along", async () => {

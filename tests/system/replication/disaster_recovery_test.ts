@@ -12,6 +12,7 @@ import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import { batchOf, produceBatch, readValues } from "../../support/wire_records.ts";
 import { type Configs, describeTopics } from "../../support/test_broker.ts";
 import { TestCluster, type TestNode } from "../../support/test_cluster.ts";
+import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 
 const METADATA_LOG = "/__cluster_metadata-0";
 
@@ -19,10 +20,6 @@ const FAST_ELECTIONS = {
   "controller.quorum.election.timeout.ms": "200",
   "broker.session.timeout.ms": "3600000",
 };
-
-async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
-  while (!await isDone()) await new Promise((resolve) => setTimeout(resolve, 2));
-}
 
 function kill(node: TestNode): void {
   node.broker!.abandon();
@@ -80,12 +77,14 @@ class Disaster implements AsyncDisposable {
       topics: [{ name, numPartitions: -1, replicationFactor: -1, assignments }],
       timeoutMs: 30_000,
     });
-    await until(async () => (await this.topicsAt(this.broker)).includes(name));
+    await waitUntil(async () => (await this.topicsAt(this.broker)).includes(name));
   }
 
   async produce(topic: string, value: string): Promise<void> {
     const client = this.cluster.connect(this.broker);
-    await until(async () => (await produceBatch(client, topic, batchOf([value]))).errorCode === 0);
+    await waitUntil(async () =>
+      (await produceBatch(client, topic, batchOf([value]))).errorCode === 0
+    );
   }
 
   async topicsAt(node: TestNode): Promise<string[]> {
@@ -96,10 +95,10 @@ class Disaster implements AsyncDisposable {
   async newProducerId(): Promise<number> {
     const request = { transactionalId: null, transactionTimeoutMs: 0 };
     const client = this.cluster.connect(this.broker);
-    for (;;) {
+    return await waitFor(async () => {
       const { errorCode, producerId } = await client.request(InitProducerId, 4, request);
       if (errorCode === 0) return producerId;
-    }
+    }, "a producer ID");
   }
 
   async recover(): Promise<void> {
@@ -140,7 +139,7 @@ for (const isInSnapshot of [false, true]) {
     const forkOffset = storedImageOf(survivor).offset + 1;
     const snapshots = () => listSnapshots(broker.files, metadataLogOf(broker));
     if (isInSnapshot) {
-      await until(() => snapshots().some(({ endOffset }) => endOffset > forkOffset));
+      await waitUntil(() => snapshots().some(({ endOffset }) => endOffset > forkOffset));
     }
     disaster.loseMajority();
     kill(broker);

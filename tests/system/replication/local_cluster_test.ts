@@ -4,8 +4,8 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
 import { type LogLine, type NodeOptions, NodeProcess } from "../../support/node_process.ts";
-import { pause } from "../../support/pause.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 /** Starts a cluster and fulfils with its process, and where clients connect. */
 async function startNodes(dataFolder: string, settings: NodeOptions["settings"] = {}) {
@@ -23,15 +23,19 @@ function pidsOf(log: readonly LogLine[]): Map<number, number> {
 
 /** Fulfils once a process that is nobody's child any more has gone. */
 async function ended(pid: number): Promise<void> {
-  for (;;) {
-    try {
-      Deno.kill(pid, "SIGCONT"); // It runs: this does nothing.
-    } catch (error) {
-      if (error instanceof Deno.errors.NotFound) return;
-      throw error;
-    }
-    await pause(20);
-  }
+  await waitUntil(
+    () => {
+      try {
+        Deno.kill(pid, "SIGCONT"); // It runs: this does nothing.
+      } catch (error) {
+        if (error instanceof Deno.errors.NotFound) return true;
+        throw error;
+      }
+      return false;
+    },
+    `process ${pid} to exit`,
+    { intervalMs: 20 },
+  );
 }
 
 Deno.test("a node that is killed comes back, and the next start finds the cluster where it was", async () => {

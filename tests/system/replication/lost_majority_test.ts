@@ -6,9 +6,9 @@ import { systemFiles } from "../../../lib/fs/files.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
 import { ClusterProcesses } from "../../cluster/processes.ts";
-import { pause } from "../../support/pause.ts";
 import { runProgram } from "../../support/program.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { Deadline, waitUntil } from "../../../lib/testing/wait.ts";
 
 const TOPIC = "kept";
 
@@ -50,10 +50,13 @@ Deno.test("one of three controllers goes on alone where the others have lost the
     return answer.topics[0].partitions[0];
   };
   // They are named in the configuration, and so get their votes again.
-  while ((await quorum()).currentVoters.length < 3) await pause(50);
+  const hasAllVoters = async () => (await quorum()).currentVoters.length >= 3;
+  await waitUntil(hasAllVoters, "three voters", { intervalMs: 50 });
   // Alone, the first node need not know that all had the last records: min.insync.replicas is 2.
   let read = await runProgram(["consume", TOPIC, ...servers]);
+  const deadline = new Deadline("the offsets to be available");
   while (read.stderr.includes("OFFSET_NOT_AVAILABLE")) {
+    deadline.check();
     read = await runProgram(["consume", TOPIC, ...servers]);
   }
   assertEquals(read.stdout, "a\nb\n", read.stderr);

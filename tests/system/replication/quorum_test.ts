@@ -10,6 +10,7 @@ import { readRecords } from "../../../protocol/records/read.ts";
 import { batchesInFile } from "../../../storage/segment/batches_in_file.ts";
 import { ClusterProcesses } from "../../cluster/processes.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const KILLS = 2;
 const TOPICS_EACH_TIME = 5;
@@ -22,7 +23,7 @@ async function quorum(client: ClusterClient) {
 
 /** Makes a topic, however often that has to be tried. */
 async function create(client: ClusterClient, name: string): Promise<void> {
-  for (;;) {
+  await waitUntil(async () => {
     const { topics } = await client.retrying(() =>
       client.ask(CreateTopics, {
         topics: [{ name, numPartitions: 1, replicationFactor: 1 }],
@@ -30,17 +31,17 @@ async function create(client: ClusterClient, name: string): Promise<void> {
       })
     );
     const [{ errorCode }] = topics;
-    if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return;
-  }
+    return errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS;
+  }, `topic ${name} to be created`);
 }
 
 /** Fulfils once all voters have all that the leader has. */
 async function settled(client: ClusterClient): Promise<void> {
-  for (;;) {
+  await waitUntil(async () => {
     const { currentVoters, highWatermark } = await quorum(client);
     const ends = new Set(currentVoters.map(({ logEndOffset }) => logEndOffset));
-    if (currentVoters.length === 3 && ends.size === 1 && ends.has(highWatermark)) return;
-  }
+    return currentVoters.length === 3 && ends.size === 1 && ends.has(highWatermark);
+  }, "all voters to catch up");
 }
 
 const logOf = (cluster: ClusterProcesses, id: number) =>

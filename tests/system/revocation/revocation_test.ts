@@ -7,7 +7,6 @@ import {
   eventually,
   plainJaas,
 } from "../../support/credentials.ts";
-import { until } from "../../support/multi_disk_node.ts";
 import { WireClient } from "../../support/wire_client.ts";
 import {
   file_takhin_console_v1_console,
@@ -23,6 +22,7 @@ import { makeAcl } from "../../../security/testing/acls.ts";
 import { jwksOf, SigningKey } from "../../../security/testing/identity_provider.ts";
 import * as streams from "./streams.ts";
 import { ABORTED, type Open, Site } from "./streams.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const JAAS = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
 const live = streams.webSocket("/api/v1/live");
@@ -247,14 +247,14 @@ Deno.test("revocation: removing an ACL ends open streams and hides stored result
   const tail = await streams.tail("grpc")(site, alice);
   const search = await site.fetch(alice, "POST", "/api/v1/topics/t/searches", {});
   const path = `/api/v1/searches/${(await search.json()).id}`;
-  await until(async () => (await (await site.fetch(alice, "GET", path)).json()).found === 2);
+  await waitUntil(async () => (await (await site.fetch(alice, "GET", path)).json()).found === 2);
   const settings = { "name": "i", "auto.offset.reset": "earliest" };
   await site.status(alice, "POST", "/proxy/consumers/g", settings);
   const partitions = [{ topic: "t", partition: 0 }];
   await site.status(alice, "POST", `${streams.CONSUMER}/assignments`, { partitions });
   const poll = () => site.fetch(alice, "GET", `${streams.CONSUMER}/records?max_bytes=2`);
   // The second record stays in the instance's buffer.
-  await until(async () => (await (await poll()).json()).length === 1);
+  await waitUntil(async () => (await (await poll()).json()).length === 1);
 
   const any = { resourceNameFilter: null, principalFilter: null, hostFilter: null };
   const filter = {

@@ -5,6 +5,7 @@ import { apiKeyConfig } from "../../../config/api_keys.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { makeApiKey } from "../../../security/api_keys.ts";
 import { Site } from "../revocation/streams.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const IMPORT = "/api/v1/topics/t/import";
 const RECORD = { value: "a" };
@@ -54,7 +55,10 @@ Deno.test("import: a revoked credential gets the counts and a resume token", asy
     start: (controller) => controller.enqueue(new TextEncoder().encode('{"value":"a"}\n')),
   });
   const pending = site.fetch(headers, "POST", `${IMPORT}?id=x`, body);
-  while ((await (await site.fetch(headers, "GET", "/api/v1/imports/x")).json()).written !== 1);
+  await waitUntil(async () => {
+    const response = await site.fetch(headers, "GET", "/api/v1/imports/x");
+    return (await response.json()).written === 1;
+  }, "the first record to be imported");
   await site.credentials.revokeKey("ci");
   const response = await pending;
   const { written, unconfirmed, resume } = await response.json();

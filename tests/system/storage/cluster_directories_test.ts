@@ -1,12 +1,12 @@
 /** Nodes of a cluster with two disks each, of which one is full (KIP-858). */
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { pause, systemClock } from "../../../lib/async/clock.ts";
 import { FileSystemError } from "../../../lib/testing/memory_files.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
 import { TestCluster } from "../../support/test_cluster.ts";
+import { waitFor } from "../../../lib/testing/wait.ts";
 
 const PARTITIONS = 6;
 
@@ -29,14 +29,14 @@ Deno.test("a node with a full disk leads what is on its other one, and others wr
     assertEquals(errorName(topics[0].errorCode), "NONE");
     /** Writes to a partition as a client does, until it is taken. Returns who took it. */
     const write = async (partition: number): Promise<number> => {
-      for (;; await pause(systemClock, 1)) {
+      return await waitFor(async () => {
         const answer = await clients[0].request(Metadata, 12, { topics: [{ name: "t" }] });
         const known = answer.topics[0].partitions.find((each) => each.partitionIndex === partition);
         const leader = known?.leaderId ?? -1;
-        if (leader < 0) continue;
+        if (leader < 0) return null;
         const written = await produceBatch(clients[leader - 1], "t", batchOf(["x"]), { partition });
         if (written.errorCode === ErrorCode.NONE) return leader;
-      }
+      }, `a write to partition ${partition}`);
     };
     const writeAll = async () => {
       const leaders: number[] = [];

@@ -2,8 +2,8 @@
 import { type Admin, Kafka, logLevel } from "kafkajs";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { startCluster } from "../../../mod.ts";
-import { pause } from "../../support/pause.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const SECRET = "a text that nobody may find";
 
@@ -46,7 +46,8 @@ Deno.test("all replicas of an encrypted topic have the same bytes, and any may l
       await cluster.kill(nodeId);
       await producer.send({ topic: "t", messages: [{ value: SECRET }] });
       await cluster.start(nodeId);
-      while (await replicasInSync(admin) < 3) await pause(100);
+      const isIsrFull = async () => await replicasInSync(admin) >= 3;
+      await waitUntil(isIsrFull, "a full ISR", { intervalMs: 100 });
     }
     await producer.disconnect();
     await admin.disconnect();

@@ -11,8 +11,9 @@ import { OffsetForLeaderEpoch } from "../../../protocol/messages/23_offset_for_l
 import { DescribeTopicPartitions } from "../../../protocol/messages/75_describe_topic_partitions.ts";
 import { DirectoryUnusableError } from "../../../storage/manager/log_directory.ts";
 import { fetchPartitions, readValues } from "../../support/wire_records.ts";
-import { Machine, until } from "../../support/multi_disk_node.ts";
+import { Machine } from "../../support/multi_disk_node.ts";
 import { createTopic, describeTopics } from "../../support/test_broker.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const OFFLINE =
   "log directory is offline, the others go on; mend the disk or make room, and restart";
@@ -158,7 +159,9 @@ Deno.test("directory failure: groups of an offline partition have no coordinator
   const groups = ["a", "b", "c"];
   const partitionOf = (group: string) => group.charCodeAt(0) % 3;
   for (const group of groups) {
-    await until(async () => await coordinator(group) === "NONE" && await commit(group) === "NONE");
+    await waitUntil(async () =>
+      await coordinator(group) === "NONE" && await commit(group) === "NONE"
+    );
   }
   const places = await machine.placesOf("__consumer_offsets", 3);
   assertEquals(places.toSorted(), [0, 1, 2]);
@@ -176,7 +179,7 @@ Deno.test("directory failure: groups of an offline partition have no coordinator
   assertEquals(await each(coordinator), expected("COORDINATOR_NOT_AVAILABLE"));
   machine.mend(2);
   await machine.restart();
-  await until(async () => (await each(commit)).every((error) => error === "NONE"));
+  await waitUntil(async () => (await each(commit)).every((error) => error === "NONE"));
 });
 
 Deno.test("directory failure: after a restart with a mended disk, all that was acknowledged is there", async () => {

@@ -13,6 +13,7 @@ import {
   valuesIn,
 } from "../../support/wire_records.ts";
 import { type Configs, createTopic, TestBroker } from "../../support/test_broker.ts";
+import { Deadline } from "../../../lib/testing/wait.ts";
 
 const SECRET = "a text that nobody may find";
 const [FIRST, SECOND] = [1, 2].map((byte) => new Uint8Array(32).fill(byte).toBase64());
@@ -82,7 +83,9 @@ Deno.test("encryption: one answer has a bounded part of what there is, and the r
   for (let i = 0; i < 12; i++) await produceBatch(client, "secret", batchOf([value]));
   let offset = 0;
   const counts: number[] = [];
+  const deadline = new Deadline("all records");
   while (offset < 12) {
+    deadline.check();
     const [{ records }] = await fetchPartitions(client, [{ topic: "secret", offset }]);
     counts.push(valuesIn(records).length);
     offset += counts.at(-1)!;

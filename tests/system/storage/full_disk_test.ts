@@ -4,7 +4,6 @@ import { assert, assertEquals, assertGreater, assertMatch } from "../../../lib/t
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
-import { until } from "../../support/multi_disk_node.ts";
 import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_records.ts";
 import { describeTopics } from "../../support/test_broker.ts";
 import { WireClient } from "../../support/wire_client.ts";
@@ -17,6 +16,7 @@ import {
   type SmallDisk,
 } from "../../support/small_disk.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const TOPIC = "t";
 const PARTITIONS = 6;
@@ -95,7 +95,7 @@ async function fillsUp(folder: TemporaryFolder, disk: SmallDisk): Promise<void> 
       [OFFLINE, "third"],
     ]);
     // The controller hears of it a little later.
-    await until(async () => {
+    await waitUntil(async () => {
       const [{ partitions }] = await describeTopics(client, TOPIC);
       return lost.every((index) => partitions[index].leaderId === -1);
     });

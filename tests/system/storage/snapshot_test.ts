@@ -19,6 +19,7 @@ import { NodeProcess } from "../../support/node_process.ts";
 import { runProgram } from "../../support/program.ts";
 import { readPartition, type ReadRecord } from "../../support/records.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const GROUP = "readers";
 const SNAPSHOTS = 3;
@@ -256,7 +257,7 @@ Deno.test("the folders of a stopped node are read for a snapshot, and topics are
     await node.withClient(createTopics);
     const writers = TOPICS.map(({ name, partitions }) => new Writer(node, name, partitions));
     await node.withClient(async (client) => {
-      while (await listOffset(client, "state", 0, LATEST) < 1000);
+      await waitUntil(async () => await listOffset(client, "state", 0, LATEST) >= 1000);
     });
     await Promise.all(writers.map((writer) => writer.stop()));
     const inUse = await create("--offline", "--to", folder.join("none"));
@@ -289,7 +290,7 @@ Deno.test("a damaged snapshot is told, and not restored", async () => {
     await node.withClient(createTopics);
     const writer = new Writer(node, "orders", 2);
     await node.withClient(async (client) => {
-      while (await listOffset(client, "orders", 0, LATEST) < 100);
+      await waitUntil(async () => await listOffset(client, "orders", 0, LATEST) >= 100);
     });
     await writer.stop();
     assertEquals(await node.stop(), 0);

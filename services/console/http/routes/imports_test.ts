@@ -4,6 +4,7 @@ import { assert, assertEquals, assertMatch } from "../../../../lib/testing/asser
 import { ImportFailure } from "../../api/transfers.ts";
 import { RUNNING_MAX } from "../../records/imports.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
+import { waitFor } from "../../../../lib/testing/wait.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 const rows = (from: number, to: number) =>
@@ -24,10 +25,10 @@ async function start(configs: Record<string, string> = {}) {
     },
     /** Polls the status of an import until it satisfies `isReached`. */
     async until(id: string, isReached: (status: Record<string, unknown>) => boolean) {
-      for (;;) {
+      return await waitFor(async () => {
         const { status, body } = await api.ask("GET", `/imports/${id}`);
         if (status === 200 && isReached(body)) return body;
-      }
+      }, `import ${id} to reach ${isReached}`);
     },
     [Symbol.asyncDispose]: () => api[Symbol.asyncDispose](),
   };
