@@ -48,7 +48,7 @@ export const LAYERS: readonly Layer[] = [
   },
   { path: "coordinator", imports: [...BASE, "storage", "raft", "cluster"], isPure: true },
   { path: "broker", imports: CORE },
-  { path: "client", imports: ["lib", "protocol", "peers", "security"] },
+  { path: "client", imports: [...BASE, "peers", "security"] },
   { path: "services/host", imports: [...BASE, "security", "cluster"] },
   { path: "services/host.ts", imports: [...BASE, "storage", "cluster", "client", "services/host"] },
   { path: "services/http", imports: SERVICE_BASE },
