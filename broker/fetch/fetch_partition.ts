@@ -1,4 +1,4 @@
-/** One partition of a fetch, as a session remembers it from request to request (KIP-227). */
+/** The state of one partition in a fetch, which a session caches between requests (KIP-227). */
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { boundedTopicName } from "../../storage/topic_partition.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01_fetch.ts";
@@ -11,12 +11,12 @@ export type PartitionData = NonNullable<
 
 const NO_EPOCH = -1;
 
-/** How a partition is told from others: by topic id where the request has ids, else by name. */
+/** Returns the key of a partition: by topic ID if the request uses IDs, otherwise by topic name. */
 export function fetchKey(topicId: string, topic: string | null, partition: number): string {
   return `${topicId === ZERO_UUID ? boundedTopicName(topic ?? "") : topicId}/${partition}`;
 }
 
-/** Every negative epoch stands for none. */
+/** Normalizes any negative epoch to `NO_EPOCH`. */
 function epochOf(epoch: number): number {
   return epoch < 0 ? NO_EPOCH : epoch;
 }
@@ -26,19 +26,22 @@ export class FetchPartition {
   bytesMax = 0;
   currentLeaderEpoch = NO_EPOCH;
   lastFetchedEpoch = NO_EPOCH;
-  /** The high watermark that a follower wants to hear of as soon as it moves; infinite for others (KIP-1166). */
+  /**
+   * The high watermark that a follower knows. The fetch completes as soon as the leader's is
+   * higher. Infinite for other clients (KIP-1166).
+   */
   knownWatermark = Infinity;
-  /** Where a follower's own log begins. */
+  /** The follower's log start offset. */
   followerStartOffset = -1;
   /** Partitions of a session are read in ascending order of rank. */
   rank = 0;
-  /** What the last answer said; a partition is told again when either changes. */
+  /** The offsets in the last response. The partition is included again if either changes. */
   private highWatermark = -1;
   private logStartOffset = -1;
 
   constructor(
     readonly topicId: string,
-    /** Null while no topic with this id is known. */
+    /** Null while the topic ID is unknown. */
     public topic: string | null,
     readonly index: number,
     request: RequestedPartition,
@@ -50,7 +53,7 @@ export class FetchPartition {
     return fetchKey(this.topicId, this.topic, this.index);
   }
 
-  /** Takes over what a request asks for. */
+  /** Updates the fetch parameters from a request. */
   update(request: RequestedPartition): void {
     this.fetchOffset = request.fetchOffset;
     this.bytesMax = request.partitionMaxBytes;
@@ -60,12 +63,12 @@ export class FetchPartition {
     this.knownWatermark = request.highWatermark;
   }
 
-  /** Has the next answer name the partition, whatever the last one said. */
+  /** Forces the next response to include this partition. */
   tellAgain(): void {
     this.highWatermark = -1;
   }
 
-  /** Notes what the client is told. */
+  /** Caches the offsets that are sent to the client. */
   remember(data: PartitionData): void {
     this.highWatermark = data.highWatermark ?? 0;
     this.logStartOffset = data.logStartOffset ?? -1;
@@ -76,7 +79,7 @@ export class FetchPartition {
     return log.highWatermark === this.highWatermark && log.logStartOffset === this.logStartOffset;
   }
 
-  /** Whether the answer says something new. */
+  /** Whether an incremental response must include this partition. */
   hasNews(data: PartitionData): boolean {
     const { highWatermark = 0, logStartOffset = -1, errorCode = 0 } = data;
     return recordBytes(data) > 0 || errorCode !== 0 ||
@@ -84,16 +87,16 @@ export class FetchPartition {
       (data.divergingEpoch?.epoch ?? -1) >= 0 || (data.preferredReadReplica ?? -1) >= 0;
   }
 
-  /** Whether the answer says something new; what it says is remembered. */
+  /** Like `mustRespond`, but also caches the offsets in `data`. */
   tellNews(data: PartitionData): boolean {
-    const news = this.hasNews(data);
+    const changed = this.hasNews(data);
     this.remember(data);
-    if ((data.errorCode ?? 0) !== 0) this.tellAgain(); // Once the error is gone.
-    return news;
+    if ((data.errorCode ?? 0) !== 0) this.tellAgain(); // Respond again once the error clears.
+    return changed;
   }
 }
 
-/** How many bytes of records an answer has for a partition. */
+/** Returns the size of a partition's records in a response. */
 export function recordBytes({ records }: PartitionData): number {
   return records == null ? 0 : records.byteLength;
 }

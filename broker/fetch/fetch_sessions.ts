@@ -1,6 +1,6 @@
 /**
- * Incremental fetch sessions (KIP-227): a client that fetches many partitions sends only what
- * changed since its last request and is told only what changed since its last answer.
+ * Incremental fetch sessions (KIP-227). Requests and responses in a session contain only the
+ * partitions that have changed.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
@@ -16,22 +16,22 @@ const FIRST_EPOCH = 0;
 const LAST_EPOCH = -1;
 const EPOCH_MAX = 0x7fffffff;
 
-/** From this version on topics are named by id. */
+/** The first Fetch version that identifies topics by ID. */
 const TOPIC_IDS_VERSION = 13;
 
-/** A session that was not used for so long makes room for any other, in milliseconds. */
+/** A session that has been unused for this long can be evicted by any other. */
 const EVICTABLE_AFTER_MS = 120_000;
 
 /** The partitions of an ordinary fetch are processed without the cost of yielding. */
 const UNPACED_PARTITIONS_MAX = 100;
 
-/** A partition's answer. */
+/** The result of reading one partition. */
 export interface FetchResult {
   readonly partition: FetchPartition;
   readonly data: PartitionData;
 }
 
-/** What one request comes to: the partitions to read, and how their results are answered. */
+/** The context of one Fetch request: the partitions to read, and how to build the response. */
 export interface FetchContext {
   readonly partitions: Iterable<FetchPartition>;
   /** The session's other partitions, which need no read until they change. Only incremental fetches have them. */
@@ -39,9 +39,9 @@ export interface FetchContext {
   answer(results: readonly FetchResult[]): FetchResponse;
   /** Responds without keeping a session. An incremental fetch must be repeated as a full one. */
   dropSession(results: readonly FetchResult[]): FetchResponse;
-  /** What the answer would have of the results; the session stays as it is. */
+  /** Builds the response without updating the session. */
   preview(results: readonly FetchResult[]): FetchResponse;
-  /** An answer with nothing in it, after which the session goes on where it was. */
+  /** Builds an empty response that leaves the session's partitions unchanged. */
   throttled(): FetchResponse;
 }
 
@@ -50,7 +50,7 @@ function nextEpoch(epoch: number): number {
   return epoch === EPOCH_MAX ? 1 : epoch + 1;
 }
 
-/** Partitions of the same topic that follow each other share an entry. */
+/** Builds a response in which consecutive partitions of a topic share one entry. */
 function fetchResponse(
   errorCode: number,
   sessionId: number,
@@ -75,13 +75,13 @@ class FetchSession {
   epoch = nextEpoch(FIRST_EPOCH);
   lastUsedMs: number;
   readonly partitions = new SessionPartitions();
-  /** The read conditions of the last request: see `FetchSessions.begin`. */
+  /** The read conditions of the last request: see `FetchSessions.newContext`. */
   conditions: readonly unknown[] = [];
 
   constructor(
     readonly id: number,
     readonly usesTopicIds: boolean,
-    /** Followers' sessions are not given up for consumers'. */
+    /** True for a follower's session, which has priority over consumer sessions in eviction. */
     readonly privileged: boolean,
     readonly createdMs: number,
     /** Only this principal may use or close the session. */
@@ -101,13 +101,13 @@ export interface Fetcher {
 export interface FetchSessionsOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** How many sessions are kept (`max.incremental.fetch.session.cache.slots`). */
+  /** The maximum number of sessions (`max.incremental.fetch.session.cache.slots`). */
   readonly sessionsMax: () => number;
 }
 
 export class FetchSessions {
   private readonly sessions = new Map<number, FetchSession>();
-  /** How many sessions had to make room for others. */
+  /** The number of evicted sessions. */
   evictions = 0;
 
   constructor(private readonly options: FetchSessionsOptions) {}
@@ -117,9 +117,9 @@ export class FetchSessions {
   }
 
   /**
-   * Begins a fetch. `topicNameOf` knows the names of topic ids. `conditions` are the values that apply to the
-   * reads of all partitions, such as the client's permissions: if one differs from the previous request's, idle
-   * partitions are read again.
+   * Creates the context for a fetch. `topicNameOf` resolves topic IDs. `conditions` are the values
+   * that apply to the reads of all partitions, such as the client's permissions: if one differs
+   * from the previous request's, idle partitions are read again.
    */
   *begin(
     request: FetchRequest,
@@ -196,7 +196,10 @@ export class FetchSessions {
     };
   }
 
-  /** Makes a session if there is room for it. Returns its id or 0. */
+  /**
+   * Creates a session and returns its ID, or returns 0 if the cache is full and no session can be
+   * evicted.
+   */
   private create(
     results: readonly FetchResult[],
     usesTopicIds: boolean,
@@ -218,8 +221,10 @@ export class FetchSessions {
   }
 
   /**
-   * Gives up the session that is least worth keeping, if it is worth less than a new one: one that
-   * lies idle, a consumer's before a follower's, a smaller one that is not quite new.
+   * Tries to evict a session for a new one. A stale session is always evictable. Otherwise, the
+   * session with the lowest priority is evicted if the new one outranks it: consumers before
+   * followers, and smaller before larger. A recently created session is evicted only if it is a
+   * consumer's and the new one is a follower's.
    */
   private evict(size: number, privileged: boolean, now: number): boolean {
     let victim: FetchSession | undefined;
@@ -228,30 +233,32 @@ export class FetchSessions {
         victim = session;
         break;
       }
-      const settled = now - session.createdMs > EVICTABLE_AFTER_MS;
-      const mayGo = settled || (privileged && !session.privileged);
-      if (mayGo && (victim === undefined || worth(session) < worth(victim))) victim = session;
+      const isOld = now - session.createdMs > EVICTABLE_AFTER_MS;
+      const isEvictable = isOld || (privileged && !session.privileged);
+      if (isEvictable && (victim === undefined || priority(session) < priority(victim))) {
+        victim = session;
+      }
     }
     if (victim === undefined) return false;
     const idle = now - victim.lastUsedMs > EVICTABLE_AFTER_MS;
-    const lessWorth = worth(victim) < (privileged ? PRIVILEGED_WORTH : 0) + size;
-    if (!idle && !lessWorth) return false;
+    const isOutranked = priority(victim) < (privileged ? PRIVILEGED_PRIORITY : 0) + size;
+    if (!idle && !isOutranked) return false;
     this.evictions++;
     this.close(victim.id);
     return true;
   }
 }
 
-/** More than a session can have partitions: a follower's always counts for more. */
-const PRIVILEGED_WORTH = 2 ** 40;
+/** Exceeds any partition count, so that a follower's session always outranks a consumer's. */
+const PRIVILEGED_PRIORITY = 2 ** 40;
 
-function worth({ privileged, partitions }: FetchSession): number {
-  return (privileged ? PRIVILEGED_WORTH : 0) + partitions.size;
+function priority({ privileged, partitions }: FetchSession): number {
+  return (privileged ? PRIVILEGED_PRIORITY : 0) + partitions.size;
 }
 
 type NameOf = (topic: { topic: string; topicId: string }) => string | null;
 
-/** The request's partitions; of one that is named twice the later one counts. */
+/** Returns the request's partitions. If a partition is listed twice, the last entry applies. */
 function* requestedPartitions(
   request: FetchRequest,
   nameOf: NameOf,
@@ -277,7 +284,7 @@ function* updateSession(session: FetchSession, request: FetchRequest, nameOf: Na
     for (const requested of topic.partitions) {
       const key = fetchKey(topic.topicId, name, requested.partition);
       const known = partitions.get(key);
-      // A follower drops an answer that crossed this request, and the high watermark in it.
+      // A follower discards a response that crossed this request, including its high watermark.
       if (session.privileged) known?.tellAgain();
       if (known === undefined) {
         partitions.add(new FetchPartition(topic.topicId, name, requested.partition, requested));
@@ -306,22 +313,22 @@ function sessionlessResponse(results: readonly FetchResult[]): FetchResponse {
 }
 
 function withoutSession(partitions: Map<string, FetchPartition>): FetchContext {
-  const answer = sessionlessResponse;
+  const respond = sessionlessResponse;
   return {
     partitions: partitions.values(),
-    answer,
-    dropSession: answer,
-    preview: answer,
+    answer: respond,
+    dropSession: respond,
+    preview: respond,
     throttled: emptyResponse,
   };
 }
 
 function failedContext(errorCode: number): FetchContext {
-  const answer = () => fetchResponse(errorCode, NO_SESSION, []);
+  const respond = () => fetchResponse(errorCode, NO_SESSION, []);
   return {
     partitions: [],
-    answer,
-    dropSession: answer,
+    answer: respond,
+    dropSession: respond,
     preview: emptyResponse,
     throttled: emptyResponse,
   };
@@ -342,22 +349,22 @@ function incremental(
       if (session.epoch !== epoch) {
         return fetchResponse(ErrorCode.INVALID_FETCH_SESSION_EPOCH, session.id, []);
       }
-      const told = results.filter(({ partition, data }) => {
+      const included = results.filter(({ partition, data }) => {
         if (!partition.tellNews(data)) return false;
         if (recordBytes(data) > 0) session.partitions.moveToEnd(partition);
         return true;
       });
-      return fetchResponse(ErrorCode.NONE, session.id, told);
+      return fetchResponse(ErrorCode.NONE, session.id, included);
     },
     dropSession() {
       close();
       return fetchResponse(ErrorCode.FETCH_SESSION_ID_NOT_FOUND, NO_SESSION, []);
     },
     preview(results) {
-      const news = session.epoch === epoch
+      const included = session.epoch === epoch
         ? results.filter(({ partition, data }) => partition.hasNews(data))
         : [];
-      return fetchResponse(ErrorCode.NONE, session.id, news);
+      return fetchResponse(ErrorCode.NONE, session.id, included);
     },
     throttled: () => {
       const { NONE, INVALID_FETCH_SESSION_EPOCH } = ErrorCode;

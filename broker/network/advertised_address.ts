@@ -1,19 +1,19 @@
-/** Where clients are told to reach a node. */
+/** The addresses that a node advertises to clients. */
 import type { ListenerSpec } from "./listeners.ts";
 import type { BoundListener } from "./server.ts";
 
-/** An address under which clients reach the node. */
+/** The advertised address of a listener. */
 export interface BrokerListener {
   readonly name: string;
   readonly host: string;
   readonly port: number;
 }
 
-/** The host by which clients are told to call a listener. */
+/** Returns the host that a listener advertises, which defaults to the machine's hostname. */
 export const advertisedHost = ({ advertisedHost }: ListenerSpec): string =>
   advertisedHost === "" ? Deno.hostname() : advertisedHost;
 
-/** The address given to clients for a bound listener. */
+/** Returns the advertised address of a bound listener. */
 export function advertisedAddress({ spec, port }: BoundListener): BrokerListener {
   return {
     name: spec.name,

@@ -1,6 +1,7 @@
 /**
- * A port that is in use may be so for a while only: a connection that some program has made from it holds
- * it, and for a minute after its end. A node that starts again waits for that, but not for another server.
+ * A port may be in use only temporarily: an outgoing connection of any process holds its local port
+ * while it is open, and for a minute afterward (TIME_WAIT). A restarting node waits for such a
+ * port, but fails if another server is listening on it.
  */
 import { type Clock, pauseAlive } from "../../lib/async/clock.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
@@ -8,71 +9,80 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
 import { ListenError } from "./server.ts";
 
-/** How often a port is tried again, in milliseconds. */
+/** The delay between bind attempts. */
 const RETRY_MS = 50;
 
-/** A server that answers so many times in a row is there to stay; one that is ending answers no more. */
-const ANSWERS_MAX = 4;
+/**
+ * A server that accepts this many probes in a row is not shutting down, so the port will not become
+ * free.
+ */
+const ACCEPTED_PROBES_MAX = 4;
 
-/** The longest wait for one port, in milliseconds: Linux keeps that of an ended connection for 60 seconds. */
-const HELD_MS_MAX = 75_000;
+/** The maximum wait for a port. Linux keeps a closed connection in TIME_WAIT for 60 seconds. */
+const WAIT_MS_MAX = 75_000;
 
-/** How long a server may take to answer, in milliseconds. */
-const ANSWER_MS_MAX = 1_000;
+/** The connect timeout of a probe. */
+const PROBE_MS_MAX = 1_000;
 
 export interface HeldPortsOptions {
   readonly clock: Clock;
   readonly logger: LogOutput;
-  /** `Deno.connect` unless given. */
+  /** Defaults to `Deno.connect`. */
   readonly connect?: Connect;
-  /** Gives up the wait, with `JobAbortedError`. */
+  /** Aborts the wait with `JobAbortedError`. */
   readonly signal?: AbortSignal;
 }
 
-/** Where a listener of this host is reached on its own machine. */
-function ownAddress(host: string): string {
+/** Returns the address at which a listener bound to `host` can be reached locally. */
+function localAddress(host: string): string {
   return host === "" || host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "::1" : host;
 }
 
-/** Whether a server listens there, and not only a connection begins there. */
-async function isServed(
+/** Whether a server is listening on the port. A TCP self-connection does not count. */
+async function hasServer(
   { host, port }: NonNullable<ListenError["taken"]>,
   { connect = Deno.connect, clock }: HeldPortsOptions,
 ): Promise<boolean> {
-  const late = new AbortController();
-  const timer = clock.schedule(ANSWER_MS_MAX, () => late.abort(new Error("no answer")));
+  const timeout = new AbortController();
+  const timer = clock.schedule(
+    PROBE_MS_MAX,
+    () => timeout.abort(new Error("connection timed out")),
+  );
   try {
-    const socket = await connect({ hostname: ownAddress(host), port, signal: late.signal });
+    const socket = await connect({ hostname: localAddress(host), port, signal: timeout.signal });
     const isOther = socket.localAddr.port !== port;
     socket.close();
     return isOther;
   } catch {
-    return false; // Whatever the reason: the port is tried again.
+    return false; // Any failure means that the bind is retried.
   } finally {
     timer.cancel();
   }
 }
 
-/** Calls `listen` until no port is held. Throws what it does, `ListenError` for a port that others serve. */
+/**
+ * Retries `listen` while a connection holds its port. Rethrows the `ListenError` if another server
+ * is listening on the port or the wait times out, and any other error immediately.
+ */
 export async function listenWhenFree<T>(listen: () => T, options: HeldPortsOptions): Promise<T> {
   const { clock, logger, signal } = options;
-  const endMs = clock.monotonic() + HELD_MS_MAX;
-  let toldPort: number | null = null;
-  for (let answers = 0;;) {
+  const endMs = clock.monotonic() + WAIT_MS_MAX;
+  let loggedPort: number | null = null;
+  for (let acceptedProbes = 0;;) {
     try {
       return listen();
     } catch (error) {
       if (!(error instanceof ListenError) || error.taken === null) throw error;
       if (clock.monotonic() >= endMs) throw error;
       const { taken } = error;
-      answers = await isServed(taken, options) ? answers + 1 : 0;
-      if (answers === ANSWERS_MAX) throw error;
-      if (answers === 0 && toldPort !== taken.port) {
-        toldPort = taken.port;
-        logger.warn("waiting for a port that somebody's connection holds", { port: toldPort });
+      acceptedProbes = await hasServer(taken, options) ? acceptedProbes + 1 : 0;
+      if (acceptedProbes === ACCEPTED_PROBES_MAX) throw error;
+      if (acceptedProbes === 0 && loggedPort !== taken.port) {
+        loggedPort = taken.port;
+        logger.warn("waiting for a port that is in use by a connection", { port: loggedPort });
       }
     }
-    if (signal?.aborted) throw new JobAbortedError("the start was given up");
+    if (signal?.aborted) throw new JobAbortedError("startup was aborted");
     await pauseAlive(clock, RETRY_MS);
   }
 }

@@ -8,7 +8,7 @@ import { ListenError, listenError } from "./server.ts";
 
 const PORT = 26192;
 
-/** Time that passes at once for whoever waits. */
+/** A clock that jumps ahead to each timer instead of waiting for it. */
 function fastClock() {
   let nowMs = 0;
   return {
@@ -26,12 +26,12 @@ function fastClock() {
   };
 }
 
-/** Listens on a port that is taken so many times, and asks who has it by `connect`. */
-async function tried(takenTimes: number, connect: Connect, signal?: AbortSignal) {
+/** Binds a port that is in use for the first `failures` attempts, and probes it with `connect`. */
+async function bindWithRetry(failures: number, connect: Connect, signal?: AbortSignal) {
   const logger = new LogRecorder();
   let attempts = 0;
   const listen = () => {
-    if (attempts++ === takenTimes) return;
+    if (attempts++ === failures) return;
     throw listenError("listeners", { host: "", port: PORT }, new Deno.errors.AddrInUse());
   };
   const end = listenWhenFree(listen, { clock: fastClock(), logger, connect, signal });
@@ -39,11 +39,11 @@ async function tried(takenTimes: number, connect: Connect, signal?: AbortSignal)
   return {
     attempts,
     error,
-    warnings: logger.of("waiting for a port that somebody's connection holds"),
+    warnings: logger.of("waiting for a port that is in use by a connection"),
   };
 }
 
-/** What connects from a port, and whom it finds. */
+/** A `Connect` that succeeds from the given local port. */
 const from = (port: number): Connect => ({ hostname }) => {
   assertEquals(hostname, "127.0.0.1");
   return Promise.resolve({ localAddr: { port }, close() {} } as LimitedSocket);
@@ -51,26 +51,26 @@ const from = (port: number): Connect => ({ hostname }) => {
 
 const refused: Connect = () => Promise.reject(new Deno.errors.ConnectionRefused());
 
-Deno.test("held ports: a node waits while only a connection has its port", async () => {
-  const { attempts, error, warnings } = await tried(100, refused);
+Deno.test("bind retry: waits while only a connection holds the port", async () => {
+  const { attempts, error, warnings } = await bindWithRetry(100, refused);
   assertEquals([attempts, error], [101, null]);
   assertEquals(warnings.map(({ fields }) => fields), [{ port: PORT }]);
-  assertEquals((await tried(100, from(PORT))).error, null); // It leads back to itself.
+  assertEquals((await bindWithRetry(100, from(PORT))).error, null); // A TCP self-connection.
 });
 
-Deno.test("held ports: a port that another server has is an error soon, and one that never gets free at last", async () => {
-  const served = await tried(Infinity, from(50_000));
+Deno.test("bind retry: fails fast if a server has the port, and times out if it is never released", async () => {
+  const served = await bindWithRetry(Infinity, from(50_000));
   assert(served.error instanceof ListenError && served.attempts < 10, String(served.error));
-  const held = await tried(Infinity, refused);
+  const held = await bindWithRetry(Infinity, refused);
   assert(held.error instanceof ListenError && held.attempts > 1_000, String(held.error));
 });
 
-Deno.test("held ports: a start that is given up waits no longer, and other errors are told at once", async () => {
-  const { error } = await tried(Infinity, refused, AbortSignal.abort());
+Deno.test("bind retry: stops when startup is aborted, and rethrows other errors immediately", async () => {
+  const { error } = await bindWithRetry(Infinity, refused, AbortSignal.abort());
   assert(error instanceof JobAbortedError);
-  const wrong = () => {
+  const failingListen = () => {
     throw listenError("listeners", { host: "203.0.113.1", port: 1 }, new Error("no such address"));
   };
   const options = { clock: fastClock(), logger: new LogRecorder(), connect: refused };
-  await assertRejects(() => listenWhenFree(wrong, options), ListenError, "no such address");
+  await assertRejects(() => listenWhenFree(failingListen, options), ListenError, "no such address");
 });

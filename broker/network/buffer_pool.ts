@@ -1,18 +1,20 @@
 /**
- * Buffers that connections borrow while they have something to receive or to send. An idle
- * connection holds none, so that thousands of them cost little.
+ * Buffers that connections borrow while they receive or send. An idle connection holds none, so
+ * thousands of them use little memory.
  */
 
-/** The sizes that are lent, in bytes; larger ones are made to measure. */
+/**
+ * The size classes, in bytes. Larger buffers are allocated at their exact size and are not pooled.
+ */
 const SIZES = [4 << 10, 16 << 10, 32 << 10, 64 << 10, 256 << 10, 1 << 20];
 
-/** How many bytes of returned buffers are kept for reuse. */
+/** The maximum total size of the buffers that are retained for reuse. */
 const POOLED_BYTES_MAX = 16 * 1024 * 1024;
 
 interface SizeClass {
   readonly bytes: number;
   readonly free: Uint8Array[];
-  /** The fewest that were free at one time since the last `trim`: these were not needed. */
+  /** The minimum length of `free` since the last `trim`. That many buffers were not needed. */
   unused: number;
 }
 
@@ -21,10 +23,12 @@ export class BufferPool {
   private pooledBytes = 0;
   private lentBytes = 0;
 
-  /** While `comfortableBytes` are lent at most, borrowers may have more than they need, for speed. */
+  /**
+   * While at most `headroomBytes` are lent, borrowers may take more than they need, for throughput.
+   */
   constructor(private readonly comfortableBytes: number) {}
 
-  /** The bytes that are lent at present. */
+  /** The number of bytes currently lent. */
   get size(): number {
     return this.lentBytes;
   }
@@ -33,7 +37,7 @@ export class BufferPool {
     return this.lentBytes <= this.comfortableBytes;
   }
 
-  /** A buffer of at least `bytes` with arbitrary content. */
+  /** Returns a buffer of at least `bytes`. Its contents are arbitrary. */
   lend(bytes: number): Uint8Array {
     const sizeClass = this.classes.find((each) => each.bytes >= bytes);
     const pooled = sizeClass?.free.pop();
@@ -46,7 +50,7 @@ export class BufferPool {
     return buffer;
   }
 
-  /** Takes a borrowed buffer back; nobody may use it any more. */
+  /** Returns a borrowed buffer to the pool. The caller must not use it afterward. */
   giveBack(buffer: Uint8Array): void {
     this.lentBytes -= buffer.length;
     const sizeClass = this.classes.find(({ bytes }) => bytes === buffer.length);
@@ -57,7 +61,7 @@ export class BufferPool {
     this.pooledBytes += buffer.length;
   }
 
-  /** Lets go of the buffers that nobody has needed since this was last called. */
+  /** Frees the buffers that have not been needed since the last call. */
   trim(): void {
     for (const sizeClass of this.classes) {
       for (const buffer of sizeClass.free.splice(0, sizeClass.unused)) {
@@ -69,7 +73,10 @@ export class BufferPool {
   }
 }
 
-/** Gives memory back at once. V8 would do it after its next full collection, which may be hours away. */
+/**
+ * Frees a buffer immediately. V8 would wait for its next full garbage collection, which may be
+ * hours away.
+ */
 export function free(buffer: Uint8Array): void {
   (buffer.buffer as ArrayBuffer).transfer(0);
 }

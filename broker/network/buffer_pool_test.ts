@@ -4,7 +4,7 @@ import { BufferPool } from "./buffer_pool.ts";
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-Deno.test("buffer pool: a buffer holds at least what was asked for, and is lent again", () => {
+Deno.test("buffer pool: a buffer has at least the requested size and is reused", () => {
   const pool = new BufferPool(MIB);
   for (const bytes of [1, 16 * KIB, 16 * KIB + 1, 64 * KIB, 200 * KIB, MIB]) {
     const buffer = pool.lend(bytes);
@@ -17,7 +17,7 @@ Deno.test("buffer pool: a buffer holds at least what was asked for, and is lent 
   }
 });
 
-Deno.test("buffer pool: a buffer larger than all sizes is made to measure, and its memory freed at once", () => {
+Deno.test("buffer pool: an oversized buffer is allocated at its exact size and freed on release", () => {
   const pool = new BufferPool(MIB);
   const large = pool.lend(3 * MIB + 5);
   assertEquals(large.length, 3 * MIB + 5);
@@ -25,7 +25,7 @@ Deno.test("buffer pool: a buffer larger than all sizes is made to measure, and i
   assertEquals([pool.size, large.length], [0, 0]);
 });
 
-Deno.test("buffer pool: returned buffers are kept only up to 16 MiB", () => {
+Deno.test("buffer pool: retains at most 16 MiB of released buffers", () => {
   const pool = new BufferPool(MIB);
   const first = Array.from({ length: 20 }, () => pool.lend(MIB));
   for (const buffer of first) pool.giveBack(buffer);
@@ -34,22 +34,22 @@ Deno.test("buffer pool: returned buffers are kept only up to 16 MiB", () => {
   assertEquals(second.filter((buffer) => first.includes(buffer)).length, 16);
 });
 
-Deno.test("buffer pool: what was not needed between two looks is let go of", () => {
+Deno.test("buffer pool: trim() frees the buffers that were unused since the previous call", () => {
   const pool = new BufferPool(MIB);
   const buffers = Array.from({ length: 5 }, () => pool.lend(64 * KIB));
   for (const buffer of buffers) pool.giveBack(buffer);
-  const kept = () => buffers.filter(({ length }) => length > 0).length;
+  const retained = () => buffers.filter(({ length }) => length > 0).length;
   pool.trim();
-  assertEquals(kept(), 5, "all were in use since the last look");
+  assertEquals(retained(), 5, "all were used since the last trim");
   const needed = [pool.lend(64 * KIB), pool.lend(64 * KIB)];
   for (const buffer of needed) pool.giveBack(buffer);
   pool.trim();
-  assertEquals(kept(), 2);
+  assertEquals(retained(), 2);
   pool.trim();
-  assertEquals(kept(), 0);
+  assertEquals(retained(), 0);
 });
 
-Deno.test("buffer pool: it is comfortable up to the bytes that it was told", () => {
+Deno.test("buffer pool: has headroom until more than the configured bytes are lent", () => {
   const pool = new BufferPool(64 * KIB);
   const buffer = pool.lend(64 * KIB);
   assert(pool.isComfortable);

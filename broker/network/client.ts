@@ -1,4 +1,6 @@
-/** Who is at the other end of a connection, and what it waits for. */
+/**
+ * The state of the client on one connection: its identity, its limits and its delayed operation.
+ */
 import type { Clock } from "../../lib/async/clock.ts";
 import { Deadline } from "../../lib/async/deadline.ts";
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
@@ -8,15 +10,18 @@ import { ANONYMOUS, type Principal } from "../../security/principal.ts";
 import { ClientActivity } from "./client_activity.ts";
 import type { PendingAuthentication } from "./unauthenticated.ts";
 
-/** Something that a client waits for, no longer than until its deadline. */
+/** An operation that a client waits for until a deadline, such as a long-polling fetch. */
 export interface Awaited {
-  /** The time is over, or the client is gone: it closed the connection, or sends nothing more. */
+  /** Called when the deadline expires, or when the client disconnects or closes its side. */
   complete(): void;
-  /** Whether it ends when the next request comes: that one says something that is not to wait. */
+  /**
+   * Whether it completes as soon as the next request arrives, because that request must not be
+   * delayed.
+   */
   readonly yieldsToNext?: boolean;
 }
 
-/** A client library and its version, as it names itself. */
+/** The name and version that a client library reports. */
 export interface ClientSoftware {
   readonly name: string;
   readonly version: string;
@@ -24,15 +29,15 @@ export interface ClientSoftware {
 
 export class Client {
   /**
-   * An object and no closure: V8 lets every closure that is put here outlive its use, with all that
-   * hangs on it, until the next full garbage collection.
+   * An object rather than a closure, because V8 would retain each closure stored here, and
+   * everything that it references, until the next full garbage collection.
    */
   private awaited: Awaited | null = null;
-  /** When the client has waited long enough: one for all that it ever waits for. */
+  /** Times out `delayedOperation`. One instance is reused for all operations. */
   private deadline: Deadline | null = null;
   /**
-   * Set while records of this client wait to be appended (their transaction is being verified):
-   * fulfils once they are, so that what comes after them does not get before them.
+   * Set while this client's records wait for transaction verification. Resolves once they are
+   * appended, so that later records cannot overtake them.
    */
   appending: Promise<void> | null = null;
   /**
@@ -45,43 +50,47 @@ export class Client {
   /** Whether the client has closed its side, or the connection is closed. */
   hasLeft = false;
   private identity = ANONYMOUS;
-  /** It is the node itself that asks: it may do everything. */
+  /** Whether the client is this node itself, which bypasses authorization. */
   isNode = false;
-  /** What the client may do; null until somebody asks, and where everybody may do everything. */
+  /**
+   * The client's cached permissions. Null until the first check, or if authorization is disabled.
+   */
   rights: Rights | null = null;
-  /** The largest request that is accepted now, in bytes, and the key that says so. */
+  /** The current maximum request size, and the config key that sets it. */
   requestBytesMax = Infinity;
   requestBytesKey = "socket.request.max.bytes";
-  /** What quotas know of the client, as it was looked up last. */
+  /** The client's quota sensors, cached from the last lookup. */
   sensors: ClientSensors | null = null;
-  /** What the client calls itself in its requests. */
+  /** The client ID from the request header. */
   clientId: string | null = null;
-  /** What the client says it is (KIP-511); null until it does. */
+  /** Null until the client reports its software (KIP-511). */
   software: ClientSoftware | null = null;
   /**
-   * Set by quotas: until then, on the monotonic clock, nothing is read from the client and no request
-   * of it is begun. 0 where it is not throttled.
+   * Set by quotas. Until this time on the monotonic clock, the connection is not read and no
+   * request is started. 0 if the client is not throttled.
    */
   mutedUntilMs = 0;
 
-  /** Null until it has written or read: most connections of a large node are idle. */
+  /**
+   * Null until the client produces or fetches, because most connections of a large node are idle.
+   */
   activityIfAny: ClientActivity | null = null;
 
   /** Sends the responses that are in flight and closes the connection, after `graceMs` at the latest. */
   disconnect: ((reason: string, graceMs: number) => void) | null = null;
 
-  /** Called once when it sends nothing more. */
+  /** Called once when the client closes its side or the connection closes. */
   onLeft: (() => void) | null = null;
 
   constructor(
     readonly host: string,
     readonly port: number,
-    /** The name of the listener that the client came to, and whom it is for. */
+    /** The name and role of the listener that accepted the connection. */
     readonly listener: string,
     readonly role: ListenerRole,
   ) {}
 
-  /** A client for what this node asks itself, without a connection. */
+  /** Creates a client for in-process requests, which have no connection. */
   static ownNode(): Client {
     return new Client("127.0.0.1", 0, "in the process", "controller");
   }
@@ -94,12 +103,12 @@ export class Client {
     return this.activityIfAny ??= new ClientActivity();
   }
 
-  /** Who the client is: what it has proved of itself, if anything. */
+  /** The authenticated principal, or `ANONYMOUS`. */
   get principal(): Principal {
     return this.identity;
   }
 
-  /** The client has proved who it is. */
+  /** Records a successful authentication. */
   identify(principal: Principal): void {
     this.identity = principal;
     this.rights = null;
@@ -112,25 +121,25 @@ export class Client {
     this.pendingAuthentication = null;
   }
 
-  /** Has the client wait for something, no longer than `waitMsMax` milliseconds. */
-  waitFor(awaited: Awaited, waitMsMax: number, clock: Clock): void {
-    this.awaited = awaited;
+  /** Registers a delayed operation, which is completed after `waitMsMax` at the latest. */
+  waitFor(delayedOperation: Awaited, waitMsMax: number, clock: Clock): void {
+    this.awaited = delayedOperation;
     this.deadline ??= new Deadline(clock, () => this.awaited?.complete());
     this.deadline.set(waitMsMax);
   }
 
-  /** What it waited for has come, or does not matter any more. */
+  /** Unregisters the delayed operation once it has completed or is no longer needed. */
   waitedEnough(): void {
     this.awaited = null;
     this.deadline?.clear();
   }
 
-  /** Another request has come, and waits for the one that is being answered. */
+  /** Called when a request has arrived and is queued behind the current one. */
   asksNext(): void {
     if (this.awaited?.yieldsToNext === true) this.awaited.complete();
   }
 
-  /** It sends nothing more. */
+  /** Called when the client will send no more requests. */
   left(): void {
     this.hasLeft = true;
     this.awaited?.complete();

@@ -1,12 +1,12 @@
-/** What the client of one connection has written and read, for those who ask who does what. */
+/** Tracks what the client on one connection has produced and fetched, for monitoring. */
 
-/** So many topics are remembered of each direction. */
+/** The maximum number of topics tracked per direction. */
 export const TOPICS_MAX = 16;
 
 export class Flow {
-  /** Of record batches, since the connection was opened. */
+  /** The size of all record batches since the connection was opened. */
   bytes = 0;
-  /** The first `TOPICS_MAX`. */
+  /** The first `TOPICS_MAX` distinct topics. */
   readonly topics: string[] = [];
 
   add(topic: string, bytes: number): void {
@@ -18,6 +18,6 @@ export class Flow {
 export class ClientActivity {
   readonly produced = new Flow();
   readonly fetched = new Flow();
-  /** For how long quotas have held it back, in milliseconds. */
+  /** The total time for which quotas have throttled the client. */
   throttledMs = 0;
 }

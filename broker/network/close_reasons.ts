@@ -1,14 +1,14 @@
-/** Why a connection is closed, and how that is logged. */
+/** Classifies and logs the reasons for closing a connection. */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Client } from "./client.ts";
 import { FrameError } from "./frame_reader.ts";
 
-/** The connection has to be closed; the message says why. */
+/** Closes the connection. The message is logged as the reason. */
 export class CloseConnectionError extends Error {
   override name = "CloseConnectionError";
 }
 
-/** Whether clients or networks make this happen; anything else is a mistake of ours. */
+/** Whether a client or the network can cause this error. Any other error is a bug. */
 function isExpected(error: Error): boolean {
   return error instanceof CloseConnectionError || error instanceof FrameError ||
     Object.hasOwn(Deno.errors, error.name);

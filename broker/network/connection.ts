@@ -1,10 +1,10 @@
 /**
- * One client connection: requests in, answers out in the order of the requests.
+ * A client connection, which reads requests and sends their responses in request order.
  *
- * Requests are handled one after the other, as in Kafka: the next begins when the answer before it
- * is sent. Only Produce requests may follow each other while their acknowledgements are pending,
- * since what they append is appended in order anyway. So a connection holds a bounded number of
- * requests, and whoever does not read his answers is not read from.
+ * As in Kafka, requests are handled one at a time: the next one starts when the previous response
+ * has been sent. Only Produce requests are pipelined while their acknowledgments are pending,
+ * because their records are appended in order anyway. A connection therefore holds a bounded number
+ * of requests, and the server stops reading from a client that does not read its responses.
  */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
@@ -21,10 +21,10 @@ import {
 import { Traffic } from "./traffic.ts";
 import type { Transport } from "./transport.ts";
 
-/** How many Produce requests of one connection may wait for their acknowledgements. */
+/** The maximum number of Produce requests per connection that wait for acknowledgment. */
 const PRODUCE_REQUESTS_IN_FLIGHT_MAX = 64;
 
-/** How long a client that sends nothing more may wait for its last answers, in milliseconds. */
+/** How long a half-closed connection stays open for its remaining responses. */
 const LINGER_MS_MAX = 30_000;
 
 export { CloseConnectionError, type Outcome, type Transport };
@@ -40,7 +40,10 @@ export type RequestProcessor = (
 export interface ConnectionOptions extends ResponseWriterOptions {
   readonly process: RequestProcessor;
   readonly inputPool: RequestBuffers;
-  /** Whether Produce requests may follow each other: not while an answer may mute the connection. */
+  /**
+   * Whether Produce requests may be pipelined. They may not if a response could mute the
+   * connection.
+   */
   readonly mayPipeline: () => boolean;
   /** Called when the client has closed its side. Null if the connection may be cleaned up now. */
   readonly paceClosing?: () => Promise<void> | null;
@@ -50,13 +53,13 @@ export interface ConnectionOptions extends ResponseWriterOptions {
 export class Connection implements ResponseWriterOwner {
   private readonly frames: FrameReader;
   private readonly writer: ResponseWriter;
-  /** When the requests at hand were received; 0 where the clock was not looked at yet. */
+  /** When the buffered requests were received; 0 if the clock has not been read yet. */
   private receivedMs = 0;
   /** Whether the pending requests are Produce requests. */
   private pipelining = false;
   private closed = false;
   private draining = false;
-  /** Wakes the reader when an answer has been sent. */
+  /** Wakes the read loop when a response has been sent. */
   private onProgress: (() => void) | null = null;
   private readonly traffic: Traffic;
 
@@ -79,12 +82,14 @@ export class Connection implements ResponseWriterOwner {
     return this.traffic.idleSince(nowMs);
   }
 
-  /** Whether a request is there, or may come, whose turn is after others. */
+  /**
+   * Whether the read loop is waiting for earlier requests to complete, or for throttling to end.
+   */
   get isWaiting(): boolean {
     return this.onProgress !== null;
   }
 
-  /** How many bytes the client has sent, plus those that it has read. */
+  /** The number of bytes transferred in both directions. */
   get receivedBytes(): number {
     return this.traffic.bytes;
   }
@@ -98,8 +103,8 @@ export class Connection implements ResponseWriterOwner {
   }
 
   /**
-   * Serves the connection until either side ends it. Never throws. All the waiting for requests is
-   * done here, since each level of asynchronous calls is memory that an idle connection holds.
+   * Serves the connection until either side closes it. Never throws. The read loop is one function
+   * because each level of async calls adds to the memory that an idle connection holds.
    */
   async run(): Promise<void> {
     const { frames } = this;
@@ -130,8 +135,8 @@ export class Connection implements ResponseWriterOwner {
           await this.unmuted();
           if (this.closed) return;
         }
-        const room = frames.room();
-        const target = room instanceof Promise ? await room : room;
+        const readBuffer = frames.room();
+        const target = readBuffer instanceof Promise ? await readBuffer : readBuffer;
         this.traffic.record(0);
         this.receivedMs = 0;
         const read = await transport.read(target);
@@ -139,8 +144,8 @@ export class Connection implements ResponseWriterOwner {
         this.traffic.record(read);
         frames.received(read);
       }
-      const turn = this.options.paceClosing?.();
-      if (turn) await turn;
+      const delay = this.options.paceClosing?.();
+      if (delay) await delay;
       await this.finish();
     } catch (error) {
       this.fail(error);
@@ -150,10 +155,10 @@ export class Connection implements ResponseWriterOwner {
     }
   }
 
-  /** Answers what is owed once nothing more comes. */
+  /** Sends the remaining responses after the last request. */
   private async finish(): Promise<void> {
     if (this.frames.isMidFrame && !this.draining && !this.closed) {
-      this.fail(new CloseConnectionError("the client left in the middle of a request"));
+      this.fail(new CloseConnectionError("the client disconnected in the middle of a request"));
     }
     if (!this.closed) this.options.client.left();
     if (this.writer.isIdle) return;
@@ -167,7 +172,10 @@ export class Connection implements ResponseWriterOwner {
     if (!this.closed && !isHealthCheck) logCloseReason(this.options.logger, this.client, error);
   }
 
-  /** Null where the request at hand may be handled now. */
+  /**
+   * Returns null if the current request can be handled now, or else a promise that resolves when it
+   * can.
+   */
   private waitForTurn(): Promise<void> | null {
     if (this.mayProceed() && this.client.mutedUntilMs === 0) return null;
     this.client.asksNext();
@@ -179,16 +187,16 @@ export class Connection implements ResponseWriterOwner {
     })();
   }
 
-  /** Fulfils once the client is not throttled any more, or the connection is closed. */
+  /** Resolves when the client is no longer throttled or the connection is closed. */
   private async unmuted(): Promise<void> {
     const { client, clock } = this.options;
     while (!this.closed && client.mutedUntilMs > 0) {
-      const restMs = client.mutedUntilMs - clock.monotonic();
-      if (restMs <= 0) {
+      const remainingMs = client.mutedUntilMs - clock.monotonic();
+      if (remainingMs <= 0) {
         client.mutedUntilMs = 0;
         return;
       }
-      const timer = clock.schedule(restMs, () => this.progress());
+      const timer = clock.schedule(remainingMs, () => this.progress());
       await new Promise<void>((resolve) => this.onProgress = resolve);
       timer.cancel();
     }
@@ -221,14 +229,17 @@ export class Connection implements ResponseWriterOwner {
     onProgress?.();
   }
 
-  /** Fulfils once every request that was taken in is answered. */
+  /** Resolves when every accepted request has completed and its response has been sent. */
   private async answered(): Promise<void> {
     while (!this.closed && !this.writer.isIdle) {
       await new Promise<void>((resolve) => this.onProgress = resolve);
     }
   }
 
-  /** Takes in nothing more; what is under way is still answered, then the connection closes. */
+  /**
+   * Stops accepting requests, and closes the connection once the in-flight responses have been
+   * sent.
+   */
   drain(): void {
     this.draining = true;
     if (this.writer.isIdle) this.close();
@@ -244,7 +255,7 @@ export class Connection implements ResponseWriterOwner {
     this.client.left();
   }
 
-  /** Closes for a reason that is logged. */
+  /** Logs the reason and closes immediately. */
   closeBecause(reason: string): void {
     this.abort(new CloseConnectionError(reason));
   }

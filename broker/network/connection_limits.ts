@@ -1,7 +1,4 @@
-/**
- * How many connections a node takes: `max.connections` and what the system allows for all, and
- * `max.connections.per.ip` for each address.
- */
+/** Enforces `max.connections`, `max.connections.per.ip` and the file descriptor limit. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { listOf, numberOf } from "../../config/parse.ts";
 import { type Clock, pause } from "../../lib/async/clock.ts";
@@ -14,9 +11,9 @@ const EVICTION_RETRY_MS = 20;
 
 export interface ConnectionLimitsOptions {
   readonly config: BrokerConfig;
-  /** For how many connections the process has descriptors. */
+  /** The number of file descriptors available for connections. */
   readonly descriptors: number;
-  /** How many connections are open that are not served. */
+  /** The number of throttled connections, which are open but not served. */
   readonly refused: () => number;
   readonly clock: Clock;
   readonly logger: LogOutput;
@@ -32,25 +29,26 @@ export class ConnectionLimits {
   constructor(private readonly options: ConnectionLimitsOptions) {
     const { clock, logger, config, descriptors } = options;
     this.unauthenticated = new UnauthenticatedConnections(descriptors, clock, logger);
-    this.full = new RareWarning("new clients wait until others leave", logger, clock);
+    this.full = new RareWarning("connection limit reached; new clients must wait", logger, clock);
     config.onChange(() => this.lookAgain());
   }
 
   private get isFull(): boolean {
-    const { config, descriptors, refused } = this.options;
-    return this.count >= config.number("max.connections") || this.count + refused() >= descriptors;
+    const { config, descriptors, refused: throttled } = this.options;
+    return this.count >= config.number("max.connections") ||
+      this.count + throttled() >= descriptors;
   }
 
   /**
-   * Null if another connection may be accepted and passed to `makeRoom`. Otherwise, resolves when the caller should
-   * check again.
+   * Null if another connection may be accepted and passed to `acquireSlot`. Otherwise, resolves
+   * when the caller should check again.
    */
   roomForAnother(): Promise<void> | null {
     if (!this.isFull) return null;
     this.full.tell({
       connections: this.count,
       remedy: this.count < this.options.config.number("max.connections")
-        ? "raise the limit of open files (ulimit -n), and start the node anew"
+        ? "raise the open file limit (ulimit -n) and restart the node"
         : "raise max.connections",
     });
     if (this.unauthenticated.size > 0) return null;
@@ -68,11 +66,11 @@ export class ConnectionLimits {
     return unauthenticated.evictOldest() ? null : pause(this.options.clock, EVICTION_RETRY_MS);
   }
 
-  /** Why an address may have no further connection, or null. */
+  /** Returns the reason to reject another connection from `host`, or null if it is allowed. */
   refusalOf(host: string): string | null {
     const count = this.countByHost.get(host) ?? 0;
     if (count < this.maxFrom(host)) return null;
-    return `${count} connections from this address (max.connections.per.ip)`;
+    return `too many connections from this address: ${count} (max.connections.per.ip)`;
   }
 
   private maxFrom(host: string): number {
@@ -84,7 +82,7 @@ export class ConnectionLimits {
     return config.number("max.connections.per.ip");
   }
 
-  /** Counts a connection that is served. */
+  /** Counts an accepted connection. */
   opened(host: string): void {
     this.count++;
     this.countByHost.set(host, (this.countByHost.get(host) ?? 0) + 1);
@@ -98,7 +96,7 @@ export class ConnectionLimits {
     this.lookAgain();
   }
 
-  /** Has whoever waits for room ask again. */
+  /** Wakes the accept loops that are waiting for a free slot, so that they check again. */
   lookAgain(): void {
     for (const resolve of this.waiting.splice(0)) resolve();
   }

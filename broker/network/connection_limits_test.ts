@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { request, Served } from "../testing/test_server.ts";
 
-Deno.test("connection limits: beyond max.connections a client waits until another leaves", async () => {
+Deno.test("connection limits: at max.connections, a new client waits until another disconnects", async () => {
   await using served = new Served({ configs: { "max.connections": "2" } }).start();
   using second = await served.connect();
   using third = await served.connect();
@@ -17,7 +17,7 @@ Deno.test("connection limits: beyond max.connections a client waits until anothe
   await served.reaches(1);
 });
 
-Deno.test("connection limits: where descriptors are short a client waits until another leaves, and the log says why", async () => {
+Deno.test("connection limits: at the descriptor limit, a new client waits and a warning is logged", async () => {
   await using served = new Served({ descriptors: 2 }).start();
   using first = await served.connect();
   using second = await served.connect();
@@ -27,12 +27,12 @@ Deno.test("connection limits: where descriptors are short a client waits until a
   assertEquals([await first.ask(4), await second.ask(5)], [4, 5]);
   first.socket.closeWrite();
   assertEquals(await third.answer(), 3);
-  const lines = served.logger.of("new clients wait until others leave");
-  assertEquals(lines.length, 1, "it is not told each time");
+  const lines = served.logger.of("connection limit reached; new clients must wait");
+  assertEquals(lines.length, 1, "the warning is rate-limited");
   assert(String(lines[0].fields.remedy).includes("ulimit -n"));
 });
 
-Deno.test("connection limits: limits of connections that are altered at run time hold at once", async () => {
+Deno.test("connection limits: dynamic config changes take effect immediately", async () => {
   await using served = new Served({ configs: { "max.connections": "1" } }).start();
   const { config } = served;
   using first = await served.connect();
@@ -41,11 +41,11 @@ Deno.test("connection limits: limits of connections that are altered at run time
   await second.send(request(2));
   const many = { "max.connections": "9" };
   config.setDynamic(new Map(Object.entries(many)), new Map());
-  assertEquals(await second.answer(), 2, "it waited for room, which there is now");
+  assertEquals(await second.answer(), 2, "the waiting client gets the new slot");
   const isServed = async (limits: Record<string, string>) => {
     config.setDynamic(new Map(Object.entries({ ...many, ...limits })), new Map());
     using next = await served.connect();
-    await next.send(request(3)).catch(() => {}); // It may be refused before.
+    await next.send(request(3)).catch(() => {}); // The connection may already be closed.
     return await next.answer() === 3;
   };
   const perIp = "max.connections.per.ip";
@@ -54,23 +54,23 @@ Deno.test("connection limits: limits of connections that are altered at run time
   assertEquals(await isServed({ [`${perIp}.overrides`]: "127.0.0.1:1" }), false);
 });
 
-Deno.test("connection limits: beyond max.connections.per.ip a connection is refused, with a reason", async () => {
+Deno.test("connection limits: at max.connections.per.ip, a connection is rejected and the reason is logged", async () => {
   await using served = new Served({ configs: { "max.connections.per.ip": "1" } }).start();
   {
     using first = await served.connect();
     assertEquals(await first.ask(1), 1);
     using second = await served.connect();
     assertEquals(await second.answer(), null);
-    const [{ fields }] = served.logger.of("connection refused");
+    const [{ fields }] = served.logger.of("connection rejected");
     assertEquals(fields.client, "127.0.0.1");
     assert(String(fields.reason).includes("max.connections.per.ip"));
   }
   await served.reaches(0);
   using next = await served.connect();
-  assertEquals(await next.ask(2), 2, "the place is free again");
+  assertEquals(await next.ask(2), 2, "the slot is free again");
 });
 
-Deno.test("connection limits: max.connections.per.ip.overrides counts for the addresses it names", async () => {
+Deno.test("connection limits: max.connections.per.ip.overrides applies to the listed addresses", async () => {
   await using served = new Served({
     configs: {
       "max.connections.per.ip": "0",

@@ -12,7 +12,7 @@ import {
 } from "../testing/test_connection.ts";
 import { CloseConnectionError } from "./connection.ts";
 
-Deno.test("connection: a request begins when the answer before it has been sent", async () => {
+Deno.test("connection: a request starts after the previous response has been sent", async () => {
   const { wire, handed, connection, ended } = connect();
   wire.deliver(request(OTHER, 1), request(OTHER, 2), request(OTHER, 3));
   await settle();
@@ -20,7 +20,7 @@ Deno.test("connection: a request begins when the answer before it has been sent"
   wire.stalled = true;
   handed[0].answer();
   await settle();
-  assertEquals(ids(handed), [1], "the answer is not on its way yet");
+  assertEquals(ids(handed), [1], "the response has not been sent yet");
   wire.resume();
   await settle();
   assertEquals(ids(handed), [1, 2]);
@@ -29,7 +29,7 @@ Deno.test("connection: a request begins when the answer before it has been sent"
   await ended;
 });
 
-Deno.test("connection: Produce requests run together and are answered in their order", async () => {
+Deno.test("connection: Produce requests are pipelined and get their responses in order", async () => {
   const { wire, handed, connection, ended } = connect();
   wire.deliver(...[1, 2, 3, 4].map((id) => request(PRODUCE, id)));
   await settle();
@@ -37,10 +37,10 @@ Deno.test("connection: Produce requests run together and are answered in their o
   handed[2].answer();
   handed[1].answer();
   await settle();
-  assertEquals(wire.answers, [], "the first answer is not there yet");
+  assertEquals(wire.answers, [], "the first response is not ready yet");
   handed[0].answer();
   await settle();
-  assertEquals(wire.answers, [[1, 2, 3]], "what is ready leaves in one write");
+  assertEquals(wire.answers, [[1, 2, 3]], "ready responses share one write");
   handed[3].answer();
   await settle();
   assertEquals(wire.answers, [[1, 2, 3], [4]]);
@@ -48,7 +48,7 @@ Deno.test("connection: Produce requests run together and are answered in their o
   await ended;
 });
 
-Deno.test("connection: another request waits for the Produce requests before it, and they for it", async () => {
+Deno.test("connection: other requests are not pipelined with Produce requests", async () => {
   const { wire, handed, connection, ended } = connect();
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(OTHER, 3), request(PRODUCE, 4));
   await settle();
@@ -67,7 +67,7 @@ Deno.test("connection: another request waits for the Produce requests before it,
   await ended;
 });
 
-Deno.test("connection: requests without an answer hold nobody up", async () => {
+Deno.test("connection: requests without a response do not block later ones", async () => {
   const { wire, handed, connection, ended } = connect((id) => id === 2 ? null : undefined);
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(PRODUCE, 3));
   await settle();
@@ -75,15 +75,15 @@ Deno.test("connection: requests without an answer hold nobody up", async () => {
   handed[0].answer();
   await settle();
   assertEquals(wire.answers.flat(), [1, 3]);
-  const silent = request(PRODUCE, 2);
-  wire.deliver(silent, silent, request(OTHER, 9));
+  const withoutResponse = request(PRODUCE, 2);
+  wire.deliver(withoutResponse, withoutResponse, request(OTHER, 9));
   await settle();
   assertEquals(ids(handed), [1, 3, 9]);
   connection.close();
   await ended;
 });
 
-Deno.test("connection: 64 Produce requests wait for their acknowledgements at most", async () => {
+Deno.test("connection: at most 64 Produce requests wait for acknowledgment", async () => {
   const { wire, handed, connection, ended } = connect();
   wire.deliver(...Array.from({ length: 100 }, (_, id) => request(PRODUCE, id)));
   await settle();
@@ -95,20 +95,20 @@ Deno.test("connection: 64 Produce requests wait for their acknowledgements at mo
   await ended;
 });
 
-Deno.test("connection: who does not read his answers is not read from", async () => {
+Deno.test("connection: stops reading from a client that does not read its responses", async () => {
   const bytes = 100_000;
   const { wire, connection, outputPool, ended } = connect((id) => largeAnswerTo(id, bytes));
   wire.stalled = true;
   for (let id = 0; id < 500; id++) wire.deliver(request(OTHER, id));
   await settle();
-  assert(wire.taken <= 2 * 12, `${wire.taken} bytes of requests are taken in`);
-  assert(outputPool.size <= 256 * 1024, `${outputPool.size} bytes of answers are held`);
+  assert(wire.taken <= 2 * 12, `read ${wire.taken} bytes of requests`);
+  assert(outputPool.size <= 256 * 1024, `buffered ${outputPool.size} bytes of responses`);
   connection.close();
   await ended;
   assertEquals(outputPool.size, 0);
 });
 
-Deno.test("connection: a large answer leaves in bounded pieces", async () => {
+Deno.test("connection: a large response is sent in bounded chunks", async () => {
   const bytes = 3_000_000;
   const { wire, connection, outputPool, ended } = connect((id) => largeAnswerTo(id, bytes));
   wire.deliver(request(OTHER, 1));
@@ -116,14 +116,14 @@ Deno.test("connection: a large answer leaves in bounded pieces", async () => {
   assert(wire.writes.every(({ length }) => length <= 1024 * 1024));
   const sent = wire.writes.reduce((sum, { length }) => sum + length, 0);
   assert(sent > bytes && sent < bytes + 200);
-  assertEquals(outputPool.size, 0, "a connection that sends nothing holds no buffer");
+  assertEquals(outputPool.size, 0, "an idle connection holds no buffer");
   connection.close();
   await ended;
 });
 
-Deno.test("connection: what cannot be a request closes it, after the answers before it", async () => {
+Deno.test("connection: an invalid request closes it after the earlier responses are sent", async () => {
   const { wire, handed, logger, ended } = connect((id) => {
-    if (id === 3) throw new CloseConnectionError("request 3 is none");
+    if (id === 3) throw new CloseConnectionError("request 3 is invalid");
     return undefined;
   });
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(PRODUCE, 3), request(PRODUCE, 4));
@@ -137,11 +137,11 @@ Deno.test("connection: what cannot be a request closes it, after the answers bef
   assertEquals(logger.lines, [{
     level: "info",
     message: "connection closed",
-    fields: { reason: "request 3 is none", client: "10.0.0.7:1234", listener: "PLAINTEXT" },
+    fields: { reason: "request 3 is invalid", client: "10.0.0.7:1234", listener: "PLAINTEXT" },
   }]);
 });
 
-Deno.test("connection: a length that no request has closes it with a reason", async () => {
+Deno.test("connection: an invalid request size closes it and logs the reason", async () => {
   const { wire, logger, inputPool, ended } = connect();
   wire.deliver(Uint8Array.of(0xff, 0xff, 0xff, 0xff));
   await ended;
@@ -151,7 +151,7 @@ Deno.test("connection: a length that no request has closes it with a reason", as
   assertEquals(inputPool.size, 0);
 });
 
-Deno.test("connection: a handler that gives up closes it with a reason", async () => {
+Deno.test("connection: a handler failure closes it and logs the reason", async () => {
   const { wire, handed, logger, ended } = connect();
   wire.deliver(request(OTHER, 1));
   await settle();
@@ -161,7 +161,7 @@ Deno.test("connection: a handler that gives up closes it with a reason", async (
   assertEquals(logger.closeReasons, ["acks=0 failed"]);
 });
 
-Deno.test("connection: an answer that cannot be encoded closes it, and the log says that it is our mistake", async () => {
+Deno.test("connection: a response that cannot be encoded closes it and logs an error", async () => {
   const nameless = { responses: [{ topic: null }] } as unknown as Draft<Message>;
   const { wire, logger, outputPool, ended } = connect((id) => ({
     ...largeAnswerTo(id, 0)!,
@@ -177,30 +177,32 @@ Deno.test("connection: an answer that cannot be encoded closes it, and the log s
   assertEquals(outputPool.size, 0);
 });
 
-Deno.test("connection: a client that leaves between requests is no news, one amid a request is", async () => {
+Deno.test("connection: a disconnect is logged only in the middle of a request", async () => {
   const quiet = connect(answerTo);
   quiet.wire.deliver(request(OTHER, 1));
   quiet.wire.end();
   await quiet.ended;
-  assertEquals(quiet.wire.answers, [[1]], "it gets its answer still");
+  assertEquals(quiet.wire.answers, [[1]], "the response is still sent");
   assertEquals(quiet.logger.lines, []);
 
-  const torn = connect(answerTo);
-  torn.wire.deliver(request(OTHER, 1), request(OTHER, 2).subarray(0, 7));
-  torn.wire.end();
-  await torn.ended;
-  assertEquals(torn.logger.closeReasons, ["the client left in the middle of a request"]);
+  const truncated = connect(answerTo);
+  truncated.wire.deliver(request(OTHER, 1), request(OTHER, 2).subarray(0, 7));
+  truncated.wire.end();
+  await truncated.ended;
+  assertEquals(truncated.logger.closeReasons, [
+    "the client disconnected in the middle of a request",
+  ]);
 });
 
-Deno.test("connection: who has sent his last request gets his answers, for 30 seconds", async () => {
-  const patient = connect();
-  patient.wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
-  patient.wire.end();
+Deno.test("connection: a half-closed client gets its responses for up to 30 seconds", async () => {
+  const inTime = connect();
+  inTime.wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
+  inTime.wire.end();
   await settle();
-  patient.clock.advance(29_000);
-  for (const each of patient.handed) each.answer();
-  await patient.ended;
-  assertEquals(patient.wire.answers, [[1, 2]]);
+  inTime.clock.advance(29_000);
+  for (const each of inTime.handed) each.answer();
+  await inTime.ended;
+  assertEquals(inTime.wire.answers, [[1, 2]]);
 
   const waiting = connect();
   waiting.client.waitFor({ complete: () => waiting.handed[0].answer() }, 1000, waiting.clock);
@@ -208,19 +210,19 @@ Deno.test("connection: who has sent his last request gets his answers, for 30 se
   await settle();
   waiting.wire.end();
   await waiting.ended;
-  assertEquals(waiting.wire.answers, [[1]], "what only waits for something to happen ends at once");
+  assertEquals(waiting.wire.answers, [[1]], "a delayed operation completes immediately");
 
-  const hopeless = connect();
-  hopeless.wire.deliver(request(PRODUCE, 1));
-  hopeless.wire.end();
+  const timedOut = connect();
+  timedOut.wire.deliver(request(PRODUCE, 1));
+  timedOut.wire.end();
   await settle();
-  assert(!hopeless.wire.closed);
-  hopeless.clock.advance(30_000);
-  await hopeless.ended;
-  assert(hopeless.wire.closed);
+  assert(!timedOut.wire.closed);
+  timedOut.clock.advance(30_000);
+  await timedOut.ended;
+  assert(timedOut.wire.closed);
 });
 
-Deno.test("connection: draining answers what is under way and takes in nothing more", async () => {
+Deno.test("connection: draining completes in-flight requests and accepts no new ones", async () => {
   const idle = connect();
   await settle();
   idle.connection.drain();
@@ -235,28 +237,28 @@ Deno.test("connection: draining answers what is under way and takes in nothing m
   assert(!busy.wire.closed);
   for (const each of busy.handed) each.answer();
   await busy.ended;
-  assertEquals(ids(busy.handed), [1, 2], "the third was not begun");
+  assertEquals(ids(busy.handed), [1, 2], "the third request was not started");
   assertEquals(busy.wire.answers, [[1, 2]]);
   assertEquals(busy.logger.lines, []);
 });
 
-Deno.test("connection: when it closes, whoever has the client wait is told, and nothing is sent", async () => {
+Deno.test("connection: closing completes the delayed operation and sends nothing", async () => {
   const { wire, client, clock, handed, connection, logger, inputPool, ended } = connect();
-  let told = 0;
-  client.waitFor({ complete: () => void told++ }, 1000, clock);
+  let completions = 0;
+  client.waitFor({ complete: () => void completions++ }, 1000, clock);
   wire.deliver(request(OTHER, 1));
   await settle();
   connection.closeBecause("idle");
   connection.closeBecause("again");
   handed[0].answer();
   await ended;
-  assertEquals(told, 1);
+  assertEquals(completions, 1);
   assertEquals(wire.writes, []);
   assertEquals(logger.closeReasons, ["idle"]);
   assertEquals(inputPool.size, 0);
 });
 
-Deno.test("connection: it is idle since it was last seen to have received or sent something", async () => {
+Deno.test("connection: idle time starts when traffic was last observed", async () => {
   const { wire, handed, connection, ended } = connect();
   const start = 1000;
   assertEquals(connection.idleSince(start), start);
@@ -273,7 +275,7 @@ Deno.test("connection: it is idle since it was last seen to have received or sen
   await ended;
 });
 
-Deno.test("connection: a request takes until all of its answer has left", async () => {
+Deno.test("connection: request time lasts until the entire response is sent", async () => {
   const took: number[] = [];
   const counts = { took: (ms: number) => void took.push(ms) };
   const { wire, clock, handed, connection, ended } = connect();
@@ -290,12 +292,12 @@ Deno.test("connection: a request takes until all of its answer has left", async 
   clock.advance(10);
   wire.resume();
   await settle();
-  assertEquals(took, [5, 17], "both were there at the same time");
+  assertEquals(took, [5, 17], "both were received at the same time");
   connection.close();
   await ended;
 });
 
-Deno.test("connection: a request without an answer takes until it is handled", async () => {
+Deno.test("connection: the time of a request without a response lasts until it is handled", async () => {
   const took: number[] = [];
   const unanswered = { took: (ms: number) => void took.push(ms) };
   const { wire, clock, handed, connection, ended } = connect(

@@ -1,4 +1,4 @@
-/** Muting: what a throttled client sends is not read before its time (KIP-219). */
+/** A throttled connection is muted: it is not read until the throttle time has passed (KIP-219). */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import {
   answerTo,
@@ -15,27 +15,27 @@ import type { Client } from "./client.ts";
 
 const THROTTLE_MS = 5000;
 
-/** Where the test's clock begins. */
+/** The initial time of the test clock. */
 const START_MS = connect().clock.monotonic();
 
 function mute(client: Client): void {
   client.mutedUntilMs = START_MS + THROTTLE_MS;
 }
 
-Deno.test("throttled connection: its answer leaves at once, and the next request waits", async () => {
-  const begun: number[] = [];
+Deno.test("throttled connection: the response is sent immediately, and the next request waits", async () => {
+  const started: number[] = [];
   const { wire, clock, connection, ended } = connect((id, client) => {
-    begun.push(id);
+    started.push(id);
     if (id === 1) mute(client);
     return answerTo(id);
   });
   wire.deliver(request(OTHER, 1), request(OTHER, 2));
   await settle();
   assertEquals(wire.answers, [[1]]);
-  assertEquals(begun, [1]);
+  assertEquals(started, [1]);
   clock.advance(THROTTLE_MS - 1);
   await settle();
-  assertEquals(begun, [1]);
+  assertEquals(started, [1]);
   clock.advance(1);
   await settle();
   assertEquals(wire.answers, [[1], [2]]);
@@ -43,7 +43,7 @@ Deno.test("throttled connection: its answer leaves at once, and the next request
   await ended;
 });
 
-Deno.test("throttled connection: nothing is read from it, and no buffer kept for it", async () => {
+Deno.test("throttled connection: is not read and holds no buffer", async () => {
   const { wire, clock, connection, inputPool, ended } = connect((id, client) => {
     mute(client);
     return answerTo(id);
@@ -66,7 +66,7 @@ Deno.test("throttled connection: nothing is read from it, and no buffer kept for
   await ended;
 });
 
-Deno.test("throttled connection: part of a request that has come already is not lost", async () => {
+Deno.test("throttled connection: a partially received request is not lost", async () => {
   const { wire, clock, connection, ended } = connect((id, client) => {
     if (id === 1) mute(client);
     return answerTo(id);
@@ -81,24 +81,24 @@ Deno.test("throttled connection: part of a request that has come already is not 
   await ended;
 });
 
-Deno.test("throttled connection: a Produce without an answer mutes as well", async () => {
-  const begun: number[] = [];
+Deno.test("throttled connection: a Produce request without a response also mutes it", async () => {
+  const started: number[] = [];
   const { wire, clock, connection, ended } = connect((id, client) => {
-    begun.push(id);
+    started.push(id);
     mute(client);
     return null;
   });
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
   await settle();
-  assertEquals(begun, [1]);
+  assertEquals(started, [1]);
   clock.advance(THROTTLE_MS);
   await settle();
-  assertEquals(begun, [1, 2]);
+  assertEquals(started, [1, 2]);
   connection.close();
   await ended;
 });
 
-Deno.test("throttled connection: while there are quotas, Produce requests do not overtake each other", async () => {
+Deno.test("throttled connection: Produce requests are not pipelined if quotas are configured", async () => {
   const { wire, client, clock, handed, connection, ended } = connect(undefined, {
     mayPipeline: false,
   });
@@ -116,7 +116,7 @@ Deno.test("throttled connection: while there are quotas, Produce requests do not
   await ended;
 });
 
-Deno.test("throttled connection: it ends at once when the node stops, or closes it", async () => {
+Deno.test("throttled connection: draining or closing it does not wait for the throttle time", async () => {
   for (const end of ["drain", "close"] as const) {
     const { wire, connection, logger, ended } = connect((id, client) => {
       mute(client);
@@ -131,7 +131,7 @@ Deno.test("throttled connection: it ends at once when the node stops, or closes 
   }
 });
 
-Deno.test("throttled connection: the time for sending counts where a quota limits time (KIP-124)", async () => {
+Deno.test("throttled connection: send time counts toward the request quota (KIP-124)", async () => {
   const { wire, clock, client, handed, connection, ended } = connect();
   const windows = { windows: 11, windowMs: 1000 };
   const timeSensor = new RateSensor(1, windows, START_MS);
@@ -146,7 +146,7 @@ Deno.test("throttled connection: the time for sending counts where a quota limit
   };
   wire.deliver(request(OTHER, 1));
   await settle();
-  // Copying the records takes 200 ms, 20 points of a second's percent.
+  // Copying the records takes 200 ms, which is 20% of one second.
   const records = {
     byteLength: 1,
     copyTo: () => {

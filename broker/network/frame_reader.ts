@@ -1,24 +1,25 @@
 /**
- * Cuts what a connection sends into requests: a length (int32), then so many bytes. A request is
- * handed on where it was received, without a copy.
+ * Splits a connection's byte stream into frames: an int32 size followed by that many bytes.
+ * Requests are handled in the receive buffer, without a copy.
  *
- * An idle connection has only a small buffer. Announcing a length costs a client nothing, so the buffer grows
- * with the bytes that have arrived. Once these justify a buffer for the whole request, reading pauses until one is free.
+ * An idle connection has only a small buffer. Announcing a size costs a client nothing, so the
+ * buffer grows with the bytes that have arrived. Once these justify a buffer for the whole request,
+ * reading pauses until one is free.
  */
 import type { Principal } from "../../security/principal.ts";
 import { free } from "./buffer_pool.ts";
 import type { RequestBuffers } from "./request_buffers.ts";
 import type { PendingAuthentication } from "./unauthenticated.ts";
 
-/** The connection sent what no client sends. */
+/** The connection sent an invalid frame. */
 export class FrameError extends Error {
   override name = "FrameError";
 }
 
-/** The buffer that an idle connection keeps, in bytes: most requests of consumers fit. */
+/** The size of an idle connection's buffer. Most consumer requests fit. */
 const IDLE_BUFFER_BYTES = 512;
 
-/** What is taken for throughput alone, in bytes, once more comes than a buffer holds. */
+/** The buffer size used for throughput once a read fills the current buffer. */
 const BUSY_BUFFER_BYTES = 256 * 1024;
 
 /** A full buffer is replaced by one that is this many times larger. Each step costs a read and a copy. */
@@ -30,10 +31,10 @@ const PREVIOUS_FRAME_FACTOR = 2;
 
 const LENGTH_BYTES = 4;
 
-/** How a TLS client begins, taken for a length: a record of type 22, version 3.1. */
+/** The start of a TLS handshake (record type 22, version 3.1), as it appears in the size field. */
 const TLS_HANDSHAKE = 0x160301;
 
-/** The largest request that is accepted now, in bytes, and the key that says so. */
+/** The current maximum request size, and the config key that sets it. */
 export interface RequestLimits {
   readonly requestBytesMax: number;
   readonly requestBytesKey: string;
@@ -49,12 +50,12 @@ export class FrameReader {
   private isBorrowed = false;
   /** The size of the last request that did not fit the idle buffer. */
   private previousFrameBytes = 0;
-  /** Received and not handed on: `buffer[start..end]`. */
+  /** The bytes that are received but not yet consumed are `buffer[start..end]`. */
   private start = 0;
   private end = 0;
   private lastRead = 0;
   private awaitsMemory = false;
-  /** Where the request that `next` found begins and ends in `bytes`. */
+  /** The bounds in `bytes` of the request that `next` found. */
   frameStart = 0;
   frameEnd = 0;
 
@@ -63,7 +64,7 @@ export class FrameReader {
     private readonly limits: RequestLimits,
   ) {}
 
-  /** What holds the request that `next` found; valid until `room`. */
+  /** The buffer that holds the request that `next` found. Valid until `readBuffer` is called. */
   get bytes(): Uint8Array {
     return this.buffer;
   }
@@ -74,12 +75,12 @@ export class FrameReader {
     return `${this.previousFrameBytes > 0} ${host} ${principal?.type}:${principal?.name}`;
   }
 
-  /** Whether part of a request has come. */
+  /** Whether a request is partially received. */
   get isMidFrame(): boolean {
     return this.end > this.start;
   }
 
-  /** Whether part of a request has come and holds memory that others wait for. */
+  /** Whether a partially received request holds memory that other connections wait for. */
   get isAwaited(): boolean {
     return this.isMidFrame && !this.awaitsMemory && this.holdsAwaitedMemory;
   }
@@ -89,8 +90,8 @@ export class FrameReader {
   }
 
   /**
-   * Steps to the next request that has come whole. Returns false where there is none.
-   * Throws `FrameError` for a length that no request has.
+   * Advances to the next complete request, or returns false if there is none. Throws `FrameError`
+   * if the size is invalid.
    */
   next(): boolean {
     const length = this.announcedLength();
@@ -102,7 +103,7 @@ export class FrameReader {
     return true;
   }
 
-  /** The length before what comes next; -1 where it has not come yet. */
+  /** Returns the size of the next frame, or -1 if it has not arrived yet. */
   private announcedLength(): number {
     const { buffer, start } = this;
     if (this.end - start < LENGTH_BYTES) return -1;
@@ -111,19 +112,22 @@ export class FrameReader {
     const { requestBytesMax, requestBytesKey } = this.limits;
     if (length < 0 || length > requestBytesMax) {
       if (length >>> 8 === TLS_HANDSHAKE) {
-        throw new FrameError("a client speaks TLS on a listener without TLS");
+        throw new FrameError(
+          "the client started a TLS handshake on a listener without TLS; check its " +
+            "security.protocol",
+        );
       }
       throw new FrameError(
-        `request of ${length} bytes announced, at most ${requestBytesMax} are accepted ` +
-          `(${requestBytesKey})`,
+        `invalid receive: request size of ${length} bytes is not between 0 and ` +
+          `${requestBytesMax} (${requestBytesKey})`,
       );
     }
     return length;
   }
 
   /**
-   * Where what comes next is to be put, as soon as there is a buffer for it.
-   * Throws `FrameError` for a length that no request has.
+   * Returns the buffer for the next read, waiting for memory if necessary. Throws `FrameError` if
+   * the size is invalid.
    */
   room(): Uint8Array | Promise<Uint8Array> {
     return this.makeRoom()?.then(() => this.free) ?? this.free;
@@ -133,7 +137,7 @@ export class FrameReader {
     return this.end === 0 ? this.buffer : this.buffer.subarray(this.end);
   }
 
-  /** Takes in so many bytes that were put where `room` said. */
+  /** Records that `bytes` were read into the result of `readBuffer`. */
   received(bytes: number): void {
     this.lastRead = bytes;
     this.end += bytes;
@@ -168,9 +172,9 @@ export class FrameReader {
     if (this.end < this.buffer.length) return undefined;
     const bytes = Math.min(frameBytes, this.end * UNAUTHENTICATED_GROWTH);
     const grow = () => this.moveTo(new Uint8Array(bytes), false);
-    const turn = pending.charge(bytes);
-    if (turn === null) grow();
-    return turn?.then(grow);
+    const delay = pending.charge(bytes);
+    if (delay === null) grow();
+    return delay?.then(grow);
   }
 
   /** Makes room for more of a frame without reserving all of it. Returns false if the caller should reserve it. */
@@ -184,7 +188,7 @@ export class FrameReader {
     return partial !== null;
   }
 
-  /** Moves what waits into a buffer of at least `bytes`. */
+  /** Moves the unconsumed bytes into a buffer of at least `bytes`. */
   private grow(bytes: number): Promise<void> | undefined {
     if (bytes <= this.buffer.length) return undefined;
     const outgrown = this.isBorrowed ? this.buffer : null;
@@ -214,13 +218,13 @@ export class FrameReader {
     this.isBorrowed = isBorrowed;
   }
 
-  /** Holds no more than what has come, where little has, since nothing is received for a while. */
+  /** Switches to the idle buffer if the unconsumed bytes fit. Called before reading is paused. */
   rest(): void {
     if (this.buffer === this.own || this.end - this.start > IDLE_BUFFER_BYTES) return;
     this.moveTo(this.own, false);
   }
 
-  /** Gives a borrowed buffer back. What waits in it is lost. */
+  /** Releases a borrowed buffer and discards its contents. */
   release(): void {
     this.replaceBuffer(this.own, false);
     this.start = 0;

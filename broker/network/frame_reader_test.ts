@@ -6,7 +6,7 @@ import { RequestBuffers } from "./request_buffers.ts";
 
 const FRAME_BYTES_MAX = 1024 * 1024;
 
-/** A connection that delivers one chunk a read, or as much of it as the reader takes. */
+/** A fake connection that delivers one chunk per read, or as much of it as fits. */
 class Chunks {
   reads = 0;
   private readonly chunks: Uint8Array[];
@@ -17,7 +17,7 @@ class Chunks {
 
   read(target: Uint8Array): Promise<number | null> {
     this.reads++;
-    assert(target.length > 0, "the reader has no room");
+    assert(target.length > 0, "the read buffer is empty");
     const [chunk] = this.chunks;
     if (chunk === undefined) return Promise.resolve(null);
     const length = Math.min(chunk.length, target.length);
@@ -45,19 +45,19 @@ function concat(parts: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-/** Bytes that differ from place to place, so that a shifted frame shows. */
+/** Random bytes, so that a misaligned frame is detected. */
 function content(length: number, seed: number): Uint8Array {
   return new SeededRandom(seed).bytes(length);
 }
 
-/** The frames that are there without another read. */
-function framesAtHand(reader: FrameReader): Uint8Array[] {
+/** Returns the frames that are available without another read. */
+function bufferedFrames(reader: FrameReader): Uint8Array[] {
   const frames: Uint8Array[] = [];
   while (reader.next()) frames.push(reader.bytes.slice(reader.frameStart, reader.frameEnd));
   return frames;
 }
 
-/** Receives more; false at the end. */
+/** Reads once. Returns false at the end of the stream. */
 async function fill(reader: FrameReader, source: Chunks): Promise<boolean> {
   const read = await source.read(await reader.room());
   if (read !== null) reader.received(read);
@@ -66,7 +66,7 @@ async function fill(reader: FrameReader, source: Chunks): Promise<boolean> {
 
 async function allFrames(reader: FrameReader, source: Chunks): Promise<Uint8Array[]> {
   const frames: Uint8Array[] = [];
-  do frames.push(...framesAtHand(reader)); while (await fill(reader, source));
+  do frames.push(...bufferedFrames(reader)); while (await fill(reader, source));
   return frames;
 }
 
@@ -81,42 +81,42 @@ function readerOf(chunks: readonly Uint8Array[], bytesMax = FRAME_BYTES_MAX) {
   return { source, pool, reader: new FrameReader(pool, limits(bytesMax)) };
 }
 
-Deno.test("frame reader: frames arrive whole wherever the stream is cut", async () => {
+Deno.test("frame reader: reassembles frames wherever the stream is split", async () => {
   const frames = [content(1, 1), content(0, 0), content(300, 2), content(450, 3)];
   const stream = concat(frames.map((each) => frame(each)));
-  for (let cut = 0; cut <= stream.length; cut++) {
-    const chunks = [stream.subarray(0, cut), stream.subarray(cut)].filter((c) => c.length > 0);
+  for (let split = 0; split <= stream.length; split++) {
+    const chunks = [stream.subarray(0, split), stream.subarray(split)].filter((c) => c.length > 0);
     const { reader, source } = readerOf(chunks);
-    assertEquals(await allFrames(reader, source), frames, `cut at ${cut}`);
+    assertEquals(await allFrames(reader, source), frames, `split at ${split}`);
     assert(!reader.isMidFrame);
     reader.release();
   }
 });
 
-Deno.test("frame reader: frames arrive whole when they come byte by byte", async () => {
+Deno.test("frame reader: reassembles frames that arrive byte by byte", async () => {
   const frames = [content(3, 1), content(700, 2), content(1, 3)];
   const stream = concat(frames.map((each) => frame(each)));
   const { reader, source } = readerOf(Array.from(stream, (byte) => Uint8Array.of(byte)));
   assertEquals(await allFrames(reader, source), frames);
 });
 
-Deno.test("frame reader: frames of all sizes arrive whole in chunks of all sizes", async () => {
+Deno.test("frame reader: reassembles frames of any size from chunks of any size", async () => {
   const sizes = fc.array(
     fc.oneof(fc.nat({ max: 40 }), fc.nat({ max: 2000 }), fc.nat({ max: 300_000 })),
     { maxLength: 12 },
   );
-  const cuts = fc.array(fc.oneof(fc.integer({ min: 1, max: 9 }), fc.nat({ max: 400_000 })), {
+  const chunkSizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 9 }), fc.nat({ max: 400_000 })), {
     minLength: 1,
     maxLength: 6,
   });
   await fc.assert(
-    fc.asyncProperty(sizes, cuts, async (sizes, cuts) => {
+    fc.asyncProperty(sizes, chunkSizes, async (sizes, chunkSizes) => {
       const frames = sizes.map((size, i) => content(size, i));
       const stream = concat(frames.map((each) => frame(each)));
       const chunks: Uint8Array[] = [];
-      // Small chunks first, so that a frame begins in a small buffer; then what is left.
+      // Send small chunks first, so that a frame starts in a small buffer.
       for (let at = 0, i = 0; at < stream.length; i++) {
-        const length = i < 50 ? cuts[i % cuts.length] : 100_000;
+        const length = i < 50 ? chunkSizes[i % chunkSizes.length] : 100_000;
         chunks.push(stream.subarray(at, at + length));
         at += length;
       }
@@ -125,23 +125,23 @@ Deno.test("frame reader: frames of all sizes arrive whole in chunks of all sizes
       assertEquals(read.map(({ length }) => length), sizes);
       read.forEach((each, i) => assertEquals(each.toHex(), frames[i].toHex()));
       reader.release();
-      assertEquals(pool.size, 0, "all buffers are given back");
+      assertEquals(pool.size, 0, "all buffers are released");
     }),
     { numRuns: 60, seed: 7 },
   );
 });
 
-Deno.test("frame reader: several requests that come in one read are handed on without another", async () => {
+Deno.test("frame reader: returns all requests of one read without reading again", async () => {
   const frames = [content(10, 1), content(20, 2), content(30, 3)];
   const half = frame(content(40, 4)).subarray(0, 11);
   const { reader, source } = readerOf([concat([...frames.map((each) => frame(each)), half])]);
   await fill(reader, source);
-  assertEquals(framesAtHand(reader), frames);
+  assertEquals(bufferedFrames(reader), frames);
   assertEquals(source.reads, 1);
   assert(reader.isMidFrame);
 });
 
-Deno.test("frame reader: a length below zero or above the limit is refused, naming the limit", async () => {
+Deno.test("frame reader: rejects a negative or oversized length and reports the limit", async () => {
   for (const length of [-1, -0x80000000, 1001, 0x7fffffff]) {
     const { reader, source } = readerOf([frame(new Uint8Array(0), length)], 1000);
     await fill(reader, source);
@@ -152,25 +152,25 @@ Deno.test("frame reader: a length below zero or above the limit is refused, nami
   }
 });
 
-Deno.test("frame reader: a bad length is refused even when the read cuts it off from what is before", async () => {
+Deno.test("frame reader: rejects an invalid length that is split across reads", async () => {
   const { reader, source } = readerOf([
     concat([frame(content(5, 1)), frame(new Uint8Array(0), -5).subarray(0, 3)]),
     frame(new Uint8Array(0), -5).subarray(3),
   ]);
   await fill(reader, source);
-  assertEquals(framesAtHand(reader), [content(5, 1)]);
+  assertEquals(bufferedFrames(reader), [content(5, 1)]);
   await fill(reader, source);
   assertThrows(() => reader.next(), FrameError);
   assertThrows(() => reader.room(), FrameError);
 });
 
-Deno.test("frame reader: a request of exactly the limit is accepted", async () => {
+Deno.test("frame reader: accepts a request of exactly the maximum size", async () => {
   const largest = content(1000, 9);
   const { reader, source } = readerOf([frame(largest)], 1000);
   assertEquals(await allFrames(reader, source), [largest]);
 });
 
-Deno.test("frame reader: of a large request next to nothing is read before there is room for all of it", async () => {
+Deno.test("frame reader: stops reading a large request until memory is available", async () => {
   const pool = new RequestBuffers(1024 * 1024);
   const bytes = 700_000;
   const other = await pool.borrow(bytes);
@@ -194,25 +194,25 @@ Deno.test("frame reader: small requests never borrow a buffer", async () => {
   const frames = Array.from({ length: 10 }, (_, i) => content(50 * i, i));
   const { reader, source, pool } = readerOf(frames.map((each) => frame(each)));
   do {
-    framesAtHand(reader);
+    bufferedFrames(reader);
     assertEquals(pool.size, 0);
   } while (await fill(reader, source));
 });
 
-Deno.test("frame reader: once a large request is over and small ones follow, its buffer goes back", async () => {
+Deno.test("frame reader: releases the buffer of a large request once small ones follow", async () => {
   const small = frame(content(20, 2));
   const { reader, source, pool } = readerOf([frame(content(200_000, 1)), small, small, small]);
   const sizes: number[] = [];
-  while (await fill(reader, source)) if (framesAtHand(reader).length > 0) sizes.push(pool.size);
+  while (await fill(reader, source)) if (bufferedFrames(reader).length > 0) sizes.push(pool.size);
   assert(sizes[0] >= 200_000);
   assertEquals(sizes.at(-1), 0);
 });
 
-Deno.test("frame reader: large requests that come at once do not block each other", async () => {
-  // Each is as large as all memory for requests, and all grow at the same time.
+Deno.test("frame reader: concurrent large requests do not deadlock", async () => {
+  // Each request is as large as the entire budget, and all buffers grow concurrently.
   const pool = new RequestBuffers(300_000);
-  const wanted = Array.from({ length: 5 }, (_, i) => content(300_000, i));
-  const received = await Promise.all(wanted.map(async (bytes) => {
+  const expected = Array.from({ length: 5 }, (_, i) => content(300_000, i));
+  const received = await Promise.all(expected.map(async (bytes) => {
     const stream = frame(bytes);
     const chunks = [];
     for (let at = 0; at < stream.length; at += 20_000) {
@@ -224,11 +224,11 @@ Deno.test("frame reader: large requests that come at once do not block each othe
     reader.release();
     return frames;
   }));
-  received.forEach(([bytes], i) => assertEquals(bytes.toHex(), wanted[i].toHex()));
+  received.forEach(([bytes], i) => assertEquals(bytes.toHex(), expected[i].toHex()));
   assertEquals(pool.size, 0);
 });
 
-Deno.test("frame reader: what is given up in the middle of a request is given back", async () => {
+Deno.test("frame reader: release() returns the buffer of a partial request", async () => {
   const { reader, source, pool } = readerOf([frame(content(10_000, 1)).subarray(0, 9_000)]);
   while (await fill(reader, source)) assert(!reader.next());
   assert(reader.isMidFrame && pool.size > 0);
@@ -237,7 +237,7 @@ Deno.test("frame reader: what is given up in the middle of a request is given ba
   assert(!reader.isMidFrame);
 });
 
-Deno.test("frame reader: only the first of a producer's large requests is received in steps", async () => {
+Deno.test("frame reader: the buffer grows gradually only for a producer's first large request", async () => {
   const request = frame(content(900_000, 1));
   const { reader, source } = readerOf([request, request, request]);
   const reads: number[] = [];

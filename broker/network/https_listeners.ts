@@ -1,10 +1,15 @@
-/** HTTP among the listeners: it has a name where logs and keys have one, and keys of its own under TLS. */
+/**
+ * Describes the HTTPS endpoints as listeners, so that they have a name in logs and their own TLS
+ * configs.
+ */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { BrokerTextName } from "../../config/broker/mod.ts";
 import { addressOf } from "../../config/parse.ts";
 import type { ListenerSpec } from "../../broker/network/listeners.ts";
 
-/** As in `listener.name.http.ssl.client.auth`; gRPC has the same keys. */
+/**
+ * The name in configs such as `listener.name.http.ssl.client.auth`. gRPC has equivalent configs.
+ */
 export const HTTP_LISTENER = "HTTP";
 export const GRPC_LISTENER = "GRPC";
 
@@ -16,16 +21,19 @@ const ADDRESSES: readonly BrokerTextName[] = [
   "takhin.health.address",
 ];
 
-/** Kafka's id of the security protocol SSL. */
+/** Kafka's ID for the SSL security protocol. */
 const SSL = 1;
 
 export interface HttpsListener {
   readonly spec: ListenerSpec;
-  /** What clients may ask for (ALPN). Those of gRPC insist on HTTP/2. */
+  /** The ALPN protocols to offer. gRPC clients require HTTP/2. */
   readonly protocols: readonly string[];
 }
 
-/** The first of these addresses that begins with `https:` stands for all. */
+/**
+ * Returns one listener that represents all of these addresses: the first that starts with `https:`,
+ * if any.
+ */
 function listenerAt(
   keys: readonly BrokerTextName[],
   config: BrokerConfig,

@@ -1,13 +1,13 @@
 /**
- * Where a node listens and under which addresses it is reached, from `listeners`,
- * `advertised.listeners` and their neighbours (KIP-103, KIP-291).
+ * Derives a node's bind and advertised addresses from `listeners`, `advertised.listeners` and
+ * related configs (KIP-103, KIP-291).
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError, listOf } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
 
-/** Kafka's ids of security protocols. */
+/** Kafka's security protocol IDs. */
 const SECURITY_PROTOCOLS: Readonly<Record<string, number>> = {
   PLAINTEXT: 0,
   SSL: 1,
@@ -15,26 +15,26 @@ const SECURITY_PROTOCOLS: Readonly<Record<string, number>> = {
   SASL_SSL: 3,
 };
 
-/** Whether a security protocol encrypts. */
+/** Whether a security protocol uses TLS. */
 export const hasTls = (protocol: number) =>
   protocol === SECURITY_PROTOCOLS.SSL || protocol === SECURITY_PROTOCOLS.SASL_SSL;
 
-/** Whether clients of a security protocol log in by SASL. */
+/** Whether a security protocol uses SASL. */
 export const hasLogins = (protocol: number) =>
   protocol === SECURITY_PROTOCOLS.SASL_PLAINTEXT || protocol === SECURITY_PROTOCOLS.SASL_SSL;
 
-/** One address that the node binds to. */
+/** The configuration of one listener. */
 export interface ListenerSpec {
   readonly name: string;
-  /** Empty: all interfaces. */
+  /** Empty for all interfaces. */
   readonly host: string;
-  /** 0: any free one. */
+  /** 0 for an ephemeral port. */
   readonly port: number;
   readonly role: ListenerRole;
   readonly securityProtocol: number;
-  /** Given to clients; empty: the machine's name. */
+  /** Empty for the machine's hostname. */
   readonly advertisedHost: string;
-  /** Given to clients; 0: the one that was bound. */
+  /** 0 for the bound port. */
   readonly advertisedPort: number;
 }
 
@@ -44,10 +44,10 @@ interface Address {
   readonly port: number;
 }
 
-/** An IPv6 address, with its zone where it has one. */
+/** An IPv6 address with an optional zone. */
 const IPV6 = /[0-9a-fA-F.]*:[0-9a-fA-F:.]+(?:%[A-Za-z0-9_.-]+)?/.source;
 
-/** `NAME://host:port`. As in Kafka, an IPv6 address may do without its brackets. */
+/** `NAME://host:port`. As in Kafka, the brackets around an IPv6 address are optional. */
 const ADDRESS = new RegExp(
   `^([A-Za-z0-9_.-]+)://(?:\\[(${IPV6})\\]|(${IPV6})|([^[\\]:/]*)):(\\d+)$`,
 );
@@ -58,8 +58,8 @@ function parseAddress(key: string, text: string): Address {
   if (match === null || port > 65535) {
     throw new ConfigError(
       key,
-      `${key}: "${text}" is not of the form NAME://host:port, such as PLAINTEXT://127.0.0.1:9092 ` +
-        "or PLAINTEXT://[::1]:9092",
+      `${key}: invalid listener "${text}"; expected NAME://host:port, such as ` +
+        "PLAINTEXT://127.0.0.1:9092 or PLAINTEXT://[::1]:9092",
     );
   }
   return { name: match[1].toUpperCase(), host: match[2] ?? match[3] ?? match[4], port };
@@ -69,7 +69,12 @@ function parseAddresses(key: string, texts: readonly string[]): Address[] {
   const addresses = texts.map((text) => parseAddress(key, text));
   const names = new Set<string>();
   for (const { name } of addresses) {
-    if (names.has(name)) throw new ConfigError(key, `${key}: two listeners are named ${name}`);
+    if (names.has(name)) {
+      throw new ConfigError(
+        key,
+        `${key}: each listener must have a different name, but ${name} is used twice`,
+      );
+    }
     names.add(name);
   }
   return addresses;
@@ -83,7 +88,11 @@ export function parseProtocolMap(text: string): Map<string, string> {
     const [name, protocol, ...rest] = entry.split(":").map((part) => part.trim());
     if (!name || SECURITY_PROTOCOLS[protocol ?? ""] === undefined || rest.length > 0) {
       const known = Object.keys(SECURITY_PROTOCOLS).join(", ");
-      throw new ConfigError(key, `${key}: "${entry}" is not NAME:PROTOCOL with one of ${known}`);
+      throw new ConfigError(
+        key,
+        `${key}: invalid entry "${entry}"; expected NAME:PROTOCOL, where PROTOCOL is one of ` +
+          `${known}`,
+      );
     }
     protocols.set(name.toUpperCase(), protocol);
   }
@@ -91,24 +100,30 @@ export function parseProtocolMap(text: string): Map<string, string> {
 }
 
 /**
- * The listeners that a configuration asks for.
- * Throws `ConfigError` where they contradict each other or need what is not built yet.
+ * Returns the configured listeners. Throws `ConfigError` if the configs are invalid or
+ * inconsistent.
  */
 export function listenerSpecs(config: BrokerConfig): ListenerSpec[] {
   const bound = parseAddresses("listeners", config.list("listeners"));
-  const given = config.canonicalText("advertised.listeners");
-  const advertised = given === null ? bound : parseAddresses("advertised.listeners", listOf(given));
+  const advertisedText = config.canonicalText("advertised.listeners");
+  const advertised = advertisedText === null
+    ? bound
+    : parseAddresses("advertised.listeners", listOf(advertisedText));
   const controllerNames = config.list("controller.listener.names").map((n) => n.toUpperCase());
   const protocols = parseProtocolMap(config.text("listener.security.protocol.map")!);
   requireDistinctPorts(bound);
   for (const { name, host } of advertised) {
     if (!bound.some((each) => each.name === name)) {
       const key = "advertised.listeners";
-      throw new ConfigError(key, `${key}: ${name} is not among listeners`);
+      throw new ConfigError(key, `${key}: ${name} is not defined in listeners`);
     }
-    if (given !== null && (host === "0.0.0.0" || host === "::")) {
+    if (advertisedText !== null && (host === "0.0.0.0" || host === "::")) {
       const key = "advertised.listeners";
-      throw new ConfigError(key, `${key}: clients cannot reach ${host}; name an address of yours`);
+      throw new ConfigError(
+        key,
+        `${key}: cannot use the nonroutable meta-address ${host}; use a routable IP address or ` +
+          "hostname",
+      );
     }
   }
   const roles = config.list("process.roles");
@@ -117,33 +132,40 @@ export function listenerSpecs(config: BrokerConfig): ListenerSpec[] {
     const key = "controller.listener.names";
     const isBound = bound.some((each) => each.name === name);
     if (isController && !isBound) {
-      throw new ConfigError(key, `${key}: ${name} is not among listeners`);
+      throw new ConfigError(key, `${key}: ${name} is not defined in listeners`);
     } else if (!isController && isBound) {
-      throw new ConfigError(key, `${key}: ${name} is among listeners, but the node no controller`);
+      throw new ConfigError(
+        key,
+        `${key}: ${name} must not be in listeners, because this node does not have the ` +
+          "controller role",
+      );
     }
   }
   const specs = bound.map(({ name, host, port }): ListenerSpec => {
     const role = controllerNames.includes(name) ? "controller" : "broker";
-    const reached = advertised.find((each) => each.name === name) ?? { host, port };
-    const anywhere = reached.host === "0.0.0.0" || reached.host === "::";
+    const advertisedAddress = advertised.find((each) => each.name === name) ?? { host, port };
+    const isWildcard = advertisedAddress.host === "0.0.0.0" || advertisedAddress.host === "::";
     return {
       name,
       host,
       port,
       role,
       securityProtocol: securityProtocolOf(name, role, protocols),
-      advertisedHost: anywhere ? "" : reached.host,
-      advertisedPort: reached.port,
+      advertisedHost: isWildcard ? "" : advertisedAddress.host,
+      advertisedPort: advertisedAddress.port,
     };
   });
-  const forClients = specs.find(({ role }) => role === "broker");
-  if (isBroker && forClients === undefined) {
-    throw new ConfigError("listeners", "listeners: none of them is for clients");
-  } else if (!isBroker && forClients !== undefined) {
+  const brokerListener = specs.find(({ role }) => role === "broker");
+  if (isBroker && brokerListener === undefined) {
     throw new ConfigError(
       "listeners",
-      `listeners: ${forClients.name} is for clients, which a node that is only a controller does ` +
-        "not serve; leave it out, or name it in controller.listener.names",
+      "listeners: a broker needs at least one listener that is not in controller.listener.names",
+    );
+  } else if (!isBroker && brokerListener !== undefined) {
+    throw new ConfigError(
+      "listeners",
+      `listeners: ${brokerListener.name} is a broker listener, but this node has only the ` +
+        "controller role; remove it or add it to controller.listener.names",
     );
   }
   requireControllerProtocols(controllerNames, specs, protocols);
@@ -156,7 +178,10 @@ function requireDistinctPorts(addresses: readonly Address[]): void {
   const ports = new Set<number>();
   for (const { port } of addresses) {
     if (port !== 0 && ports.has(port)) {
-      throw new ConfigError("listeners", `listeners: two of them have port ${port}`);
+      throw new ConfigError(
+        "listeners",
+        `listeners: each listener must have a different port, but ${port} is used twice`,
+      );
     }
     ports.add(port);
   }
@@ -171,7 +196,7 @@ function securityProtocolOf(
   const protocol = protocols.get(name) ?? (role === "controller" ? "PLAINTEXT" : undefined);
   const key = "listener.security.protocol.map";
   if (protocol === undefined) {
-    throw new ConfigError(key, `${key}: it has no security protocol for listener ${name}`);
+    throw new ConfigError(key, `${key}: no security protocol defined for listener ${name}`);
   }
   return SECURITY_PROTOCOLS[protocol];
 }
@@ -207,32 +232,38 @@ function requireInterBrokerListener(config: BrokerConfig, specs: readonly Listen
   const name = config.text(key);
   if (name === null) return;
   if (specs.some((spec) => spec.name === name.toUpperCase() && spec.role === "broker")) return;
-  throw new ConfigError(key, `${key}: ${name} is not among the listeners for clients`);
+  throw new ConfigError(key, `${key}: ${name} is not a broker listener defined in listeners`);
 }
 
-/** Other voters look for this one where `controller.quorum.voters` says: it has to listen there. */
+/**
+ * Other voters connect to the address in `controller.quorum.voters`, so this node must listen on
+ * it.
+ */
 function requireVoterAddress(config: BrokerConfig, specs: readonly ListenerSpec[]): void {
   const voters = quorumVoters(config);
-  const own = voters.find(({ id }) => id === config.number("node.id"));
-  if (voters.length < 2 || own === undefined) return;
+  const localVoter = voters.find(({ id }) => id === config.number("node.id"));
+  if (voters.length < 2 || localVoter === undefined) return;
   const ports = specs.filter(({ role }) => role === "controller")
     .flatMap(({ port, advertisedPort }) => [port, advertisedPort]);
-  if (ports.includes(own.port)) return;
+  if (ports.includes(localVoter.port)) return;
   const key = "controller.quorum.voters";
   throw new ConfigError(
     key,
-    `${key}: it gives this node port ${own.port}, on which no listener for controllers is; ` +
-      "name the same port here and in listeners (or advertised.listeners)",
+    `${key}: this node is listed with port ${localVoter.port}, but no controller listener uses that ` +
+      "port; use the same port here and in listeners (or advertised.listeners)",
   );
 }
 
-/** A listener of other nodes, as far as this one has to know it. */
+/** The properties of another node's listener that are needed to connect to it. */
 export interface PeerListener {
   readonly name: string;
   readonly securityProtocol: number;
 }
 
-/** The listeners through which this node reaches others; null where there are none. */
+/**
+ * Returns the listeners through which this node connects to brokers and controllers. Each is null
+ * if it is not used.
+ */
 export function peerListeners(config: BrokerConfig) {
   const protocols = parseProtocolMap(config.text("listener.security.protocol.map")!);
   const of = (name: string | undefined, role: ListenerRole): PeerListener | null =>
@@ -249,7 +280,7 @@ export function peerListeners(config: BrokerConfig) {
   };
 }
 
-/** The name of the listener that brokers use among themselves. */
+/** Returns the name of the inter-broker listener. */
 export function interBrokerListener(config: BrokerConfig): string {
   const name = config.text("inter.broker.listener.name");
   return (name ?? config.text("security.inter.broker.protocol")!).toUpperCase();

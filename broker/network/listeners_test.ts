@@ -7,15 +7,17 @@ function specs(configs: Record<string, string>): ListenerSpec[] {
   return listenerSpecs(new BrokerConfig(checkBrokerConfigs(Object.entries(configs))));
 }
 
-/** The error that a configuration gives, which must name the key. */
-function refused(key: string, configs: Record<string, string>): string {
+/**
+ * Asserts that the configs are rejected with an error that names `key`, and returns its message.
+ */
+function assertRejected(key: string, configs: Record<string, string>): string {
   const error = assertThrows(() => specs(configs), ConfigError);
   assertEquals(error.key, key);
   assert(error.message.includes(key), error.message);
   return error.message;
 }
 
-Deno.test("listeners: without any configuration there is one for this machine's clients", () => {
+Deno.test("listeners: the default is one PLAINTEXT listener on loopback", () => {
   assertEquals(specs({}), [{
     name: "PLAINTEXT",
     host: "127.0.0.1",
@@ -27,7 +29,7 @@ Deno.test("listeners: without any configuration there is one for this machine's 
   }]);
 });
 
-Deno.test("listeners: names have no case, hosts may be IPv6 or empty", () => {
+Deno.test("listeners: names are case-insensitive, and hosts may be IPv6 or empty", () => {
   const found = specs({
     "listeners": "plaintext://[::1]:9092,Internal://:9093",
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,internal:PLAINTEXT",
@@ -38,7 +40,7 @@ Deno.test("listeners: names have no case, hosts may be IPv6 or empty", () => {
   ]);
 });
 
-Deno.test("listeners: an IPv6 address may do without brackets, as in Kafka", () => {
+Deno.test("listeners: the brackets around an IPv6 address are optional, as in Kafka", () => {
   const hosts: [written: string, host: string][] = [
     ["::1", "::1"],
     ["::", "::"],
@@ -53,7 +55,7 @@ Deno.test("listeners: an IPv6 address may do without brackets, as in Kafka", () 
   }
 });
 
-Deno.test("listeners: clients are told the advertised address, the node binds its own", () => {
+Deno.test("listeners: the advertised address is independent of the bind address", () => {
   const [inside, outside] = specs({
     "listeners": "PLAINTEXT://:9092,OUTSIDE://:9093",
     "advertised.listeners": "OUTSIDE://kafka.example.org:443,PLAINTEXT://10.0.0.5:9092",
@@ -67,14 +69,14 @@ Deno.test("listeners: clients are told the advertised address, the node binds it
   ]);
 });
 
-Deno.test("listeners: an address that stands for all of them is advertised as the machine's name", () => {
+Deno.test("listeners: a wildcard address is advertised as the machine's hostname", () => {
   for (const host of ["0.0.0.0", "[::]", ""]) {
     const [spec] = specs({ listeners: `PLAINTEXT://${host}:0` });
     assertEquals(spec.advertisedHost, "");
   }
 });
 
-Deno.test("listeners: those of the controller are kept apart and need no entry in the protocol map", () => {
+Deno.test("listeners: a controller listener has the controller role and needs no protocol map entry", () => {
   const found = specs({
     "listeners": "PLAINTEXT://:9092,CONTROLLER://:9093",
     "controller.listener.names": "controller",
@@ -83,40 +85,49 @@ Deno.test("listeners: those of the controller are kept apart and need no entry i
   assertEquals(found.map(({ role }) => role), ["broker", "controller"]);
 });
 
-Deno.test("listeners: what is not an address is refused with the form that is wanted", () => {
+Deno.test("listeners: an invalid address is rejected with the expected format", () => {
   for (
     const text of ["PLAINTEXT:9092", "PLAINTEXT://host", "://host:1", "P://h:65536", "P://h:1:92"]
   ) {
-    const message = refused("listeners", { listeners: text });
+    const message = assertRejected("listeners", { listeners: text });
     assert(message.includes(text) && message.includes("NAME://host:port"), message);
   }
 });
 
-Deno.test("listeners: one name or one port for two of them is refused", () => {
-  refused("listeners", { listeners: "PLAINTEXT://:9092,PLAINTEXT://:9093" });
-  refused("listeners", { listeners: "PLAINTEXT://:9092,SSL://:9092" });
+Deno.test("listeners: duplicate names and ports are rejected", () => {
+  assertRejected("listeners", { listeners: "PLAINTEXT://:9092,PLAINTEXT://:9093" });
+  assertRejected("listeners", { listeners: "PLAINTEXT://:9092,SSL://:9092" });
   const found = specs({
     "listeners": "A://:0,B://:0",
     "listener.security.protocol.map": "A:PLAINTEXT,B:PLAINTEXT",
   });
-  assertEquals(found.length, 2, "any free port may be asked for twice");
+  assertEquals(found.length, 2, "port 0 may be used twice");
 });
 
-Deno.test("listeners: keys that contradict each other are refused", () => {
+Deno.test("listeners: inconsistent configs are rejected", () => {
   const listeners = "PLAINTEXT://:9092";
-  refused("advertised.listeners", { listeners, "advertised.listeners": "OTHER://h:1" });
-  refused("advertised.listeners", { listeners, "advertised.listeners": "PLAINTEXT://0.0.0.0:1" });
-  refused("controller.listener.names", { listeners, "controller.listener.names": "CONTROLLER" });
-  refused("inter.broker.listener.name", { listeners, "inter.broker.listener.name": "OTHER" });
-  refused("listeners", { listeners, "controller.listener.names": "PLAINTEXT" });
-  refused("listener.security.protocol.map", { listeners: "OTHER://:9092" });
-  refused("listener.security.protocol.map", {
+  assertRejected("advertised.listeners", { listeners, "advertised.listeners": "OTHER://h:1" });
+  assertRejected("advertised.listeners", {
+    listeners,
+    "advertised.listeners": "PLAINTEXT://0.0.0.0:1",
+  });
+  assertRejected("controller.listener.names", {
+    listeners,
+    "controller.listener.names": "CONTROLLER",
+  });
+  assertRejected("inter.broker.listener.name", {
+    listeners,
+    "inter.broker.listener.name": "OTHER",
+  });
+  assertRejected("listeners", { listeners, "controller.listener.names": "PLAINTEXT" });
+  assertRejected("listener.security.protocol.map", { listeners: "OTHER://:9092" });
+  assertRejected("listener.security.protocol.map", {
     listeners,
     "listener.security.protocol.map": "PLAINTEXT:NONE",
   });
 });
 
-Deno.test("listeners: a voter of several listens where the others look for it", () => {
+Deno.test("listeners: a voter must listen on its port in controller.quorum.voters", () => {
   const configs = (port: number) => ({
     "node.id": "2",
     "listeners": "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093",
@@ -125,7 +136,7 @@ Deno.test("listeners: a voter of several listens where the others look for it", 
   });
   specs(configs(9093));
   specs({ ...configs(443), "advertised.listeners": "CONTROLLER://example.org:443" });
-  assert(refused("controller.quorum.voters", configs(9092)).includes("port 9092"));
+  assert(assertRejected("controller.quorum.voters", configs(9092)).includes("port 9092"));
 });
 
 Deno.test("listeners: a controller listener defaults to PLAINTEXT only if no listener is secured", () => {
@@ -136,7 +147,7 @@ Deno.test("listeners: a controller listener defaults to PLAINTEXT only if no lis
   });
   assertEquals(specs(configs("PLAINTEXT"))[1].securityProtocol, 0);
   for (const protocol of ["SSL", "SASL_PLAINTEXT", "SASL_SSL"]) {
-    assert(refused(key, configs(protocol)).includes("add CONTROLLER:SASL_SSL"));
+    assert(assertRejected(key, configs(protocol)).includes("add CONTROLLER:SASL_SSL"));
     const explicit = {
       ...configs(protocol),
       [key]: `${protocol}:${protocol},CONTROLLER:PLAINTEXT`,
@@ -152,6 +163,8 @@ Deno.test("listeners: a dedicated controller needs a protocol if its map secures
     "listeners": "CONTROLLER://:9093",
     "controller.listener.names": "CONTROLLER",
   };
-  assert(refused(key, { ...controller, [key]: "CLIENT:SASL_SSL" }).includes("CLIENT is secured"));
+  assert(
+    assertRejected(key, { ...controller, [key]: "CLIENT:SASL_SSL" }).includes("CLIENT is secured"),
+  );
   specs({ ...controller, [key]: "CLIENT:PLAINTEXT,SSL:SSL" });
 });

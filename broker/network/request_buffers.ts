@@ -1,10 +1,11 @@
 /**
- * Buffers for requests while they are received. Requests of different sizes have rooms of their own:
- * however many large ones come slowly, or not at all, small ones do not wait for them.
+ * Buffers for incoming requests. Each size tier has its own budget, so small requests never wait
+ * for large ones that arrive slowly or stall.
  *
- * Two more budgets keep stalled senders from blocking requests of their own size (ADR 17). Partial buffers hold the
- * start of a request until enough has arrived to reserve all of it. Overflow buffers let a waiter overtake a
- * queue that may consist of stalled senders: the newest waiter of the group that has the fewest.
+ * Two more budgets keep stalled senders from blocking requests of their own size (ADR 17). Partial
+ * buffers hold the start of a request until enough has arrived to reserve all of it. Overflow
+ * buffers let a waiter overtake a queue that may consist of stalled senders: the newest waiter of
+ * the group that has the fewest.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { BufferPool } from "./buffer_pool.ts";
@@ -12,24 +13,28 @@ import { BufferPool } from "./buffer_pool.ts";
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** Up to which size buffers are in a room, in bytes, and which part of all memory it has. */
-const ROOMS = [
+/** The maximum buffer size of each tier, and its share of the total memory. */
+const TIERS = [
   { bufferBytesMax: 64 * KIB, share: 1 / 8, overflowShare: 1 / 64 },
   { bufferBytesMax: MIB, share: 1 / 8, overflowShare: 1 / 4 },
   { bufferBytesMax: 16 * MIB, share: 1 / 4, overflowShare: 1 / 8 },
   { bufferBytesMax: Infinity, share: 1 / 2, overflowShare: 0 },
 ];
 
-/** Up to which part of all memory connections may hold more than they need, for speed. */
-const COMFORTABLE_SHARE = 1 / 16;
+/**
+ * While at most this share of the memory is lent, connections may hold more than they need, for
+ * throughput.
+ */
+const HEADROOM_SHARE = 1 / 16;
 
 /** The share of all memory for partial buffers together, and for the largest one. */
 const PARTIAL_SHARE = 1 / 8;
 const PARTIAL_BUFFER_SHARE = 1 / 64;
 
 /**
- * A room with waiters lends one overflow buffer per interval. At this rate, stalled senders are closed
- * (`slow_requests.ts`) before they can use up the overflow budget for requests of up to 1 MiB.
+ * A tier with waiters lends one overflow buffer per interval. At this rate, stalled senders are
+ * closed (`slow_requests.ts`) before they can use up the overflow budget for requests of up to 1
+ * MiB.
  */
 const OVERFLOW_INTERVAL_MS = 100;
 
@@ -53,31 +58,32 @@ interface Budget {
   lentBytes: number;
 }
 
-interface Room extends Budget {
+interface Tier extends Budget {
   readonly bufferBytesMax: number;
   readonly overflow: Budget;
   /** The overflow buffer of the current interval. If it is returned in time, the next waiter gets one immediately. */
   lastOverflow: Uint8Array | null;
-  /** In the order in which they came. */
+  /** In arrival order. */
   readonly waiting: Waiter[];
 }
 
 export class RequestBuffers {
   private readonly pool: BufferPool;
-  private readonly rooms: readonly Room[];
+  private readonly rooms: readonly Tier[];
   private readonly partial: Budget;
-  /** The budgets of partial and overflow buffers. All other buffers are charged to their room. */
+  /** The budgets of partial and overflow buffers. All other buffers are charged to their tier. */
   private readonly budgets = new Map<Uint8Array, Budget>();
   private isOverflowScheduled = false;
 
   /**
-   * `bytesMax` bounds what is lent at one time. A buffer that is larger than its room has the room
-   * for itself. Overflow buffers are in addition, and are lent only if there is a clock.
+   * `bytesMax` limits the total size of the lent buffers. A buffer that exceeds its tier's budget
+   * is lent only if the tier is empty. Overflow buffers are in addition, and are lent only if there
+   * is a clock.
    */
   constructor(private readonly bytesMax: number, private readonly clock?: Clock) {
     this.partial = { bytesMax: bytesMax * PARTIAL_SHARE, lentBytes: 0 };
-    this.pool = new BufferPool(bytesMax * COMFORTABLE_SHARE);
-    this.rooms = ROOMS.map(({ bufferBytesMax, share, overflowShare }) => ({
+    this.pool = new BufferPool(bytesMax * HEADROOM_SHARE);
+    this.rooms = TIERS.map(({ bufferBytesMax, share, overflowShare }) => ({
       bufferBytesMax,
       bytesMax: bytesMax * share,
       lentBytes: 0,
@@ -87,17 +93,17 @@ export class RequestBuffers {
     }));
   }
 
-  /** The bytes that are lent at present. */
+  /** The number of bytes currently lent. */
   get size(): number {
     return this.pool.size;
   }
 
-  /** Whether there is memory enough to keep a buffer for what may come soon. */
+  /** Whether there is enough free memory for a connection to keep its buffer between requests. */
   get isComfortable(): boolean {
     return this.pool.isComfortable;
   }
 
-  /** Whether somebody waits until such a buffer is given back. */
+  /** Whether other connections need the memory of this buffer. */
   isAwaited(buffer: Uint8Array): boolean {
     const { partial } = this;
     if (this.budgets.get(buffer) === partial) return !fits(partial, buffer.length);
@@ -112,24 +118,24 @@ export class RequestBuffers {
   }
 
   /**
-   * A buffer of at least `bytes` with arbitrary content, once there is room for it. `instead` is one
-   * that the borrower has outgrown and gives back next: within a room it is exchanged at once, or all
-   * would wait for each other with half of a request each.
+   * Returns a buffer of at least `bytes` with arbitrary contents, waiting for memory if necessary.
+   * `outgrown` is a buffer that the borrower will release next. Within a tier it is exchanged
+   * immediately, because partially received requests would otherwise deadlock.
    */
   borrow(
     bytes: number,
-    instead: Uint8Array | null = null,
+    outgrown: Uint8Array | null = null,
     borrower?: Borrower,
   ): Uint8Array | Promise<Uint8Array> {
-    const room = this.roomFor(bytes);
-    const isExchange = instead !== null && !this.budgets.has(instead) &&
-      this.roomFor(instead.length) === room;
-    if (isExchange || (room.waiting.length === 0 && hasSpace(room, bytes))) {
-      return this.lend(room, bytes);
+    const tier = this.roomFor(bytes);
+    const isExchange = outgrown !== null && !this.budgets.has(outgrown) &&
+      this.roomFor(outgrown.length) === tier;
+    if (isExchange || (tier.waiting.length === 0 && hasSpace(tier, bytes))) {
+      return this.lend(tier, bytes);
     }
     this.scheduleOverflow();
     const group = borrower?.group ?? "";
-    return new Promise((resolve) => room.waiting.push({ bytes, group, resolve }));
+    return new Promise((resolve) => tier.waiting.push({ bytes, group, resolve }));
   }
 
   private scheduleOverflow(): void {
@@ -137,14 +143,14 @@ export class RequestBuffers {
     this.isOverflowScheduled = true;
     this.clock?.schedule(OVERFLOW_INTERVAL_MS, () => {
       this.isOverflowScheduled = false;
-      for (const room of this.rooms) this.lendOverflow(room);
+      for (const tier of this.rooms) this.lendOverflow(tier);
       if (this.rooms.some(({ waiting }) => waiting.length > 0)) this.scheduleOverflow();
     });
   }
 
-  private lendOverflow(room: Room): void {
-    const { waiting, overflow } = room;
-    room.lastOverflow = null;
+  private lendOverflow(tier: Tier): void {
+    const { waiting, overflow } = tier;
+    tier.lastOverflow = null;
     if (waiting.length === 0) return;
     const next = Map.groupBy(waiting, ({ group }) => group).values()
       .reduce((a, b) => b.length < a.length ? b : a);
@@ -153,8 +159,8 @@ export class RequestBuffers {
     const reserved = isSmall ? 0 : overflow.bytesMax * SMALL_GROUP_SHARE;
     if (!fits(overflow, waiter.bytes + reserved)) return;
     waiting.splice(waiting.lastIndexOf(waiter), 1);
-    room.lastOverflow = this.lendFrom(overflow, waiter.bytes);
-    waiter.resolve(room.lastOverflow);
+    tier.lastOverflow = this.lendFrom(overflow, waiter.bytes);
+    waiter.resolve(tier.lastOverflow);
   }
 
   private lendFrom(budget: Budget, bytes: number): Uint8Array {
@@ -163,7 +169,7 @@ export class RequestBuffers {
     return buffer;
   }
 
-  private roomFor(bytes: number): Room {
+  private roomFor(bytes: number): Tier {
     return this.rooms.find(({ bufferBytesMax }) => bytes <= bufferBytesMax)!;
   }
 
@@ -173,20 +179,20 @@ export class RequestBuffers {
     return buffer;
   }
 
-  /** Takes a borrowed buffer back; nobody may use it any more. */
+  /** Returns a borrowed buffer to the pool. The caller must not use it afterward. */
   giveBack(buffer: Uint8Array): void {
-    const room = this.roomFor(buffer.length);
-    (this.budgets.get(buffer) ?? room).lentBytes -= buffer.length;
+    const tier = this.roomFor(buffer.length);
+    (this.budgets.get(buffer) ?? tier).lentBytes -= buffer.length;
     this.budgets.delete(buffer);
     this.pool.giveBack(buffer);
-    if (buffer === room.lastOverflow) this.lendOverflow(room);
-    while (room.waiting.length > 0 && hasSpace(room, room.waiting[0].bytes)) {
-      const { bytes, resolve } = room.waiting.shift()!;
-      resolve(this.lend(room, bytes));
+    if (buffer === tier.lastOverflow) this.lendOverflow(tier);
+    while (tier.waiting.length > 0 && hasSpace(tier, tier.waiting[0].bytes)) {
+      const { bytes, resolve } = tier.waiting.shift()!;
+      resolve(this.lend(tier, bytes));
     }
   }
 
-  /** Lets go of the buffers that nobody has needed since this was last called. */
+  /** Frees the buffers that have not been needed since the last call. */
   trim(): void {
     this.pool.trim();
   }
@@ -196,6 +202,6 @@ function fits({ lentBytes, bytesMax }: Budget, bytes: number): boolean {
   return lentBytes + bytes <= bytesMax;
 }
 
-function hasSpace(room: Room, bytes: number): boolean {
-  return room.lentBytes === 0 || fits(room, bytes);
+function hasSpace(tier: Tier, bytes: number): boolean {
+  return tier.lentBytes === 0 || fits(tier, bytes);
 }

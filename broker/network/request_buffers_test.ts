@@ -4,14 +4,14 @@ import { RequestBuffers } from "./request_buffers.ts";
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** Borrows where nobody has to wait. */
+/** Borrows a buffer that must be available immediately. */
 function borrow(buffers: RequestBuffers, bytes: number): Uint8Array {
   const buffer = buffers.borrow(bytes);
   assert(buffer instanceof Uint8Array, "the borrower has to wait");
   return buffer;
 }
 
-/** Borrows where the borrower has to wait; `got` tells what came in the end. */
+/** Borrows a buffer that must not be available yet. `got` is set once it is. */
 function borrowLater(buffers: RequestBuffers, bytes: number) {
   const waiting = { got: null as Uint8Array | null };
   const borrowed = buffers.borrow(bytes);
@@ -20,10 +20,10 @@ function borrowLater(buffers: RequestBuffers, bytes: number) {
   return waiting;
 }
 
-/** Lets promises that are settled tell so. */
+/** Runs the callbacks of settled promises. */
 const settle = () => Promise.resolve();
 
-Deno.test("request buffers: however many large ones are lent or awaited, smaller ones are there at once", () => {
+Deno.test("request buffers: small buffers stay available while large ones are exhausted", () => {
   const buffers = new RequestBuffers(256 * MIB);
   borrow(buffers, 90 * MIB);
   for (let i = 0; i < 15; i++) borrowLater(buffers, 90 * MIB);
@@ -36,7 +36,7 @@ Deno.test("request buffers: however many large ones are lent or awaited, smaller
   assert(buffers.size <= 256 * MIB);
 });
 
-Deno.test("request buffers: of one size, each has its turn in order, and one that is too large alone", async () => {
+Deno.test("request buffers: a tier serves waiters in order, and lends an oversized buffer exclusively", async () => {
   const buffers = new RequestBuffers(64 * MIB);
   const first = borrow(buffers, 50 * MIB);
   assert(!buffers.isAwaited(first));
@@ -52,7 +52,7 @@ Deno.test("request buffers: of one size, each has its turn in order, and one tha
   assertEquals(buffers.size, 17 * MIB);
 });
 
-Deno.test("request buffers: who has outgrown a buffer exchanges it, though others wait for their first", () => {
+Deno.test("request buffers: an outgrown buffer is exchanged immediately, even if there are waiters", () => {
   const buffers = new RequestBuffers(8 * MIB);
   const small = borrow(buffers, 200 * KIB);
   for (let i = 0; i < 3; i++) borrow(buffers, 200 * KIB);

@@ -1,6 +1,7 @@
 /**
- * Putting answers on the wire: several in one write, record data copied from the log straight to
- * its place, large answers piece by piece, so that a slow reader holds no more than one piece.
+ * Encodes responses into chunks for writing. Several responses can share a chunk, and records are
+ * copied from the log directly into it. A large response is sent chunk by chunk, so a slow client
+ * holds only one chunk.
  */
 import type { Steps } from "../../lib/async/pacer.ts";
 import { encode, encodeInSteps } from "../../protocol/codec/codec.ts";
@@ -15,54 +16,55 @@ import type {
 } from "../../protocol/schema/schema.ts";
 import { CloseConnectionError } from "./close_reasons.ts";
 
-/** Told how long a request has taken, once its answer is sent. */
+/** Records the total time of a request once its response is sent. */
 export interface RequestTimes {
   took(ms: number): void;
 }
 
-/** The bytes of one encoded answer, to be taken in pieces. */
+/** An encoded response: its bytes, and the slots where records are inserted. */
 interface Encoded {
   readonly bytes: Uint8Array;
   readonly slots: readonly RecordsSlot[];
 }
 
-/** An answer, encoded once it is its turn to be sent. */
+/** A response, which is encoded when it is about to be sent. */
 export interface OutgoingResponse {
   readonly message: Message;
   readonly version: number;
-  /** 1 where the answer is flexible, 0 else and for ApiVersions (KIP-511). */
+  /** 1 for flexible versions; 0 for other versions and for ApiVersions (KIP-511). */
   readonly headerVersion: number;
   readonly correlationId: number;
   readonly body: Draft<Message>;
   readonly counts?: RequestTimes;
-  /** Sent in place of header and body: logins before SaslHandshake 1 have neither. */
+  /** A raw SASL token, sent instead of the header and body after SaslHandshake v0. */
   readonly token?: Uint8Array;
-  /** The connection ends after it. */
+  /** Whether the connection closes after this response. */
   readonly isLast?: boolean;
-  /** Where it was encoded before (`encodedInSteps`). */
+  /** Set if the response is already encoded (`encodedInSteps`). */
   readonly encoded?: Encoded;
 }
 
-/** Before each answer stands how long it is. */
+/** Each response is prefixed with its size. */
 const LENGTH_BYTES = 4;
 
-/** Less than this is not worth another round: the next answer waits for the next piece. */
-const PIECE_REST_BYTES = 256;
+/** If a chunk has less free space than this, the next response goes into the next chunk. */
+const CHUNK_FREE_BYTES_MIN = 256;
 
 /**
- * Record data of so many bytes and more goes from its file to the connection without a copy; for less
- * the further call costs more. At most so much at one time, since the system may have to read it.
+ * Records of at least the minimum size are sent with sendfile; below it, the extra system call
+ * costs more than a copy. The maximum limits each call, because the kernel may have to read from
+ * disk.
  */
 const FILE_BYTES_MIN = 64 * 1024;
 const FILE_BYTES_MAX = 1024 * 1024;
 
-/** What encoding begins with, in bytes. */
+/** The initial size of an encode buffer. */
 const WRITER_BYTES = 64 * 1024;
 
-/** All connections encode with it; what does not go out at once is copied. */
+/** Shared by all connections. Bytes that are not sent immediately must be copied out of it. */
 const writer = new Writer(WRITER_BYTES);
 
-/** A writer that grew beyond this starts over with so much, in bytes. */
+/** A writer that has grown beyond this size shrinks to it on reset. */
 const WRITER_BYTES_MAX = 1024 * 1024;
 
 function encodeMessage({ message, version, headerVersion, correlationId, body }: OutgoingResponse) {
@@ -70,8 +72,8 @@ function encodeMessage({ message, version, headerVersion, correlationId, body }:
   encode(message as Message<Fields>, version, body, writer);
 }
 
-/** Puts the length before an answer that stands behind the room for it. */
-function finished(writer: Writer): Encoded {
+/** Fills in the size prefix and returns the encoded response. */
+function finishFrame(writer: Writer): Encoded {
   writer.setInt32(0, writer.pos + writer.slotBytes - LENGTH_BYTES);
   return { bytes: writer.finish(), slots: writer.slots };
 }
@@ -82,13 +84,13 @@ function encodeResponse(response: OutgoingResponse): Encoded {
   writer.int32(0);
   if (response.token !== undefined) writer.raw(response.token);
   else encodeMessage(response);
-  return finished(writer);
+  return finishFrame(writer);
 }
 
-/** An answer with so many structs in its arrays takes a few milliseconds to encode. */
-const LONG_ANSWER_ITEMS = 1000;
+/** A response with this many structs in its arrays takes a few milliseconds to encode. */
+const LARGE_RESPONSE_ITEMS = 1000;
 
-/** How many more structs there may be after those in the arrays of this one, down to 0. */
+/** Returns `max` minus the number of structs nested in the arrays of `struct`, but at least 0. */
 function itemsLeft(struct: object, max: number): number {
   let left = max;
   for (const value of Object.values(struct)) {
@@ -101,9 +103,9 @@ function itemsLeft(struct: object, max: number): number {
   return left;
 }
 
-/** Whether other clients would notice that it is encoded at once. */
+/** Whether encoding the response synchronously would noticeably delay other clients. */
 export function isLongAnswer(body: Draft<Message>): boolean {
-  return itemsLeft(body, LONG_ANSWER_ITEMS) === 0;
+  return itemsLeft(body, LARGE_RESPONSE_ITEMS) === 0;
 }
 
 /** The maximum size of a response without its records. It is below 256 MiB, at which the buffer would double. */
@@ -126,10 +128,10 @@ export function* encodedInSteps(
     }
     yield;
   }
-  return { ...response, encoded: finished(writer) };
+  return { ...response, encoded: finishFrame(writer) };
 }
 
-/** How many bytes a message takes on the wire without its header, its length included. */
+/** Returns the encoded size of a message, including the size prefix but not the header. */
 export function messageBytes(message: Message, version: number, body: Draft<Message>): number {
   writer.reset(WRITER_BYTES_MAX);
   writer.int32(0);
@@ -137,16 +139,16 @@ export function messageBytes(message: Message, version: number, body: Draft<Mess
   return writer.pos + writer.slotBytes;
 }
 
-/** What may send record data from its file without a copy. */
+/** A transport that may support zero-copy sends. */
 export interface FileSender {
-  /** Not there where the system cannot, or what is sent is encrypted. */
+  /** Absent if the platform has no sendfile or the connection is encrypted. */
   sendFile?(...part: Parameters<SendFile>): ReturnType<SendFile>;
 }
 
 /**
- * Answers leave in pieces of these sizes, in bytes: a larger one is taken for what does not fit a
- * small one, while there is memory enough. The small one has room for a batch as producers make them
- * (`batch.size` is 16 KiB) and what is around it.
+ * The chunk sizes for responses. A large chunk is used if a response does not fit a small one and
+ * memory is available. A small chunk fits a default producer batch (`batch.size` is 16 KiB) and the
+ * fields around it.
  */
 export const SMALL_PIECE_BYTES = 32 * 1024;
 export const LARGE_PIECE_BYTES = 1024 * 1024;
@@ -154,10 +156,13 @@ export const LARGE_PIECE_BYTES = 1024 * 1024;
 /** The most partitions whose records one call of `fill` copies: each may have to open and read a cold file. */
 const SLOTS_PER_FILL_MAX = 32;
 
-/** The answers of one connection on their way into pieces. */
+/** Writes the responses of one connection into chunks. */
 export class ResponseStream {
   private current: Encoded | null = null;
-  /** How many bytes of the current answer are taken: of its own, and of the slot it is at. */
+  /**
+   * The position in the current response: the bytes consumed of its encoding, the current slot, and
+   * the bytes consumed of that slot.
+   */
   private taken = 0;
   private slot = 0;
   private slotTaken = 0;
@@ -165,24 +170,24 @@ export class ResponseStream {
 
   constructor(private readonly connection: FileSender = {}) {}
 
-  /** An answer in one piece, without its length: for whoever asks within this process. */
+  /** Encodes a response into one buffer without the size prefix, for in-process clients. */
   static whole(response: OutgoingResponse): Uint8Array {
     const encoded = encodeResponse(response);
     const { bytes } = encoded;
     const length = new DataView(bytes.buffer, bytes.byteOffset).getInt32(0);
-    const piece = new Uint8Array(LENGTH_BYTES + length);
+    const chunk = new Uint8Array(LENGTH_BYTES + length);
     const stream = new ResponseStream();
     stream.begin(encoded);
-    stream.take(piece, 0);
-    return piece.subarray(LENGTH_BYTES);
+    stream.take(chunk, 0);
+    return chunk.subarray(LENGTH_BYTES);
   }
 
-  /** Whether an answer is only partly taken. */
+  /** Whether a response is only partially written. */
   get isMidResponse(): boolean {
     return this.current !== null;
   }
 
-  /** Whether record data is next that may be sent from its file. */
+  /** Whether the next bytes are records that can be sent with sendfile. */
   get isAtFile(): boolean {
     const slot = this.current?.slots[this.slot];
     return slot !== undefined && this.taken === slot.at && this.isOnFile(slot);
@@ -194,8 +199,9 @@ export class ResponseStream {
   }
 
   /**
-   * Sends record data that is next from its file. Returns how many bytes were taken: 0 where there is
-   * none, or where `fill` has to go on with it, since the connection is full or the data elsewhere.
+   * Sends the next records with sendfile and returns the number of bytes sent. Returns 0 if no such
+   * records are next, or if `fill` must copy them because the socket is full or they are not in a
+   * file.
    */
   sendFile(): number {
     if (!this.isAtFile) return 0;
@@ -209,20 +215,20 @@ export class ResponseStream {
   }
 
   /**
-   * Fills a piece from `at` on with the rest of the current answer, then with what `next` gives.
-   * Returns where the piece ends: before record data that `sendFile` is to be asked about, if there is
-   * anything else before it. Throws where record data is no longer there.
+   * Fills a chunk with the rest of the current response, then with the responses that `next`
+   * returns. Returns the number of bytes written. Stops before records that `sendFile` can send,
+   * unless the chunk is still empty. Throws if the records have been truncated.
    */
-  fill(piece: Uint8Array, next: () => OutgoingResponse | null): number {
+  fill(chunk: Uint8Array, next: () => OutgoingResponse | null): number {
     this.slotsLeft = SLOTS_PER_FILL_MAX;
-    let at = this.current === null ? 0 : this.take(piece, 0);
-    while (this.current === null && piece.length - at >= PIECE_REST_BYTES) {
+    let at = this.current === null ? 0 : this.take(chunk, 0);
+    while (this.current === null && chunk.length - at >= CHUNK_FREE_BYTES_MIN) {
       const response = next();
       if (response === null) break;
       this.begin(encodeResponse(response));
-      at = this.take(piece, at);
+      at = this.take(chunk, at);
     }
-    // The writer is everybody's: what waits for the next piece must be this connection's own.
+    // The writer is shared, so copy a response that continues in the next chunk.
     const { current } = this;
     if (current !== null && current.bytes.buffer === writer.bytes.buffer) {
       this.current = { bytes: current.bytes.slice(), slots: current.slots.slice() };
@@ -237,14 +243,14 @@ export class ResponseStream {
     this.slotTaken = 0;
   }
 
-  private take(piece: Uint8Array, from: number): number {
+  private take(chunk: Uint8Array, from: number): number {
     const { bytes, slots } = this.current!;
     let at = from;
-    while (at < piece.length) {
+    while (at < chunk.length) {
       const slot = slots[this.slot];
       const until = slot === undefined ? bytes.length : slot.at;
-      const length = Math.min(until - this.taken, piece.length - at);
-      piece.set(bytes.subarray(this.taken, this.taken + length), at);
+      const length = Math.min(until - this.taken, chunk.length - at);
+      chunk.set(bytes.subarray(this.taken, this.taken + length), at);
       this.taken += length;
       at += length;
       if (this.taken < until) break;
@@ -254,15 +260,15 @@ export class ResponseStream {
       }
       if (at > 0 && (this.slotsLeft <= 0 || this.isOnFile(slot))) break;
       this.slotsLeft--;
-      at = this.takeSlot(slot, piece, at);
+      at = this.takeSlot(slot, chunk, at);
     }
     return at;
   }
 
-  private takeSlot({ source }: RecordsSlot, piece: Uint8Array, from: number): number {
-    const length = Math.min(source.byteLength - this.slotTaken, piece.length - from);
-    const copied = source.copyTo(piece.subarray(from, from + length), this.slotTaken);
-    if (copied < length) throw new Error("the log was cut while its records were being sent");
+  private takeSlot({ source }: RecordsSlot, chunk: Uint8Array, from: number): number {
+    const length = Math.min(source.byteLength - this.slotTaken, chunk.length - from);
+    const copied = source.copyTo(chunk.subarray(from, from + length), this.slotTaken);
+    if (copied < length) throw new Error("the log was truncated while its records were being sent");
     this.slotTaken += length;
     this.endSlot(source);
     return from + length;

@@ -1,6 +1,6 @@
 /**
- * The listeners of a node: accepts connections within the limits, serves them, closes idle ones,
- * and lets go of them in order at the end.
+ * A node's socket server. It accepts connections within the limits, serves them, closes idle ones,
+ * and drains them at shutdown.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { atMost, type Clock, every, type Timer } from "../../lib/async/clock.ts";
@@ -22,28 +22,28 @@ import { SlowRequests } from "./slow_requests.ts";
 import type { Listen, ListeningSocket, Socket } from "../../lib/net/sockets.ts";
 import { tcpTransport } from "./tcp_transport.ts";
 
-/** What all connections may hold of received requests where the config sets no limit, in bytes. */
+/** The memory limit for all incoming requests if `queued.max.request.bytes` is not set. */
 const REQUEST_BYTES_IN_FLIGHT_MAX = 256 * 1024 * 1024;
 
-/** While answers on their way take no more than this, in bytes, large ones leave in large pieces. */
-const RESPONSE_BYTES_COMFORTABLE = 16 * 1024 * 1024;
+/** Large responses use large chunks while all response buffers total at most this size. */
+const RESPONSE_HEADROOM_BYTES = 16 * 1024 * 1024;
 
-/** How often idle connections are looked for, in milliseconds. */
+/** The interval between checks for idle connections. */
 const IDLE_CHECK_MS = 1_000;
 
-/** How long accepting rests after it failed (too many open files), in milliseconds. */
-const ACCEPT_PAUSE_MS = 100;
+/** The backoff after `accept` fails, for example with too many open files. */
+const ACCEPT_BACKOFF_MS = 100;
 
 /** With more connections than this, accepting and closing them is spread over event loop iterations. */
 const UNPACED_CONNECTIONS_MAX = 500;
 
-/** How long answers may take at shutdown, in milliseconds. */
+/** How long shutdown waits for in-flight responses. */
 const DRAIN_MS_MAX = 10_000;
 
-/** What cannot be listened on: a listener, or an address for HTTP, which has no name. */
-interface WantedAddress {
+/** An address to bind. Listeners have a name; HTTP addresses do not. */
+interface BindAddress {
   readonly name?: string;
-  /** Empty for all addresses of the machine. */
+  /** Empty for all interfaces. */
   readonly host: string;
   readonly port: number;
 }
@@ -51,56 +51,58 @@ interface WantedAddress {
 /** A port cannot be bound. */
 export class ListenError extends Error {
   override name = "ListenError";
-  /** `taken` is the address where somebody has it, and null where something else is wrong. */
-  constructor(message: string, readonly taken: WantedAddress | null) {
+  /** `addressInUse` is null if the bind failed for a reason other than EADDRINUSE. */
+  constructor(message: string, readonly taken: BindAddress | null) {
     super(message);
   }
 }
 
-/** Why an address cannot be had, with the config key that names it. */
-export function listenError(key: string, wanted: WantedAddress, failure: unknown): ListenError {
-  const { name, host, port } = wanted;
+/** Creates the error for a failed bind, naming the config key that sets the address. */
+export function listenError(key: string, bindAddress: BindAddress, failure: unknown): ListenError {
+  const { name, host, port } = bindAddress;
   const address = `${name === undefined ? "" : `${name}://`}${host || "*"}:${port}`;
   if (failure instanceof Deno.errors.AddrInUse) {
     return new ListenError(
-      `${key}: port ${port} is in use (${address}); stop what uses it, or choose another port`,
-      wanted,
+      `${key}: port ${port} is in use (${address}); stop the process that uses it, or choose ` +
+        "another port",
+      bindAddress,
     );
   }
-  const why = failure instanceof Error ? failure.message : String(failure);
-  return new ListenError(`${key}: cannot listen on ${address}: ${why}`, null);
+  const reason = failure instanceof Error ? failure.message : String(failure);
+  return new ListenError(`${key}: cannot listen on ${address}: ${reason}`, null);
 }
 
 export interface ServerOptions {
   readonly config: BrokerConfig;
   readonly process: RequestProcessor;
   readonly rates: ConnectionRates;
-  /** Whether Produce requests of a connection may follow each other. */
+  /** Whether Produce requests may be pipelined. */
   readonly mayPipeline: () => boolean;
-  /** Told how long requests take that have no answer. */
+  /** Records the total time of requests that have no response. */
   readonly unanswered?: RequestTimes;
-  /** For how many connections the process has descriptors. */
+  /** The number of file descriptors available for connections. */
   readonly descriptors: number;
   readonly clock: Clock;
   readonly logger: LogOutput;
-  /** What the listeners ask of clients; nothing unless given. */
+  /** TLS and SASL for the listeners. Defaults to neither. */
   readonly security?: ConnectionSecurity;
-  /** `Deno.listen` unless given. */
+  /** Defaults to `Deno.listen`. */
   readonly listen?: Listen;
 }
 
-/** What stands between a connection and the handlers; null where nothing does. */
+/** The security layers between a connection and the request handlers. */
 export interface ConnectionSecurity {
-  /** What encrypts the connection. */
+  /** Returns the TLS transport, or null if the listener does not use TLS. */
   transportOf(socket: Socket, client: Client): Transport | null;
-  /** What stands before the requests of a client that has to log in. */
+  /**
+   * Wraps `process` with SASL authentication, or returns null if the listener does not use SASL.
+   */
   gateOf(client: Client, process: RequestProcessor): RequestProcessor | null;
 }
 
-/** A bound listener. */
 export interface BoundListener {
   readonly spec: ListenerSpec;
-  /** The port that was bound, also where a free one was asked for. */
+  /** The actual port, even if the spec requests an ephemeral one. */
   readonly port: number;
 }
 
@@ -113,7 +115,7 @@ export class Server {
   private readonly connections = new Set<Connection>();
   private readonly limits: ConnectionLimits;
   private readonly inputPool: RequestBuffers;
-  private readonly outputPool = new BufferPool(RESPONSE_BYTES_COMFORTABLE);
+  private readonly outputPool = new BufferPool(RESPONSE_HEADROOM_BYTES);
   private readonly slowRequests = new SlowRequests<Connection>();
   private readonly authenticationPacer: AuthenticationPacer;
   private readonly accepts: BurstLimiter;
@@ -121,21 +123,21 @@ export class Server {
   private readonly paceClosing = (): Promise<void> | null =>
     this.connections.size > UNPACED_CONNECTIONS_MAX ? this.closings.wait() : null;
   private idleCheck: Timer | null = null;
-  /** Called for every connection that has ended. */
+  /** Called for each connection that has closed. */
   private onEnded: ((connection: Connection) => void) | null = null;
-  /** Ends the rests of accept loops. */
+  /** Callbacks that wake sleeping accept loops. */
   private readonly rests = new Set<() => void>();
   private readonly refused: RefusedConnections;
-  /** How many connections of each listener there were, and how many of them have ended. */
+  /** The number of connections opened and closed, per listener. */
   readonly accepted = new Map<string, { opened: number; ended: number }>();
   private readonly acceptFailed: RareWarning;
 
   constructor(private readonly options: ServerOptions) {
     const { config, descriptors, clock, logger } = options;
     this.refused = new RefusedConnections(clock, () => this.limits.lookAgain());
-    const refused = () => this.refused.size;
-    this.limits = new ConnectionLimits({ config, descriptors, refused, clock, logger });
-    this.acceptFailed = new RareWarning("connection cannot be accepted", logger, clock);
+    const throttled = () => this.refused.size;
+    this.limits = new ConnectionLimits({ config, descriptors, refused: throttled, clock, logger });
+    this.acceptFailed = new RareWarning("failed to accept connection", logger, clock);
     const queued = config.number("queued.max.request.bytes");
     this.inputPool = new RequestBuffers(queued > 0 ? queued : REQUEST_BYTES_IN_FLIGHT_MAX, clock);
     this.accepts = new BurstLimiter(clock);
@@ -147,24 +149,24 @@ export class Server {
     return this.connections.size;
   }
 
-  /** Who is connected. */
+  /** The connected clients. */
   get clients(): Client[] {
     return Array.from(this.connections, ({ client }) => client);
   }
 
-  /** How many connections have a request whose turn has not come. */
+  /** The number of connections that are waiting to start their next request. */
   get waitingRequests(): number {
     let count = 0;
     for (const { isWaiting } of this.connections) if (isWaiting) count++;
     return count;
   }
 
-  /** The memory that is lent for requests and for answers, in bytes. */
+  /** The memory lent for requests and for responses. */
   get bufferBytes(): { readonly requests: number; readonly answers: number } {
     return { requests: this.inputPool.size, answers: this.outputPool.size };
   }
 
-  /** Binds all listeners; nothing is accepted yet. Throws `ListenError`. */
+  /** Binds all listeners without accepting connections yet. Throws `ListenError`. */
   bind(specs: readonly ListenerSpec[]): BoundListener[] {
     try {
       for (const spec of specs) {
@@ -196,7 +198,7 @@ export class Server {
     throw listenError("listeners", spec, failure);
   }
 
-  /** Begins to accept connections on the listeners of the given role, or on all. */
+  /** Starts accepting connections on the listeners with the given role (default: all). */
   start(role?: ListenerSpec["role"]): void {
     for (const listener of this.listeners) {
       if (role === undefined || listener.spec.role === role) this.acceptAll(listener);
@@ -206,9 +208,9 @@ export class Server {
 
   private async acceptAll(listener: OpenListener): Promise<void> {
     while (this.listeners.includes(listener)) {
-      const room = this.limits.roomForAnother();
-      if (room !== null) {
-        await room;
+      const slot = this.limits.roomForAnother();
+      if (slot !== null) {
+        await slot;
         continue;
       }
       try {
@@ -217,12 +219,12 @@ export class Server {
       } catch (error) {
         if (!this.listeners.includes(listener)) return;
         this.acceptFailed.tell({ listener: listener.spec.name, error: String(error) });
-        await this.rest(ACCEPT_PAUSE_MS);
+        await this.rest(ACCEPT_BACKOFF_MS);
       }
     }
   }
 
-  /** Fulfils after so many milliseconds, or when the listeners are closed. */
+  /** Resolves after `ms`, or earlier if the listeners are closed. */
   private rest(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const end = () => {
@@ -235,24 +237,27 @@ export class Server {
     });
   }
 
-  /** Serves a connection, unless its address makes them too fast; not before the listener may. */
+  /**
+   * Applies the connection rate limits: the listener's limit delays a connection, and the per-IP
+   * limit rejects it.
+   */
   private async admit(socket: Socket, listener: OpenListener): Promise<void> {
     const { rates, clock, logger } = this.options;
     const { name } = listener.spec;
-    const heldMs = rates.recordAccepted(name, Math.trunc(clock.monotonic()));
-    if (heldMs > 0) {
-      await this.rest(heldMs);
+    const delayMs = rates.recordAccepted(name, Math.trunc(clock.monotonic()));
+    if (delayMs > 0) {
+      await this.rest(delayMs);
       if (!this.listeners.includes(listener)) return socket.close();
     }
     const client = withoutMapping(socket.remoteAddr.hostname);
-    const refusedMs = rates.recordAddress(name, client, Math.trunc(clock.monotonic()));
-    if (refusedMs === 0) return await this.serveWhenRoom(socket, client, listener);
-    logger.debug("connection refused", {
-      reason: "connections from this address come too fast (connection_creation_rate)",
+    const throttleMs = rates.recordAddress(name, client, Math.trunc(clock.monotonic()));
+    if (throttleMs === 0) return await this.serveWhenRoom(socket, client, listener);
+    logger.debug("connection rejected", {
+      reason: "this address exceeded its connection rate quota (connection_creation_rate)",
       client,
       listener: name,
     });
-    this.refused.refuse(socket, refusedMs);
+    this.refused.refuse(socket, throttleMs);
   }
 
   private async serveWhenRoom(socket: Socket, host: string, listener: OpenListener): Promise<void> {
@@ -260,21 +265,22 @@ export class Server {
     const mustAuthenticate = hasTls(securityProtocol) || hasLogins(securityProtocol);
     // A connection that will be rejected must not evict another.
     while (this.limits.refusalOf(host) === null) {
-      const room = this.limits.makeRoom(mustAuthenticate);
-      if (room === null) break;
-      await room;
+      const slot = this.limits.makeRoom(mustAuthenticate);
+      if (slot === null) break;
+      await slot;
       if (!this.listeners.includes(listener)) return socket.close();
     }
     this.serve(socket, host, listener);
   }
 
   private serve(socket: Socket, host: string, { spec }: OpenListener): void {
-    const { config, process, security, mayPipeline, unanswered, clock, logger } = this.options;
+    const { config, process, security, mayPipeline, unanswered: noResponseTimes, clock, logger } =
+      this.options;
     const { port } = socket.remoteAddr;
     const reason = this.limits.refusalOf(host);
     if (reason !== null) {
       socket.close();
-      logger.info("connection refused", { reason, client: host, listener: spec.name });
+      logger.info("connection rejected", { reason, client: host, listener: spec.name });
       return;
     }
     socket.setNoDelay(true);
@@ -291,7 +297,7 @@ export class Server {
       outputPool: this.outputPool,
       mayPipeline,
       paceClosing: this.paceClosing,
-      unanswered,
+      unanswered: noResponseTimes,
       clock,
       logger,
     });
@@ -326,14 +332,14 @@ export class Server {
       }
     }
     for (const connection of this.slowRequests.find(this.connections, now)) {
-      connection.closeBecause("a request comes too slowly, and others wait for its memory");
+      connection.closeBecause("a slow request holds memory that other connections are waiting for");
     }
     this.limits.unauthenticated.closeExpired();
     this.inputPool.trim();
     this.outputPool.trim();
   }
 
-  /** Stops accepting on the listeners of the given role, or on all, and gives up their ports. */
+  /** Closes the listeners with the given role (default: all) and releases their ports. */
   stopListening(role?: ListenerSpec["role"]): void {
     const isEnded = ({ spec }: OpenListener) => role === undefined || spec.role === role;
     const ended = this.listeners.filter(isEnded);
@@ -346,7 +352,7 @@ export class Server {
     this.idleCheck?.cancel();
   }
 
-  /** Lets the connections to listeners of a role send the answers that they owe, then closes them. */
+  /** Closes the connections with the given role after they have sent their in-flight responses. */
   async drain(role: ListenerSpec["role"]): Promise<void> {
     const open = new Set([...this.connections].filter(({ client }) => client.role === role));
     for (const connection of open) connection.drain();
@@ -361,7 +367,7 @@ export class Server {
     for (const connection of open) connection.close();
   }
 
-  /** Closes every connection at once. */
+  /** Closes all connections immediately. */
   closeAll(): void {
     for (const connection of this.connections) connection.close();
   }

@@ -14,7 +14,7 @@ import {
 } from "../testing/test_server.ts";
 import { Deadline } from "../../lib/testing/wait.ts";
 
-Deno.test("server: requests of several connections are answered, each on its own", async () => {
+Deno.test("server: each connection receives its own responses", async () => {
   await using served = new Served().start();
   using first = await served.connect();
   using second = await served.connect();
@@ -22,7 +22,7 @@ Deno.test("server: requests of several connections are answered, each on its own
   assertEquals(served.server.connectionCount, 2);
 });
 
-Deno.test("server: a malformed request closes its own connection only", async () => {
+Deno.test("server: a malformed request closes only its connection", async () => {
   await using served = new Served().start();
   using good = await served.connect();
   using bad = await served.connect();
@@ -35,9 +35,9 @@ Deno.test("server: a malformed request closes its own connection only", async ()
   assertEquals(fields.client, `127.0.0.1:${(bad.socket.localAddr as Deno.NetAddr).port}`);
 });
 
-Deno.test("server: a port that is in use is named, and the ports bound before are given up", () => {
-  using taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const { port } = taken.addr;
+Deno.test("server: bind() reports a port that is in use and releases the ports already bound", () => {
+  using occupied = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const { port } = occupied.addr;
   const configs = {
     "listeners": `PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:${port}`,
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT",
@@ -55,10 +55,10 @@ Deno.test("server: a port that is in use is named, and the ports bound before ar
   const error = assertThrows(() => server.bind(listenerSpecs(config)), ListenError);
   assert(error.message.includes(`port ${port} is in use`), error.message);
   assert(error.message.includes("OTHER://127.0.0.1"), error.message);
-  server.stopListening(); // Nothing is left to be closed, and that is no error.
+  server.stopListening(); // This must not throw, although no listener is open.
 });
 
-Deno.test("server: an address that is not this machine's is named", () => {
+Deno.test("server: bind() reports an address that is not local", () => {
   const configs = { listeners: "PLAINTEXT://203.0.113.1:0" };
   const config = new BrokerConfig(checkBrokerConfigs(Object.entries(configs)));
   const server = new Server({
@@ -74,7 +74,7 @@ Deno.test("server: an address that is not this machine's is named", () => {
   assert(error.message.includes("PLAINTEXT://203.0.113.1:0"), error.message);
 });
 
-Deno.test("server: nothing is accepted before start, and a role may be started alone", async () => {
+Deno.test("server: accepts nothing before start(), which can start a single role", async () => {
   const seen: string[] = [];
   await using served = new Served({
     configs: {
@@ -114,15 +114,15 @@ Deno.test("server: a connection that is idle for connections.max.idle.ms is clos
   assert(String(reason).includes("connections.max.idle.ms"), String(reason));
 });
 
-/** The beginning of a request of so many bytes. */
-function beginningOf(announced: number, bytes: number): Uint8Array {
-  const beginning = new Uint8Array(bytes);
-  new DataView(beginning.buffer).setInt32(0, announced);
-  beginning[5] = 12;
-  return beginning;
+/** Returns the first `bytes` of a request whose size prefix is `announced`. */
+function partialRequest(announced: number, bytes: number): Uint8Array {
+  const partial = new Uint8Array(bytes);
+  new DataView(partial.buffer).setInt32(0, announced);
+  partial[5] = 12;
+  return partial;
 }
 
-Deno.test("server: a request that stops half-way gives way to another that waits for its memory", async () => {
+Deno.test("server: closes a stalled request if another is waiting for its memory", async () => {
   const clock = new ManualClock();
   const configs = {
     "queued.max.request.bytes": "10000000",
@@ -130,30 +130,30 @@ Deno.test("server: a request that stops half-way gives way to another that waits
   };
   await using served = new Served({ configs, clock }).start();
   using stalled = await served.connect();
-  await stalled.send(beginningOf(5_000_000, 300_000));
+  await stalled.send(partialRequest(5_000_000, 300_000));
   using waiting = await served.connect();
-  const sending = waiting.send(beginningOf(4_000_000, 4 + 4_000_000));
+  const sending = waiting.send(partialRequest(4_000_000, 4 + 4_000_000));
   using small = await served.connect();
-  assertEquals(await small.ask(3), 3, "small requests have memory of their own");
+  assertEquals(await small.ask(3), 3, "small requests have a separate budget");
   const deadline = new Deadline("a log line");
   while (served.logger.lines.length === 0) {
     deadline.check();
     clock.advance(5_000);
     await new Promise((resolve) => setTimeout(resolve));
   }
-  const reason = "a request comes too slowly, and others wait for its memory";
+  const reason = "a slow request holds memory that other connections are waiting for";
   assertEquals(served.logger.closeReasons, [reason]);
   assertEquals(await stalled.answer(), null);
   await sending;
   assertEquals(await waiting.answer(), 0);
 });
 
-Deno.test("server: draining lets every connection have the answers that are owed", async () => {
+Deno.test("server: draining sends in-flight responses before closing", async () => {
   const pending = Promise.withResolvers<void>();
-  const begun = Promise.withResolvers<void>();
+  const started = Promise.withResolvers<void>();
   await using served = new Served({
     answer: async (id) => {
-      begun.resolve();
+      started.resolve();
       await pending.promise;
       return heartbeat(id);
     },
@@ -161,7 +161,7 @@ Deno.test("server: draining lets every connection have the answers that are owed
   using idle = await served.connect();
   using busy = await served.connect();
   await busy.send(request(7));
-  await begun.promise;
+  await started.promise;
   await served.reaches(2);
   served.server.stopListening();
   const drained = served.server.drain("broker");
@@ -173,19 +173,19 @@ Deno.test("server: draining lets every connection have the answers that are owed
   assertEquals(served.server.connectionCount, 0);
 });
 
-Deno.test("server: an answer that does not come holds draining up for ten seconds at most", async () => {
+Deno.test("server: draining waits at most 10 seconds for a response", async () => {
   const clock = new ManualClock();
-  const begun = Promise.withResolvers<void>();
+  const started = Promise.withResolvers<void>();
   await using served = new Served({
     clock,
     answer: () => {
-      begun.resolve();
+      started.resolve();
       return new Promise(() => {});
     },
   }).start();
   using busy = await served.connect();
   await busy.send(request(7));
-  await begun.promise;
+  await started.promise;
   served.server.stopListening();
   const drained = served.server.drain("broker");
   clock.advance(10_000);
@@ -193,47 +193,47 @@ Deno.test("server: an answer that does not come holds draining up for ten second
   assertEquals(await busy.answer(), null);
 });
 
-Deno.test("server: after it stopped listening nobody can connect", async () => {
+Deno.test("server: connections are refused after stopListening()", async () => {
   await using served = new Served().start();
   served.server.stopListening();
   const refused = await served.connect().then(() => false, () => true);
   assert(refused);
 });
 
-/** Longer than what is awaited otherwise, so that it is told from it. */
-const HELD_MS = 1000;
+/** Long enough to distinguish this delay from other timers. */
+const DELAY_MS = 1000;
 
-Deno.test("server: a listener takes a connection that comes too fast later, and then serves it", async () => {
+Deno.test("server: a connection that exceeds the listener's rate limit is delayed, then served", async () => {
   const clock = new AwaitedClock();
   await using served = new Served({ clock });
   served.rates.limitListener("PLAINTEXT", 1, clock.monotonic());
   served.start();
-  await clock.awaited(HELD_MS, 1); // The look for idle connections takes its time as well.
+  await clock.awaited(DELAY_MS, 1); // The idle check schedules a timer of the same length.
   using first = await served.connect();
   assertEquals(await first.ask(1), 1);
   using second = await served.connect();
   using third = await served.connect();
-  await clock.awaited(HELD_MS, 2);
+  await clock.awaited(DELAY_MS, 2);
   assertEquals(served.server.connectionCount, 1);
   const answer = second.ask(2);
-  clock.advance(HELD_MS);
+  clock.advance(DELAY_MS);
   assertEquals(await answer, 2);
-  await clock.awaited(HELD_MS, 4);
-  assertEquals(served.server.connectionCount, 2, "the third waits in its turn");
+  await clock.awaited(DELAY_MS, 4);
+  assertEquals(served.server.connectionCount, 2, "the third connection is still delayed");
   const last = third.ask(3);
-  clock.advance(HELD_MS);
+  clock.advance(DELAY_MS);
   assertEquals(await last, 3);
 });
 
-Deno.test("server: a connection of an address that makes them too fast is closed, but not at once", async () => {
+Deno.test("server: a connection that exceeds the per-IP rate limit is closed after a delay", async () => {
   const clock = new AwaitedClock();
   await using served = new Served({ clock }).start();
-  await clock.awaited(HELD_MS, 1);
+  await clock.awaited(DELAY_MS, 1);
   served.rates.limitAddresses(new Map([["127.0.0.1", 1]]), Infinity);
   using first = await served.connect();
   assertEquals(await first.ask(1), 1);
   using second = await served.connect();
-  await clock.awaited(HELD_MS, 2);
+  await clock.awaited(DELAY_MS, 2);
   let closed = false;
   const end = second.answer().then((answer) => {
     closed = true;
@@ -241,25 +241,25 @@ Deno.test("server: a connection of an address that makes them too fast is closed
   });
   assertEquals(await first.ask(2), 2);
   assert(!closed);
-  clock.advance(HELD_MS);
+  clock.advance(DELAY_MS);
   assertEquals(await end, null);
   assertEquals(served.server.connectionCount, 1);
 });
 
-Deno.test("server: what is held back ends with the listeners", async () => {
+Deno.test("server: delayed and throttled connections are closed with the listeners", async () => {
   const clock = new AwaitedClock();
   const served = new Served({ clock }).start();
-  await clock.awaited(HELD_MS, 1);
+  await clock.awaited(DELAY_MS, 1);
   served.rates.limitAddresses(new Map([["127.0.0.1", 1]]), Infinity);
   using first = await served.connect();
   assertEquals(await first.ask(1), 1);
   using refused = await served.connect();
-  await clock.awaited(HELD_MS, 2);
+  await clock.awaited(DELAY_MS, 2);
   served.rates.limitAddresses(new Map(), Infinity);
   served.rates.limitListener("PLAINTEXT", 1, clock.monotonic());
-  using held = await served.connect();
-  using behind = await served.connect();
-  await clock.awaited(HELD_MS, 3);
+  using delayed = await served.connect();
+  using queued = await served.connect();
+  await clock.awaited(DELAY_MS, 3);
   await served[Symbol.asyncDispose]();
-  for (const each of [refused, held, behind]) assertEquals(await each.answer(), null);
+  for (const each of [refused, delayed, queued]) assertEquals(await each.answer(), null);
 });

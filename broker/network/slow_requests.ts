@@ -1,16 +1,18 @@
 /**
- * Requests that come too slowly while others wait for the memory that they hold. As long as nobody
- * waits, a client may take its time.
+ * Detects requests that arrive too slowly while other connections wait for their memory. If no
+ * connection is waiting, a client may be arbitrarily slow.
  */
 
-/** Who holds such memory has to send so much in such a time, or the rest of its request. */
+/**
+ * A client that holds such memory must transfer this many bytes per period, or finish its request.
+ */
 const PERIOD_MS = 5_000;
 const PERIOD_BYTES_MIN = 512 * 1024;
 
 interface Sender {
-  /** Whether the rest of a request is to come that holds memory for which others wait. */
+  /** Whether an incomplete request holds memory that other connections wait for. */
   readonly isAwaited: boolean;
-  /** How many bytes it has transferred in all. */
+  /** The total number of bytes transferred. */
   readonly receivedBytes: number;
 }
 
@@ -22,17 +24,17 @@ interface Mark {
 export class SlowRequests<S extends Sender> {
   private marks = new Map<S, Mark>();
 
-  /** Those of the senders that are too slow. To be asked often, with a monotonic time. */
+  /** Returns the senders that are too slow. Must be called periodically with the monotonic time. */
   find(senders: Iterable<S>, nowMs: number): S[] {
     const marks = new Map<S, Mark>();
     const slow: S[] = [];
     for (const sender of senders) {
       if (!sender.isAwaited) continue;
-      const { receivedBytes } = sender;
-      const mark = this.marks.get(sender) ?? { atMs: nowMs, receivedBytes };
-      const isOver = nowMs - mark.atMs >= PERIOD_MS;
-      if (isOver && receivedBytes - mark.receivedBytes < PERIOD_BYTES_MIN) slow.push(sender);
-      else marks.set(sender, isOver ? { atMs: nowMs, receivedBytes } : mark);
+      const { receivedBytes: transferredBytes } = sender;
+      const mark = this.marks.get(sender) ?? { atMs: nowMs, receivedBytes: transferredBytes };
+      const hasElapsed = nowMs - mark.atMs >= PERIOD_MS;
+      if (hasElapsed && transferredBytes - mark.receivedBytes < PERIOD_BYTES_MIN) slow.push(sender);
+      else marks.set(sender, hasElapsed ? { atMs: nowMs, receivedBytes: transferredBytes } : mark);
     }
     this.marks = marks;
     return slow;

@@ -1,4 +1,4 @@
-/** A TCP connection as the server uses it. */
+/** The plaintext transport. */
 import {
   ConnectionDescriptors,
   type KnownConnection,
@@ -44,7 +44,9 @@ class FileSendingTransport extends TcpTransport {
   }
 }
 
-/** The transport of an accepted connection, which sends files without a copy where the system can. */
+/**
+ * Creates the transport for an accepted connection. It uses sendfile if the platform supports it.
+ */
 export function tcpTransport(socket: Socket): Transport {
   return canSendFiles() ? new FileSendingTransport(socket) : new TcpTransport(socket);
 }

@@ -1,10 +1,10 @@
 /**
- * Connections of addresses that make too many too fast (KIP-612). They are not served, and closed
- * only after a while: what is closed at once is made anew at once.
+ * Connections from addresses that exceed their connection rate quota (KIP-612). They are never
+ * served, and are closed after a delay because the client would otherwise reconnect immediately.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 
-/** How many are kept open; beyond it, they are closed at once. */
+/** The maximum number that are held open. Additional connections are closed immediately. */
 export const REFUSED_CONNECTIONS_MAX = 1_000;
 
 export class RefusedConnections {
@@ -12,7 +12,7 @@ export class RefusedConnections {
 
   constructor(
     private readonly clock: Clock,
-    /** Called when one was closed. */
+    /** Called after a held connection is closed. */
     private readonly onClosed: () => void = () => {},
     private readonly connectionsMax = REFUSED_CONNECTIONS_MAX,
   ) {}
@@ -21,7 +21,7 @@ export class RefusedConnections {
     return this.held.size;
   }
 
-  /** Closes a connection, after so many milliseconds. */
+  /** Closes a connection after `delayMs`. */
   refuse(connection: { close(): void }, delayMs: number): void {
     if (this.held.size >= this.connectionsMax) return connection.close();
     const end = () => {

@@ -9,27 +9,27 @@ class FakeSocket {
   }
 }
 
-Deno.test("refused connections: each is closed after its delay, once", () => {
+Deno.test("throttled connections: each is closed once, after its delay", () => {
   const clock = new ManualClock();
   let closed = 0;
-  const refused = new RefusedConnections(clock, () => void closed++);
+  const throttled = new RefusedConnections(clock, () => void closed++);
   const [first, second] = [new FakeSocket(), new FakeSocket()];
-  refused.refuse(first, 1000);
-  refused.refuse(second, 500);
+  throttled.refuse(first, 1000);
+  throttled.refuse(second, 500);
   clock.advance(999);
-  assertEquals([first.closed, second.closed, refused.size], [0, 1, 1]);
+  assertEquals([first.closed, second.closed, throttled.size], [0, 1, 1]);
   clock.advance(1);
-  refused.closeAll();
-  assertEquals([first.closed, second.closed, refused.size, closed], [1, 1, 0, 2]);
+  throttled.closeAll();
+  assertEquals([first.closed, second.closed, throttled.size, closed], [1, 1, 0, 2]);
 });
 
-Deno.test("refused connections: beyond the bound they are closed at once, at the end all of them", () => {
+Deno.test("throttled connections: excess connections are closed immediately, and closeAll() closes the rest", () => {
   const clock = new ManualClock();
-  const refused = new RefusedConnections(clock, () => {}, 2);
+  const throttled = new RefusedConnections(clock, () => {}, 2);
   const sockets = Array.from({ length: 3 }, () => new FakeSocket());
-  for (const socket of sockets) refused.refuse(socket, 1000);
+  for (const socket of sockets) throttled.refuse(socket, 1000);
   assertEquals(sockets.map(({ closed }) => closed), [0, 0, 1]);
-  refused.closeAll();
+  throttled.closeAll();
   assertEquals(sockets.map(({ closed }) => closed), [1, 1, 1]);
   clock.advance(1000);
   assertEquals(sockets.map(({ closed }) => closed), [1, 1, 1]);

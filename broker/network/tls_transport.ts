@@ -1,7 +1,4 @@
-/**
- * A connection under TLS as the server uses it. It sends no files: what went from a file to the
- * connection's descriptor would not be encrypted.
- */
+/** The TLS transport. It does not support sendfile, which would bypass encryption. */
 import type { Socket } from "../../lib/net/sockets.ts";
 import { NoHandshakeError } from "../../lib/tls/tls_server.ts";
 import { TlsError } from "../../lib/tls/tls_settings.ts";
@@ -13,12 +10,14 @@ export class TlsTransport implements Transport {
   /** Ends a read that waits for the handshake, which may be queued behind many others. */
   private abortRead: ((error: Error) => void) | null = null;
 
-  /** `opening` fulfils once both sides agree; until then nothing is read or written. */
+  /**
+   * `handshake` resolves when the TLS handshake succeeds. Nothing is read or written before that.
+   */
   constructor(private readonly below: Socket, private readonly opening: Promise<Socket>) {
     opening.then((socket) => {
       this.secured = socket;
       if (this.closed) socket.close();
-    }, () => {}); // Whoever reads is told.
+    }, () => {}); // A failure is reported by `read`.
   }
 
   async read(target: Uint8Array): Promise<number | null> {
@@ -53,7 +52,7 @@ export class TlsTransport implements Transport {
     try {
       (this.secured ?? this.below).close();
     } catch {
-      // A handshake that failed has closed it.
+      // A failed handshake has already closed the socket.
     }
   }
 }
