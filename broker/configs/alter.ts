@@ -1,6 +1,6 @@
 /**
- * What the broker that got an alter request does before the controller decides it: refuses what is
- * wrong with the request itself, checks changes of its own configs, sets its log level
+ * Preprocesses a config change on the broker that received it, before the controller applies it:
+ * rejects malformed requests, validates changes to this broker's configs, and sets log levels
  * (`ConfigAdminManager.preprocess`).
  */
 import type { ResourceChange, ResourceResult } from "../../cluster/controller/configs.ts";
@@ -27,14 +27,17 @@ export interface AlterAnswer {
   readonly resourceName: string;
 }
 
-/** How one resource is handled: refused by an error, done here (null), or left to the controller. */
+/**
+ * Throws to reject a resource, returns null if it was handled locally, or returns the change for
+ * the controller.
+ */
 export type Preprocess<R extends AlteredResource> = (resource: R) => ResourceChange | null;
 
 function keyOf({ resourceType, resourceName }: AlteredResource): string {
   return `${resourceType}/${resourceName}`;
 }
 
-/** Keys may be named once, and have values where values are needed. */
+/** Rejects duplicate keys, and null values unless `mayBeNull` allows them. */
 export function checkKeys(
   { configs }: AlteredResource,
   mayBeNull: (index: number) => boolean,
@@ -56,13 +59,16 @@ const STORED_TYPES: readonly number[] = [
   ConfigResourceType.GROUP,
 ];
 
-/** Refuses resource types that have no stored configs. */
+/** Rejects resource types that have no stored configs. */
 export function requireStoredType(type: number): void {
   if (STORED_TYPES.includes(type)) return;
   throw new KafkaError("INVALID_REQUEST", `Unknown resource type ${type}`);
 }
 
-/** How the changes that `preprocess` leaves over are decided: here, or by the controller on another node. */
+/**
+ * Applies the changes that remain after `preprocess`, through the local controller or by
+ * forwarding.
+ */
 export interface Deciders<R> {
   /** Set if keys that a resource omits are deleted. */
   readonly replacesAll?: true;
@@ -70,16 +76,19 @@ export interface Deciders<R> {
   forward(resources: R[]): Promise<{ readonly responses: ApiError[] }>;
 }
 
-/** Handles every resource of a request, in order: those that `preprocess` leaves over go together. */
+/**
+ * Handles each resource of a request in order, then sends all remaining changes to the controller
+ * together.
+ */
 export async function alterResources<R extends AlteredResource>(
   resources: readonly R[],
   preprocess: Preprocess<R>,
-  deciders: Deciders<R>,
+  appliers: Deciders<R>,
   context: RequestContext,
 ): Promise<AlterAnswer[]> {
   const { done, changes, dryRuns } = await inSteps(
     context,
-    prepare(resources, preprocess, deciders.replacesAll ?? false, context),
+    prepare(resources, preprocess, appliers.replacesAll ?? false, context),
   );
   for (const [resource, dryRun] of dryRuns) {
     try {
@@ -90,7 +99,7 @@ export async function alterResources<R extends AlteredResource>(
       changes.delete(resource);
     }
   }
-  const results = changes.size === 0 ? [] : await decideRest(changes, deciders, context);
+  const results = changes.size === 0 ? [] : await applyRemaining(changes, appliers, context);
   await inSteps(
     context,
     forEachInSteps(
@@ -108,7 +117,7 @@ export async function alterResources<R extends AlteredResource>(
   );
 }
 
-function decideRest<R>(
+function applyRemaining<R>(
   changes: ReadonlyMap<R, ResourceChange>,
   { decide, forward }: Deciders<R>,
   context: RequestContext,
@@ -120,7 +129,7 @@ function decideRest<R>(
   );
 }
 
-/** What is done with a request before the controller decides the rest of it. */
+/** The result of preprocessing a request. */
 interface Prepared<R> {
   readonly done: Map<R, { readonly errorCode: number; readonly errorMessage: string | null }>;
   readonly changes: Map<R, ResourceChange>;
@@ -156,7 +165,7 @@ function* prepare<R extends AlteredResource>(
       else changes.set(resource, change);
     } catch (error) {
       if (!(error instanceof KafkaError)) {
-        logger.error("configs cannot be altered", { error: String(error) });
+        logger.error("failed to alter configs", { error: String(error) });
       }
       const errorMessage = error instanceof KafkaError ? error.detail : null;
       done.set(resource, { errorCode: codeOf(error), errorMessage });
@@ -165,7 +174,7 @@ function* prepare<R extends AlteredResource>(
   return { done, changes, dryRuns };
 }
 
-/** The answer to a request that failed as a whole. */
+/** Returns the results for a request-level error. */
 export function allFailed(
   resources: readonly AlteredResource[],
   errorCode: number,

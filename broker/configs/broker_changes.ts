@@ -1,6 +1,6 @@
 /**
- * Altering a broker's own configs at run time (KIP-226): what may be altered, and for whom. The
- * addressed broker checks it before the controller writes it down.
+ * Validates dynamic broker config changes (KIP-226): which keys may change, and whether per broker
+ * or cluster-wide. The target broker validates a change before the controller stores it.
  */
 import { BrokerConfig, brokerConfigKey, type ConfigValues } from "../../config/broker_config.ts";
 import { requireConsistentChange } from "../../config/broker_consistency.ts";
@@ -13,19 +13,19 @@ import { canonicalValue, ConfigError, listOf } from "../../config/parse.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { ConfigOperation } from "../../cluster/controller/configs.ts";
 
-/** Keys of TLS stores, which are only altered with a listener's prefix. */
+/** Keystore and truststore keys, which can only be altered with a listener prefix. */
 const TLS_STORE = /^ssl\.(keystore|truststore|key)\./;
 
 const LISTENER_PREFIX = /^listener\.name\.[^.]*\.(.*)$/;
 
-/** Keys with a listener's prefix that may be set for all brokers. */
+/** Listener-prefixed keys that may be set cluster-wide. */
 const CLUSTER_WIDE_LISTENER_KEYS = new Set([
   "max.connections",
   "max.connection.creation.rate",
   "num.network.threads",
 ]);
 
-/** Sizes of thread pools: altered at most by half or to the double. */
+/** Thread pool sizes, which one change can at most halve or double. */
 const THREAD_KEYS: readonly BrokerNumberName[] = [
   "num.io.threads",
   "num.replica.fetchers",
@@ -39,7 +39,7 @@ const THREAD_KEYS: readonly BrokerNumberName[] = [
   "remote.log.manager.follower.thread.pool.size",
 ];
 
-/** Keys that Kafka checks against nothing but being positive, and only at run time. */
+/** Keys that Kafka only requires to be positive, and only in dynamic changes. */
 const POSITIVE_KEYS: readonly BrokerNumberName[] = [
   "max.connections",
   "max.connection.creation.rate",
@@ -48,15 +48,18 @@ const POSITIVE_KEYS: readonly BrokerNumberName[] = [
   "remote.log.manager.fetch.max.bytes.per.second",
 ];
 
-/** Keys that name Java classes, of which Takhin has none; Kafka refuses what it cannot load. */
+/**
+ * Keys that name Java classes. Takhin cannot load any, and Kafka also rejects a class that it
+ * cannot load.
+ */
 const CLASS_KEYS: readonly BrokerConfigName[] = [
   "metric.reporters",
   "principal.builder.class",
   "ssl.engine.factory.class",
 ];
 
-/** Keys that Kafka alters at run time and Takhin only takes at start. */
-const ONLY_AT_START: readonly BrokerConfigName[] = [
+/** Keys that are dynamic in Kafka, but that Takhin reads only at startup. */
+const STARTUP_ONLY_KEYS: readonly BrokerConfigName[] = [
   "listeners",
   "listener.security.protocol.map",
 ];
@@ -73,8 +76,8 @@ function isDynamic(name: string): boolean {
 }
 
 /**
- * The values of those stored that this broker takes over, as they were written: what is not to be altered at run time,
- * or is no value any more, is left out (`fromPersistentProps`).
+ * Returns the stored values that apply to this broker, unmodified. Omits keys that are not dynamic
+ * and values that are no longer valid (`fromPersistentProps`).
  */
 export function applicableValues(stored: ConfigValues, perBroker: boolean): ConfigValues {
   const values = new Map<string, string>();
@@ -92,7 +95,7 @@ export function applicableValues(stored: ConfigValues, perBroker: boolean): Conf
   return values;
 }
 
-/** What the stored values come to after some operations. Throws INVALID_CONFIG. */
+/** Returns the stored values after applying the operations. Throws INVALID_CONFIG. */
 export function valuesAfter(
   stored: ConfigValues,
   operations: ReadonlyMap<string, ConfigOperation>,
@@ -114,61 +117,66 @@ function listAfter(
   const key = brokerConfigKey(name);
   if (key === undefined) throw new KafkaError("INVALID_CONFIG", `Unknown config name: ${name}`);
   if (key.type !== "list") {
-    throw new KafkaError("INVALID_CONFIG", `Only lists can be appended to; ${name} is none`);
+    throw new KafkaError(
+      "INVALID_CONFIG",
+      `Config value append and subtract are not allowed for config key: ${name}, which is not ` +
+        "a list",
+    );
   }
   const old = listOf(current ?? (typeof key.default === "string" ? key.default : ""));
-  const given = ("append" in operation ? operation.append : operation.subtract).split(",");
+  const operands = ("append" in operation ? operation.append : operation.subtract).split(",");
   const changed = "append" in operation
-    ? [...old, ...given.filter((value) => !old.includes(value))]
-    : old.filter((value) => !given.includes(value));
+    ? [...old, ...operands.filter((value) => !old.includes(value))]
+    : old.filter((value) => !operands.includes(value));
   return changed.join(",");
 }
 
 /**
- * Checks the complete set of values that are to be stored for this broker or for all brokers.
- * Returns the configuration that would result. Throws INVALID_REQUEST, as Kafka does.
+ * Validates the complete set of per-broker or cluster-wide values to be stored, and returns the
+ * resulting configuration. Throws INVALID_REQUEST, as Kafka does.
  */
 export function checkBrokerChange(
   values: ConfigValues,
   perBroker: boolean,
   config: BrokerConfig,
 ): BrokerConfig {
-  const refuse = (why: string, names: readonly string[]): void => {
+  const rejectAny = (reason: string, names: readonly string[]): void => {
     if (names.length === 0) return;
-    throw new KafkaError("INVALID_REQUEST", `${why}: ${names.join(", ")}`);
+    throw new KafkaError("INVALID_REQUEST", `${reason}: ${names.join(", ")}`);
   };
   const names = [...values.keys()];
-  refuse("Cannot update these configs dynamically", names.filter((name) => !isDynamic(name)));
-  refuse(
-    "These security configs can only be updated with a listener's prefix",
+  rejectAny("Cannot update these configs dynamically", names.filter((name) => !isDynamic(name)));
+  rejectAny(
+    "These security configs can be dynamically updated only per-listener using the listener " +
+      "prefix",
     names.filter((name) => TLS_STORE.test(name)),
   );
   checkTypes(values);
   if (!perBroker) {
-    refuse(
-      "Cannot update these configs for all brokers, a broker id must be given",
+    rejectAny(
+      "Cannot update these configs at default cluster level, broker id must be specified",
       names.filter(isPerBroker),
     );
   }
-  refuse(
-    "Takhin takes these configs only at start",
-    ONLY_AT_START.filter((name) => values.has(name)),
+  rejectAny(
+    "Takhin reads these configs only at startup",
+    STARTUP_ONLY_KEYS.filter((name) => values.has(name)),
   );
-  // What is set for all may be overridden by what is set for this broker: only what acts is checked.
+  // Per-broker values override cluster-wide ones, so only the effective values are validated.
   const after = new BrokerConfig(config.given);
   const applicable = applicableValues(values, perBroker);
   if (perBroker) after.setDynamic(config.dynamicDefaults, applicable);
   else after.setDynamic(applicable, config.dynamicOwn);
   for (const name of THREAD_KEYS) checkThreads(name, after.number(name), config.number(name));
-  refuse(
+  rejectAny(
     "These configs must be at least 1",
     POSITIVE_KEYS.filter((name) => values.has(name) && after.number(name) < 1),
   );
-  refuse(
-    "Takhin loads no Java classes",
+  rejectAny(
+    "Takhin cannot load the Java classes in these configs",
     CLASS_KEYS.filter((name) => values.has(name) && namesClass(name, after)),
   );
-  checkTogether(after, names);
+  checkConsistency(after, names);
   return after;
 }
 
@@ -178,8 +186,8 @@ function namesClass(name: BrokerConfigName, after: BrokerConfig): boolean {
   return value !== fallback && (type !== "list" || value !== "");
 }
 
-/** Checks what all of this broker's values would be to each other. */
-function checkTogether(after: BrokerConfig, altered: readonly string[]): void {
+/** Checks that the resulting values are consistent with each other. */
+function checkConsistency(after: BrokerConfig, altered: readonly string[]): void {
   try {
     requireConsistentChange(after, altered);
   } catch (error) {
@@ -201,12 +209,13 @@ function checkTypes(values: ConfigValues): void {
   }
 }
 
-function checkThreads(name: BrokerConfigName, wanted: number, present: number): void {
-  const ok = wanted === present ||
-    (wanted >= 1 && wanted >= Math.floor(present / 2) && wanted <= present * 2);
+function checkThreads(name: BrokerConfigName, requested: number, current: number): void {
+  const ok = requested === current ||
+    (requested >= 1 && requested >= Math.floor(current / 2) && requested <= current * 2);
   if (ok) return;
   throw new KafkaError(
     "INVALID_REQUEST",
-    `${name} must be at least 1, half of ${present}, and at most its double, not ${wanted}`,
+    `Dynamic thread count update validation failed for ${name}=${requested}, value should be at ` +
+      `least 1, and between half and double the current value ${current}`,
   );
 }

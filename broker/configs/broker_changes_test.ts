@@ -12,8 +12,10 @@ function after(stored: Record<string, string>, operations: Record<string, Config
   return Object.fromEntries(valuesAfter(valuesOf(stored), new Map(Object.entries(operations))));
 }
 
-/** The message with which a change is refused, which must name the key. */
-function refused(values: Record<string, string>, perBroker: boolean): string {
+/**
+ * Asserts that a change is rejected with a message that names its keys, and returns the message.
+ */
+function assertRejected(values: Record<string, string>, perBroker: boolean): string {
   const error = assertThrows(
     () => checkBrokerChange(valuesOf(values), perBroker, config),
     KafkaError,
@@ -23,7 +25,7 @@ function refused(values: Record<string, string>, perBroker: boolean): string {
   return error.message;
 }
 
-Deno.test("dynamic configs: operations set, delete, append to and subtract from what is stored", () => {
+Deno.test("dynamic configs: operations set, delete, append to and subtract from stored values", () => {
   const stored = { "log.retention.ms": "1000", "log.cleanup.policy": "compact" };
   assertEquals(after(stored, { "log.retention.ms": { set: "5" } }), {
     ...stored,
@@ -35,12 +37,12 @@ Deno.test("dynamic configs: operations set, delete, append to and subtract from 
   const policy = (operation: ConfigOperation) =>
     after(stored, { "log.cleanup.policy": operation })["log.cleanup.policy"];
   assertEquals(policy({ append: "delete" }), "compact,delete");
-  assertEquals(policy({ append: "compact,delete" }), "compact,delete", "nothing is there twice");
+  assertEquals(policy({ append: "compact,delete" }), "compact,delete", "append adds no duplicates");
   assertEquals(policy({ subtract: "delete" }), "compact");
   assertEquals(policy({ subtract: "compact" }), "");
 });
 
-Deno.test("dynamic configs: appending to a list that is not stored begins with its default", () => {
+Deno.test("dynamic configs: appending to an unset list starts from its default", () => {
   const { "log.cleanup.policy": policy } = after({}, {
     "log.cleanup.policy": { append: "compact" },
   });
@@ -54,52 +56,56 @@ Deno.test("dynamic configs: only lists can be appended to", () => {
   }
 });
 
-Deno.test("dynamic configs: keys that are only read at start cannot be altered", () => {
+Deno.test("dynamic configs: read-only keys cannot be altered", () => {
   for (const perBroker of [true, false]) {
-    refused({ "log.dirs": "/elsewhere", "node.id": "9" }, perBroker);
+    assertRejected({ "log.dirs": "/elsewhere", "node.id": "9" }, perBroker);
   }
 });
 
-Deno.test("dynamic configs: what concerns one broker cannot be set for all", () => {
+Deno.test("dynamic configs: per-broker keys cannot be set cluster-wide", () => {
   const values = { "cordoned.log.dirs": "*" };
-  refused(values, false);
+  assertRejected(values, false);
   checkBrokerChange(valuesOf(values), true, config);
 });
 
 Deno.test("dynamic configs: values are checked against their types and bounds", () => {
-  refused({ "message.max.bytes": "many" }, false);
-  refused({ "message.max.bytes": "-1" }, false);
+  assertRejected({ "message.max.bytes": "many" }, false);
+  assertRejected({ "message.max.bytes": "-1" }, false);
   checkBrokerChange(valuesOf({ "message.max.bytes": "1000" }), false, config);
 });
 
-Deno.test("dynamic configs: thread pools change by half or the double at most", () => {
+Deno.test("dynamic configs: a thread pool can at most be halved or doubled", () => {
   for (const threads of ["4", "8", "16"]) {
     checkBrokerChange(valuesOf({ "num.io.threads": threads }), false, config);
   }
-  for (const threads of ["3", "17"]) refused({ "num.io.threads": threads }, false);
+  for (const threads of ["3", "17"]) assertRejected({ "num.io.threads": threads }, false);
 });
 
-Deno.test("dynamic configs: what this broker's own values override is not checked", () => {
-  const own = new BrokerConfig(config.given);
-  own.setDynamic(new Map(), valuesOf({ "num.io.threads": "16", "max.connections": "5" }));
+Deno.test("dynamic configs: cluster-wide values that this broker overrides are not validated", () => {
+  const withOverrides = new BrokerConfig(config.given);
+  withOverrides.setDynamic(new Map(), valuesOf({ "num.io.threads": "16", "max.connections": "5" }));
   const overridden = valuesOf({ "num.io.threads": "1", "max.connections": "0" });
-  checkBrokerChange(overridden, false, own);
-  assertThrows(() => checkBrokerChange(overridden, true, own), KafkaError, "num.io.threads");
-  refused({ "max.connections": "0" }, false);
+  checkBrokerChange(overridden, false, withOverrides);
+  assertThrows(
+    () => checkBrokerChange(overridden, true, withOverrides),
+    KafkaError,
+    "num.io.threads",
+  );
+  assertRejected({ "max.connections": "0" }, false);
 });
 
-Deno.test("dynamic configs: TLS stores are set with a listener's prefix only", () => {
-  refused({ "ssl.keystore.location": "/k" }, true);
+Deno.test("dynamic configs: keystores require a listener prefix", () => {
+  assertRejected({ "ssl.keystore.location": "/k" }, true);
   const prefixed = { "listener.name.internal.ssl.keystore.location": "/k" };
   checkBrokerChange(valuesOf(prefixed), true, config);
-  refused(prefixed, false);
+  assertRejected(prefixed, false);
 });
 
-Deno.test("dynamic configs: what is stored but cannot be applied is passed over", () => {
+Deno.test("dynamic configs: stored values that cannot be applied are skipped", () => {
   const stored = valuesOf({
     "message.max.bytes": "1000",
     "log.dirs": "/elsewhere",
-    "log.retention.ms": "not a number any more",
+    "log.retention.ms": "no longer a number",
     "ssl.keystore.location": "/k",
     "cordoned.log.dirs": "*",
     "custom.plugin.setting": "x",

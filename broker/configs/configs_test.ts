@@ -19,7 +19,7 @@ interface Change {
   readonly configOperation?: number;
 }
 
-/** A node and a client of it, with a topic `t`. */
+/** Starts a node with a topic `t`, and connects a client. */
 async function nodeWithTopic(configs: Configs = {}) {
   const node = await TestBroker.start(configs);
   const client = await node.connect();
@@ -27,7 +27,7 @@ async function nodeWithTopic(configs: Configs = {}) {
   return { node, client, [Symbol.asyncDispose]: () => node[Symbol.asyncDispose]() };
 }
 
-/** Alters one resource incrementally. Returns the error's code and message. */
+/** Alters one resource incrementally, and returns the error code and message. */
 async function alter(
   client: WireClient,
   resourceType: number,
@@ -77,35 +77,35 @@ async function valueOf(client: WireClient, type: number, name: string, key: stri
   return { value: entry.value, source: entry.configSource };
 }
 
-Deno.test("configs: a topic's values come from itself, the broker, or the defaults", async () => {
-  await using made = await nodeWithTopic({ "log.retention.ms": "18000000" });
-  const { client } = made;
+Deno.test("configs: a topic's values come from its overrides, the broker, or the defaults", async () => {
+  await using fixture = await nodeWithTopic({ "log.retention.ms": "18000000" });
+  const { client } = fixture;
   await alter(client, TOPIC, "t", [{ name: "segment.bytes", value: "2000000" }]);
   const { of } = await describe(client, TOPIC, "t");
-  const own = of.get("segment.bytes")!;
-  assertEquals([own.value, own.configSource], ["2000000", ConfigSource.TOPIC_CONFIG]);
-  assertEquals(own.synonyms.map(({ name, value, source }) => [name, value, source]), [
+  const override = of.get("segment.bytes")!;
+  assertEquals([override.value, override.configSource], ["2000000", ConfigSource.TOPIC_CONFIG]);
+  assertEquals(override.synonyms.map(({ name, value, source }) => [name, value, source]), [
     ["segment.bytes", "2000000", ConfigSource.TOPIC_CONFIG],
     ["log.segment.bytes", "1073741824", ConfigSource.DEFAULT_CONFIG],
   ]);
-  const brokers = of.get("retention.ms")!;
-  assertEquals(brokers.value, "18000000");
-  assertEquals(brokers.configSource, ConfigSource.STATIC_BROKER_CONFIG);
+  const inherited = of.get("retention.ms")!;
+  assertEquals(inherited.value, "18000000");
+  assertEquals(inherited.configSource, ConfigSource.STATIC_BROKER_CONFIG);
   const fallback = of.get("cleanup.policy")!;
   assertEquals([fallback.value, fallback.configSource], ["delete", ConfigSource.DEFAULT_CONFIG]);
   assert([...of.values()].every(({ documentation }) => documentation));
 });
 
-Deno.test("configs: only the keys that are asked for are described", async () => {
-  await using made = await nodeWithTopic();
-  const { configs } = await describe(made.client, TOPIC, "t", ["cleanup.policy", "no.such.key"]);
+Deno.test("configs: only the requested keys are described", async () => {
+  await using fixture = await nodeWithTopic();
+  const { configs } = await describe(fixture.client, TOPIC, "t", ["cleanup.policy", "no.such.key"]);
   assertEquals(configs.map(({ name }) => name), ["cleanup.policy"]);
 });
 
-Deno.test("configs: what does not exist cannot be described", async () => {
-  await using made = await nodeWithTopic();
+Deno.test("configs: describing an unknown or invalid resource fails", async () => {
+  await using fixture = await nodeWithTopic();
   const codeOf = async (type: number, name: string) =>
-    (await describe(made.client, type, name)).errorCode;
+    (await describe(fixture.client, type, name)).errorCode;
   assertEquals(await codeOf(TOPIC, "unknown"), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assertEquals(await codeOf(TOPIC, "in valid"), ErrorCode.INVALID_TOPIC_EXCEPTION);
   assertEquals(await codeOf(BROKER, "99"), ErrorCode.INVALID_REQUEST);
@@ -116,9 +116,9 @@ Deno.test("configs: what does not exist cannot be described", async () => {
   assertEquals(await codeOf(99, "x"), ErrorCode.INVALID_REQUEST);
 });
 
-Deno.test("configs: passwords are never told", async () => {
-  await using made = await nodeWithTopic({ "ssl.key.password": "secret" });
-  const { of } = await describe(made.client, BROKER, "1");
+Deno.test("configs: passwords are never returned", async () => {
+  await using fixture = await nodeWithTopic({ "ssl.key.password": "secret" });
+  const { of } = await describe(fixture.client, BROKER, "1");
   const password = of.get("ssl.key.password")!;
   assertEquals([password.value, password.isSensitive], [null, true]);
   assert(password.synonyms.every(({ value }) => value === null));
@@ -127,9 +127,9 @@ Deno.test("configs: passwords are never told", async () => {
   assertEquals(of.get("message.max.bytes")!.readOnly, false);
 });
 
-Deno.test("configs: a topic's are set, deleted, extended and cut incrementally", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("configs: topic configs support SET, DELETE, APPEND and SUBTRACT", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   const policy = () => valueOf(client, TOPIC, "t", "cleanup.policy");
   const name = "cleanup.policy";
   assertEquals(await alterCode(client, TOPIC, "t", [{ name, value: "compact" }]), 0);
@@ -142,19 +142,19 @@ Deno.test("configs: a topic's are set, deleted, extended and cut incrementally",
   assertEquals(await policy(), { value: "delete", source: ConfigSource.DEFAULT_CONFIG });
 });
 
-Deno.test("configs: a change that is only to be checked changes nothing", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("configs: validateOnly changes nothing", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   const change = [{ name: "retention.ms", value: "7000" }];
   assertEquals(await alterCode(client, TOPIC, "t", change, true), ErrorCode.NONE);
   assertEquals((await valueOf(client, TOPIC, "t", "retention.ms")).value, "604800000");
-  const wrong = [{ name: "retention.ms", value: "soon" }];
-  assertEquals(await alterCode(client, TOPIC, "t", wrong, true), ErrorCode.INVALID_CONFIG);
+  const invalid = [{ name: "retention.ms", value: "soon" }];
+  assertEquals(await alterCode(client, TOPIC, "t", invalid, true), ErrorCode.INVALID_CONFIG);
 });
 
-Deno.test("configs: wrong changes are refused as a whole, each with what is wrong", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("configs: an invalid change is rejected atomically, with the reason", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   const good = { name: "retention.ms", value: "7000" };
   const cases: [changes: Change[], code: number, about: string][] = [
     [[good, { name: "no.such.key", value: "1" }], ErrorCode.INVALID_CONFIG, "no.such.key"],
@@ -175,9 +175,9 @@ Deno.test("configs: wrong changes are refused as a whole, each with what is wron
   assertEquals(unknown, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
 });
 
-Deno.test("configs: a resource that is named twice is refused, others are altered", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("configs: a duplicate resource is rejected, and the others are altered", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   await createTopic(client, "u");
   const resource = (resourceName: string, value: string) => ({
     resourceType: TOPIC,
@@ -194,9 +194,9 @@ Deno.test("configs: a resource that is named twice is refused, others are altere
   assertEquals((await valueOf(client, TOPIC, "u", "retention.ms")).value, "2000");
 });
 
-Deno.test("configs: AlterConfigs replaces everything that a resource has", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("configs: AlterConfigs replaces all configs of a resource", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   await alter(client, TOPIC, "t", [{ name: "retention.ms", value: "7000" }]);
   const replace = async (configs: { name: string; value: string | null }[]) => {
     const resources = [{ resourceType: TOPIC, resourceName: "t", configs }];
@@ -209,43 +209,43 @@ Deno.test("configs: AlterConfigs replaces everything that a resource has", async
   assertEquals(await replace([{ name: "segment.ms", value: null }]), ErrorCode.INVALID_REQUEST);
 });
 
-Deno.test("configs: a broker's are in force at once, for one before those for all, and after restarts", async () => {
-  await using made = await nodeWithTopic({ "message.max.bytes": "900" });
-  const { node } = made;
-  let { client } = made;
+Deno.test("configs: broker configs apply immediately, override cluster defaults, and survive a restart", async () => {
+  await using fixture = await nodeWithTopic({ "message.max.bytes": "900" });
+  const { node } = fixture;
+  let { client } = fixture;
   const accepts = async (bytes: number) =>
     (await produceBatch(client, "t", batchOfSize(bytes))).errorCode === ErrorCode.NONE;
-  const present = () => valueOf(client, BROKER, "1", "message.max.bytes");
+  const current = () => valueOf(client, BROKER, "1", "message.max.bytes");
   const set = (broker: string, value: string) =>
     alterCode(client, BROKER, broker, [{ name: "message.max.bytes", value }]);
   assert(await accepts(900) && !await accepts(901));
-  assertEquals(await present(), { value: "900", source: ConfigSource.STATIC_BROKER_CONFIG });
+  assertEquals(await current(), { value: "900", source: ConfigSource.STATIC_BROKER_CONFIG });
 
   assertEquals(await set("", "1000"), ErrorCode.NONE);
   assert(await accepts(1000) && !await accepts(1001));
-  const ofAll = { value: "1000", source: ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG };
-  assertEquals(await present(), ofAll);
-  const { of: forAll } = await describe(client, BROKER, "");
-  assertEquals(forAll.get("message.max.bytes")?.value, "1000");
-  assert(!forAll.has("node.id"), "only what is set for all brokers is told");
+  const clusterDefault = { value: "1000", source: ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG };
+  assertEquals(await current(), clusterDefault);
+  const { of: defaults } = await describe(client, BROKER, "");
+  assertEquals(defaults.get("message.max.bytes")?.value, "1000");
+  assert(!defaults.has("node.id"), "only cluster-wide defaults are returned");
 
   assertEquals(await set("1", "800"), ErrorCode.NONE);
   assert(await accepts(800) && !await accepts(801));
-  const ofOne = { value: "800", source: ConfigSource.DYNAMIC_BROKER_CONFIG };
-  assertEquals(await present(), ofOne);
+  const perBroker = { value: "800", source: ConfigSource.DYNAMIC_BROKER_CONFIG };
+  assertEquals(await current(), perBroker);
 
   await node.restart();
   client = await node.connect();
-  assertEquals(await present(), ofOne);
+  assertEquals(await current(), perBroker);
   assert(await accepts(800) && !await accepts(801));
   const removal = [{ name: "message.max.bytes", configOperation: DELETE }];
   assertEquals(await alterCode(client, BROKER, "1", removal), ErrorCode.NONE);
-  assertEquals(await present(), ofAll);
+  assertEquals(await current(), clusterDefault);
 });
 
-Deno.test("configs: only this broker's may be altered, and only what may change at run time", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("configs: rejects changes to another broker's configs and to read-only keys", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   const change = [{ name: "message.max.bytes", value: "1000" }];
   assertEquals(await alterCode(client, BROKER, "2", change), ErrorCode.INVALID_REQUEST);
   const fixed = [{ name: "node.id", value: "4" }];
@@ -255,32 +255,32 @@ Deno.test("configs: only this broker's may be altered, and only what may change 
   assertEquals(await alterCode(client, 99, "x", change), ErrorCode.INVALID_REQUEST);
 });
 
-Deno.test("configs: the log level is described and set by BROKER_LOGGER (KIP-412)", async () => {
-  await using made = await nodeWithTopic();
-  const { client, node } = made;
+Deno.test("configs: BROKER_LOGGER describes and sets the log level (KIP-412)", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client, node } = fixture;
   const level = async () => (await describe(client, BROKER_LOGGER, "1")).of.get("root")!.value;
   assertEquals(await level(), "INFO");
   assertEquals(await alterCode(client, BROKER_LOGGER, "1", [{ name: "root", value: "DEBUG" }]), 0);
   assertEquals([await level(), node.logger.level], ["DEBUG", "debug"]);
-  const only = [{ name: "root", value: "ERROR" }];
-  assertEquals(await alterCode(client, BROKER_LOGGER, "1", only, true), ErrorCode.NONE);
-  assertEquals(await level(), "DEBUG", "it was only to be checked");
-  const wrong: [change: Change, code: number][] = [
+  const errorLevel = [{ name: "root", value: "ERROR" }];
+  assertEquals(await alterCode(client, BROKER_LOGGER, "1", errorLevel, true), ErrorCode.NONE);
+  assertEquals(await level(), "DEBUG", "validateOnly leaves the level unchanged");
+  const invalid: [change: Change, code: number][] = [
     [{ name: "root", value: "LOUD" }, ErrorCode.INVALID_CONFIG],
     [{ name: "no.such.logger", value: "INFO" }, ErrorCode.INVALID_CONFIG],
     [{ name: "root", configOperation: DELETE }, ErrorCode.INVALID_REQUEST],
     [{ name: "root", value: "INFO", configOperation: APPEND }, ErrorCode.INVALID_REQUEST],
   ];
-  for (const [change, code] of wrong) {
+  for (const [change, code] of invalid) {
     assertEquals(await alterCode(client, BROKER_LOGGER, "1", [change]), code);
   }
-  assertEquals(await alterCode(client, BROKER_LOGGER, "7", only), ErrorCode.INVALID_REQUEST);
+  assertEquals(await alterCode(client, BROKER_LOGGER, "7", errorLevel), ErrorCode.INVALID_REQUEST);
   assertEquals(await level(), "DEBUG");
 });
 
-Deno.test("configs: an area of the log has a level of its own until that is removed", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("configs: a logger's level overrides the root level until it is deleted", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   const levels = async () => {
     const { of } = await describe(client, BROKER_LOGGER, "1");
     return ["root", "network", "storage"].map((name) => of.get(name)!.value);
@@ -294,9 +294,9 @@ Deno.test("configs: an area of the log has a level of its own until that is remo
   assertEquals(await levels(), ["WARN", "WARN", "WARN"]);
 });
 
-Deno.test("configs: groups and client metrics have configs of their own, which are listed", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("configs: group and client metrics configs can be altered, described and listed", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   const timeout = "consumer.session.timeout.ms";
   assertEquals(await alterCode(client, GROUP, "g", [{ name: timeout, value: "50000" }]), 0);
   assertEquals(await valueOf(client, GROUP, "g", timeout), {
@@ -309,8 +309,8 @@ Deno.test("configs: groups and client metrics have configs of their own, which a
     value: "60000",
     source: ConfigSource.CLIENT_METRICS_CONFIG,
   });
-  const wrong = await alterCode(client, GROUP, "g", [{ name: "retention.ms", value: "1" }]);
-  assertEquals(wrong, ErrorCode.INVALID_CONFIG);
+  const invalid = await alterCode(client, GROUP, "g", [{ name: "retention.ms", value: "1" }]);
+  assertEquals(invalid, ErrorCode.INVALID_CONFIG);
   const { configResources } = await client.request(ListConfigResources, 1, { resourceTypes: [] });
   const listed = configResources.map((each) => `${each.resourceType} ${each.resourceName}`);
   assertEquals(

@@ -1,4 +1,4 @@
-/** What DescribeConfigs (32) tells of each kind of resource (KIP-133, KIP-226, KIP-569). */
+/** Builds the DescribeConfigs (32) entries of each resource type (KIP-133, KIP-226, KIP-569). */
 import {
   type BrokerConfig,
   brokerConfigKey,
@@ -37,7 +37,7 @@ export type ConfigEntry = NonNullable<
   NonNullable<DescribeConfigsResponse["results"]>[number]["configs"]
 >[number];
 
-/** The ids of types (`DescribeConfigsResponse.ConfigType`). */
+/** The config type IDs (`DescribeConfigsResponse.ConfigType`). */
 const TYPE_IDS: Readonly<Record<ConfigType, number>> = {
   boolean: 1,
   string: 2,
@@ -54,21 +54,21 @@ const UNKNOWN_TYPE = 0;
 export interface DescribeOptions {
   readonly withSynonyms: boolean;
   readonly withDocumentation: boolean;
-  /** What resources of this request have in common. */
+  /** Entries shared by the resources of this request. */
   readonly shared: SharedEntries;
 }
 
 type EntriesByName = ReadonlyMap<string, ConfigEntry>;
 
-/** Entries that are the same for many resources of a request, made once. */
+/** Caches the entries that are identical for many resources of one request. */
 export class SharedEntries {
   private readonly made = new Map<string, EntriesByName>();
 
-  /** The entries under `key`, by name. */
-  once(key: string, make: () => readonly ConfigEntry[]): EntriesByName {
+  /** Returns the entries cached under `key`, by name, and creates them on first use. */
+  once(key: string, create: () => readonly ConfigEntry[]): EntriesByName {
     let entries = this.made.get(key);
     if (entries === undefined) {
-      this.made.set(key, entries = new Map(make().map((each) => [each.name!, each])));
+      this.made.set(key, entries = new Map(create().map((each) => [each.name!, each])));
     }
     return entries;
   }
@@ -95,7 +95,7 @@ function entry(
   };
 }
 
-/** What a topic has that says nothing itself. */
+/** Returns the entries of a topic without overrides. */
 function defaultTopicEntries(config: BrokerConfig, options: DescribeOptions): ConfigEntry[] {
   return TOPIC_CONFIG_NAMES.map((name) => {
     const value = defaultTopicValue(name, config);
@@ -110,13 +110,13 @@ function topicEntries(topic: string, services: Services, options: DescribeOption
     throw new KafkaError("INVALID_TOPIC_EXCEPTION", `Topic name is invalid: ${problem}`);
   }
   if (!image.topicsByName.has(topic)) throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION");
-  const own = configsOf(image, ConfigResourceType.TOPIC, topic);
+  const overrides = configsOf(image, ConfigResourceType.TOPIC, topic);
   const defaults = options.shared.once("topics", () => defaultTopicEntries(config, options));
-  const values = new TopicConfig(own, config);
+  const values = new TopicConfig(overrides, config);
   return TOPIC_CONFIG_NAMES
-    .filter((name) => !topicConfigKey(name)!.internal || own.has(name))
+    .filter((name) => !topicConfigKey(name)!.internal || overrides.has(name))
     .map((name) => {
-      if (!own.has(name)) return defaults.get(name)!;
+      if (!overrides.has(name)) return defaults.get(name)!;
       const value = values.canonicalText(name);
       const source = ConfigSource.TOPIC_CONFIG;
       const synonyms = [{ name, value, source }, ...topicConfigSynonyms(name, config)];
@@ -124,7 +124,7 @@ function topicEntries(topic: string, services: Services, options: DescribeOption
     });
 }
 
-/** The broker's values: all of them for this broker, those set for all brokers without a name. */
+/** Returns all configs of this broker, or the cluster-wide defaults if `name` is empty. */
 function brokerEntries(name: string, services: Services, options: DescribeOptions): ConfigEntry[] {
   const { config } = services;
   if (name !== "") requireThisNode(name, services);
@@ -177,11 +177,11 @@ function defaultGroupEntries(config: BrokerConfig, options: DescribeOptions): Co
 function groupEntries(group: string, services: Services, options: DescribeOptions): ConfigEntry[] {
   if (group === "") throw new KafkaError("INVALID_REQUEST", "Group name must not be empty");
   const { image, config } = services;
-  const own = configsOf(image, ConfigResourceType.GROUP, group);
+  const overrides = configsOf(image, ConfigResourceType.GROUP, group);
   const defaults = options.shared.once("groups", () => defaultGroupEntries(config, options));
   return GROUP_CONFIG_NAMES.map((name) => {
-    if (!own.has(name)) return defaults.get(name)!;
-    const value = groupConfigText(name, own, config);
+    if (!overrides.has(name)) return defaults.get(name)!;
+    const value = groupConfigText(name, overrides, config);
     const source = ConfigSource.GROUP_CONFIG;
     const synonyms = [{ name, value, source }, ...groupConfigSynonyms(name, config)];
     return entry(name, value, groupConfigKey(name), synonyms, options);
@@ -196,10 +196,10 @@ function clientMetricsEntries(
   if (name === "") {
     throw new KafkaError("INVALID_REQUEST", "Client metrics subscription name must not be empty");
   }
-  const own = configsOf(image, ConfigResourceType.CLIENT_METRICS, name);
+  const overrides = configsOf(image, ConfigResourceType.CLIENT_METRICS, name);
   return CLIENT_METRICS_CONFIG_NAMES.map((key) => {
     const declared = clientMetricsConfigKey(key)!;
-    const text = own.get(key);
+    const text = overrides.get(key);
     if (text === undefined) {
       const value = typeof declared.default === "string" ? declared.default : null;
       return entry(key, value, declared, [], options);
@@ -210,7 +210,10 @@ function clientMetricsEntries(
   });
 }
 
-/** All configs of a resource. Throws `KafkaError` where there is no such resource here. */
+/**
+ * Returns all configs of a resource. Throws `KafkaError` if the resource is invalid or unknown to
+ * this node.
+ */
 export function describeResource(
   type: number,
   name: string,

@@ -148,7 +148,7 @@ export class IgnoredSettings {
     });
   }
 
-  /** What is invalid about a prefix, whatever protocol the listener uses. */
+  /** Returns why a prefix is invalid regardless of the listener's protocol, or null. */
   private prefixProblem(key: ListenerKey): string | null {
     const listener = key.listener.toLowerCase();
     const mechanism = key.mechanism?.toLowerCase() ?? null;
@@ -162,13 +162,13 @@ export class IgnoredSettings {
       }`;
     }
     if (listener !== key.listener || mechanism !== key.mechanism) {
-      const meant = listenerKeyName({ ...key, listener, mechanism });
-      return `prefixes must be in lower case; write ${meant}`;
+      const suggestion = listenerKeyName({ ...key, listener, mechanism });
+      return `prefixes must be in lower case; write ${suggestion}`;
     }
     const reader = mechanismOfKey(key.base);
     if (mechanism !== null && reader !== null && mechanism !== reader) {
-      const meant = listenerKeyName({ ...key, mechanism: reader });
-      return `it applies only to ${reader.toUpperCase()}; write ${meant}`;
+      const suggestion = listenerKeyName({ ...key, mechanism: reader });
+      return `it applies only to ${reader.toUpperCase()}; write ${suggestion}`;
     }
     if (supportsPrefix(key)) return null;
     const ofListener = { ...key, mechanism: null };
@@ -209,7 +209,7 @@ export class IgnoredSettings {
     const needsAuthorizer = name === "super.users" ||
       (name === "allow.everyone.if.no.acl.found" && value === "false");
     if (needsAuthorizer && this.config.string("authorizer.class.name") === "") {
-      return harmless("authorizer.class.name is not set, so every client may do everything");
+      return harmless("authorizer.class.name is not set, so all clients have full access");
     }
     return null;
   }

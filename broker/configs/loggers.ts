@@ -1,6 +1,6 @@
 /**
- * The resource type BROKER_LOGGER (KIP-412): `root`, whose level holds for all lines, and a logger for each
- * area of a node, which may have a level of its own.
+ * The BROKER_LOGGER resource type (KIP-412): the `root` logger sets the default level, and each
+ * area of a node has a logger that can override it.
  */
 import type { LogAreas } from "../../lib/logging/log_areas.ts";
 import type { LogLevel } from "../../lib/logging/log_output.ts";
@@ -12,7 +12,7 @@ import { OperationType } from "./operations.ts";
 
 export const ROOT_LOGGER = "root";
 
-/** The areas of a node. */
+/** The areas that have a dedicated logger. */
 export const LOG_AREAS = [
   "cleaner",
   "controller",
@@ -35,7 +35,7 @@ const LEVELS: Readonly<Record<string, LogLevel>> = {
   FATAL: "fatal",
 };
 
-/** The loggers and their levels, by Kafka's names. */
+/** Returns the loggers and their levels, with Kafka's level names. */
 export function loggerLevels(areas: LogAreas<LogArea>): [name: string, level: string][] {
   return [
     [ROOT_LOGGER, areas.levelOf(null).toUpperCase()],
@@ -51,25 +51,34 @@ function isArea(name: string): name is LogArea {
 
 function checkChange({ name, value, configOperation }: LoggerChange): void {
   if (configOperation !== OperationType.SET && configOperation !== OperationType.DELETE) {
-    throw new KafkaError("INVALID_REQUEST", "The level of a logger can only be set or removed");
+    throw new KafkaError(
+      "INVALID_REQUEST",
+      "Only the SET and DELETE operations are allowed for the BROKER_LOGGER resource",
+    );
   }
   if (name !== ROOT_LOGGER && !isArea(name)) {
     const known = [ROOT_LOGGER, ...LOG_AREAS].join(", ");
-    throw new KafkaError("INVALID_CONFIG", `Logger ${name} does not exist; there are ${known}`);
+    throw new KafkaError("INVALID_CONFIG", `Logger ${name} does not exist; use one of ${known}`);
   }
   if (configOperation === OperationType.DELETE) {
     if (name !== ROOT_LOGGER) return;
-    throw new KafkaError("INVALID_REQUEST", `The level of ${ROOT_LOGGER} cannot be removed`);
+    throw new KafkaError(
+      "INVALID_REQUEST",
+      `Removing the log level of the ${ROOT_LOGGER} logger is not allowed`,
+    );
   }
   if (LEVELS[value ?? ""] === undefined) {
     const known = Object.keys(LEVELS).join(", ");
-    throw new KafkaError("INVALID_CONFIG", `${value} is not a log level; there are ${known}`);
+    throw new KafkaError(
+      "INVALID_CONFIG",
+      `${value} is not a supported log level; use one of ${known}`,
+    );
   }
 }
 
 /**
- * Checks changes of log levels and makes them; an area whose level is removed follows `root` again.
- * Throws INVALID_CONFIG or INVALID_REQUEST.
+ * Validates and applies log level changes. A logger whose level is deleted inherits from `root`
+ * again. Throws INVALID_CONFIG or INVALID_REQUEST.
  */
 export function alterLoggers(
   changes: readonly LoggerChange[],

@@ -63,10 +63,10 @@ export function checkNodeConfig(
  */
 function requireInterBrokerProtocol(config: BrokerConfig, specs: readonly ListenerSpec[]): void {
   const key = "security.inter.broker.protocol";
-  const wanted = config.string(key).toUpperCase();
+  const protocol = config.string(key).toUpperCase();
   const missing = ({ securityProtocol }: ListenerSpec): string | null => {
-    if (wanted.endsWith("SSL") && !hasTls(securityProtocol)) return "TLS";
-    return wanted.startsWith("SASL") && !hasLogins(securityProtocol) ? "SASL" : null;
+    if (protocol.endsWith("SSL") && !hasTls(securityProtocol)) return "TLS";
+    return protocol.startsWith("SASL") && !hasLogins(securityProtocol) ? "SASL" : null;
   };
   const named = specs.find(({ name }) => name === interBrokerListener(config));
   const candidates = named === undefined ? specs.filter(({ role }) => role === "broker") : [named];
@@ -74,7 +74,7 @@ function requireInterBrokerProtocol(config: BrokerConfig, specs: readonly Listen
   const [spec] = candidates;
   throw new ConfigError(
     key,
-    `${key}: it is ${wanted}, but listener ${spec.name} does not use ${missing(spec)}; ` +
+    `${key}: it is ${protocol}, but listener ${spec.name} does not use ${missing(spec)}; ` +
       "change listeners or listener.security.protocol.map, or remove the key",
   );
 }

@@ -1,13 +1,16 @@
-/** Configs of a broker are described and altered by that broker only. */
+/** A broker's configs can be described and altered only through that broker. */
 import { KafkaError } from "../../protocol/errors.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import type { Services } from "../dispatch/services.ts";
 
-/** Checks that a resource's name is this node's id. Throws INVALID_REQUEST. */
+/** Checks that a resource name is this node's ID. Throws INVALID_REQUEST. */
 export function requireThisNode(name: string, { nodeId }: Services): void {
   requireNodeId(name);
   if (Number(name) === nodeId) return;
-  throw new KafkaError("INVALID_REQUEST", `This is node ${nodeId}, not ${name}`);
+  throw new KafkaError(
+    "INVALID_REQUEST",
+    `Unexpected broker id, expected ${nodeId}, but received ${name}`,
+  );
 }
 
 function requireNodeId(name: string): void {
@@ -16,8 +19,9 @@ function requireNodeId(name: string): void {
 }
 
 /**
- * Whether this node is the broker that has to check a change of a broker's configs, or of all brokers' where
- * no name is given. The controller is told of it by the one that has. Throws INVALID_REQUEST for others.
+ * Whether this node must validate a broker config change, which is cluster-wide if `name` is empty.
+ * False on a controller listener, because the forwarding broker has validated it. Throws
+ * INVALID_REQUEST if `name` is another broker's ID or not an ID.
  */
 export function isAddressedBroker(name: string, { client, services }: RequestContext): boolean {
   if (client.role === "broker") {

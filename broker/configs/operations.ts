@@ -1,10 +1,13 @@
-/** What IncrementalAlterConfigs can do to a key (`AlterConfigOp.OpType`, KIP-339). */
+/** The operations of IncrementalAlterConfigs (`AlterConfigOp.OpType`, KIP-339). */
 import { KafkaError } from "../../protocol/errors.ts";
 import type { ConfigOperation } from "../../cluster/controller/configs.ts";
 
 export const OperationType = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
 
-/** The operation that a request asks for. Throws INVALID_REQUEST for one that there is not. */
+/**
+ * Converts an operation type and value to a `ConfigOperation`. Throws INVALID_REQUEST for an
+ * unknown type.
+ */
 export function operationOf(type: number, value: string | null): ConfigOperation {
   switch (type) {
     case OperationType.SET:

@@ -14,7 +14,7 @@ import { applicableValues, checkBrokerChange, valuesAfter } from "./broker_chang
 export type DryRun = () => Promise<void>;
 
 /**
- * Validates a change of a broker resource, and returns the part of that which reads files, or null if
+ * Validates a change of a broker resource, and returns the remaining check that reads files, or null if
  * there is none. `replacesAll` is set for AlterConfigs, which deletes the keys that it omits.
  * Throws INVALID_REQUEST.
  */

@@ -136,7 +136,7 @@ Deno.test("a stored setting that has no effect is logged, and blocks neither a s
   for (const change of changes) assertEquals((await alter(client, change)).errorCode, 0);
 });
 
-Deno.test("a dynamic JWKS URL ends the acceptance of unsigned tokens", async () => {
+Deno.test("a dynamic JWKS URL disables unsigned tokens", async () => {
   const prefix = "listener.name.sasl.oauthbearer";
   await using node = await TestBroker.start({
     ...CONFIGS,

@@ -1,4 +1,7 @@
-/** How an API is handled: one file per API in `handlers/`, all of them listed in `api_table.ts`. */
+/**
+ * The interface of API handlers. Each API has one file in `handlers/` and is listed in
+ * `api_table.ts`.
+ */
 import { atOnce, type Steps } from "../../lib/async/pacer.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { Client } from "../network/client.ts";
@@ -11,49 +14,55 @@ import type { Services } from "./services.ts";
  */
 export const NAMED_MAX = 200_000;
 
-/** Who asks, and in which version. */
+/** The client and API version of a request. */
 export interface RequestContext {
   readonly services: Services;
   readonly client: Client;
   readonly clientId: string | null;
   readonly version: number;
-  /** The quotas of whoever asks; null while there are none. */
+  /** Applies the client's quotas; null if no quotas apply. */
   readonly throttle: RequestThrottle | null;
   /** Set if the request was too large to decode in one step. */
   readonly isLarge?: boolean;
-  /** The correlation id inside the Envelope, if another broker forwarded the request. */
+  /** The correlation ID inside the Envelope, if another broker forwarded the request. */
   readonly forwardedId?: number;
-  /** Another node answers, and is asked in this node's name: rights count here alone. */
+  /**
+   * Set if the request is relayed to another node under this node's principal, so it is only
+   * authorized here.
+   */
   readonly isElsewhere?: true;
 }
 
-/** Why a request failed as a whole. */
+/** A request-level error. */
 export interface Failure {
   readonly code: number;
-  /** What is to say beyond the code's own meaning, or null. */
+  /** Details beyond the error code's default message, or null. */
   readonly message: string | null;
 }
 
 type MaybePromise<T> = T | Promise<T>;
 
 /**
- * Checks, authorises and translates the requests of one API. `handle` may throw a `KafkaError`,
- * which `failed` turns into the answer that the API has for it; null means that none is sent.
+ * Validates, authorizes and handles the requests of one API. `handle` returns null to send no
+ * response. It may throw a `KafkaError`, which `failed` converts to the API's error response.
  */
 export interface ApiHandler<Q extends Fields = Fields, S extends Fields = Fields> {
   readonly api: Api<Q, S>;
-  /** Lowest version in ApiVersions where it is below the lowest that is handled (Produce). */
+  /**
+   * The minimum version to advertise in ApiVersions, if lower than the minimum supported version
+   * (Produce).
+   */
   readonly advertisedMin?: number;
   /**
-   * Set where the active controller decides: other brokers forward the whole request to it, or what is left
-   * once the handler has done its own part (KIP-590).
+   * Set for APIs that the active controller handles. A broker forwards either the entire request,
+   * or the rest that remains after the handler has done its local part (KIP-590).
    */
   readonly forwards?: "all" | "rest";
   /**
-   * Counts a request and returns for how many milliseconds its client is throttled, where it is not
-   * by the time alone that the request took. `answer` is null where none is sent.
+   * Records the request against the client's quotas and returns the throttle time in milliseconds.
+   * Only needed if more than the request time quota applies. `response` is null if none is sent.
    */
-  throttleMs?(throttle: RequestThrottle, answer: Draft<Message<S>> | null): number;
+  throttleMs?(throttle: RequestThrottle, response: Draft<Message<S>> | null): number;
   handle(
     request: Decoded<Message<Q>>,
     context: RequestContext,
@@ -75,10 +84,10 @@ export interface ApiHandler<Q extends Fields = Fields, S extends Fields = Fields
 export interface ApiEntry {
   readonly api: Api;
   readonly handler: ApiHandler;
-  /** The versions that are handled. */
+  /** The range of supported versions. */
   readonly min: number;
   readonly max: number;
-  /** The lowest version that ApiVersions lists. */
+  /** The minimum version that ApiVersions advertises. */
   readonly advertisedMin: number;
 }
 
@@ -89,7 +98,7 @@ type Declaration<Q extends Fields, S extends Fields> =
     | { failedInSteps: NonNullable<ApiHandler<Q, S>["failedInSteps"]> }
   );
 
-/** Declares the handler of an API; the types come from the API's messages. */
+/** Declares the handler of an API. The types are inferred from the API's messages. */
 export function apiHandler<Q extends Fields, S extends Fields>(
   declaration: Declaration<Q, S>,
 ): ApiHandler {

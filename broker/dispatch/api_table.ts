@@ -1,6 +1,6 @@
 /**
- * Every API that this program serves, with its handler. What ApiVersions tells, what is dispatched,
- * the documentation's matrix and the test of golden coverage come from here.
+ * All supported APIs and their handlers. This table drives ApiVersions, request dispatch, the API
+ * matrix in the documentation, and the golden coverage test.
  */
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";
@@ -162,7 +162,7 @@ const HANDLERS: readonly ApiHandler[] = [
   updateRaftVoter,
 ];
 
-/** A handler with what stands before all of them: rights, and the audit log. */
+/** Wraps a handler with authorization and audit logging. */
 export function protectedHandler(handler: ApiHandler): ApiHandler {
   return audited(guarded(handler));
 }
@@ -185,12 +185,12 @@ export const API_TABLE: readonly ApiEntry[] = HANDLERS.map(entryOf);
 const byKey: (ApiEntry | undefined)[] = [];
 for (const entry of API_TABLE) byKey[entry.api.key] = entry;
 
-/** The API with this key, if it is served. */
+/** Returns the API with this key, or undefined if it is not supported. */
 export function apiEntry(key: number): ApiEntry | undefined {
   return byKey[key];
 }
 
-/** What ApiVersions lists on listeners of a role. */
+/** Returns the APIs that ApiVersions advertises on listeners with this role. */
 export function advertisedApis(role: ListenerRole): AdvertisedApi[] {
   return API_TABLE.filter(({ api }) => api.listeners.includes(role))
     .map(({ api, advertisedMin, max }) => ({

@@ -1,6 +1,6 @@
 /**
- * The way to the active controller, wherever it is: in this process or on another node. It is asked in
- * Kafka's own requests either way (`NodeToControllerChannelManager`).
+ * Sends Kafka requests to the active controller, whether it runs in this process or on another node
+ * (`NodeToControllerChannelManager`).
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
@@ -10,13 +10,13 @@ import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 
-/** How long a request may take where the asker does not say, in milliseconds. */
-const ASK_MS_MAX = 30_000;
+/** The default request timeout, in milliseconds. */
+const DEFAULT_TIMEOUT_MS = 30_000;
 
-/** After a controller could not be reached or did not lead, the next try comes no later, in milliseconds. */
-const RETRY_MS = 50;
+/** The maximum backoff after a controller was unreachable or not active, in milliseconds. */
+const RETRY_BACKOFF_MS = 50;
 
-/** Answers a request in this process, as the listener for controllers would. */
+/** Handles a request in this process, as the controller listener would. */
 export type AnswerHere = <Q extends Fields, S extends Fields>(
   api: Api<Q, S>,
   body: Draft<Message<Q>>,
@@ -24,7 +24,7 @@ export type AnswerHere = <Q extends Fields, S extends Fields>(
 
 export interface ControllerChannelOptions {
   readonly nodeId: number;
-  /** Who leads the metadata log, as far as is known here. */
+  /** Returns the last known leader of the metadata log. */
   readonly leader: () => LeaderAndEpoch;
   readonly controllers: Pick<PeerConnections, "ask">;
   readonly answerHere: AnswerHere;
@@ -32,59 +32,66 @@ export interface ControllerChannelOptions {
 }
 
 export class ControllerChannel implements RaftListener {
-  /** Those that wait for a controller, or for its answer. */
+  /** Callbacks of the requests that are waiting for a controller or its response. */
   private readonly waiting = new Set<() => void>();
   private isClosed = false;
 
   constructor(private readonly options: ControllerChannelOptions) {}
 
   /**
-   * Has the active controller answer a request. Whoever does not lead, or cannot be reached, is asked again
-   * or its successor is, so a request may come twice. Rejects with REQUEST_TIMED_OUT where no controller
-   * has answered within `timeoutMs`.
+   * Sends a request to the active controller. Retries, with the new leader if there is one, while
+   * the controller is unreachable or not active, so a request may be delivered twice. Rejects with
+   * REQUEST_TIMED_OUT if no controller responds within `timeoutMs`.
    */
   async ask<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
-    timeoutMs = ASK_MS_MAX,
+    timeoutMs = DEFAULT_TIMEOUT_MS,
   ): Promise<Decoded<Message<S>>> {
     const { clock } = this.options;
     const endMs = clock.monotonic() + timeoutMs;
     while (!this.isClosed) {
       const { leaderId } = this.options.leader();
-      const answer = leaderId < 0
+      const response = leaderId < 0
         ? null
         : await this.unlessReplaced(leaderId, this.askNode(leaderId, api, body), endMs);
-      if (answer !== null) return answer;
+      if (response !== null) return response;
       if (clock.monotonic() >= endMs) break;
-      await this.pause(Math.min(endMs, clock.monotonic() + RETRY_MS));
+      await this.pause(Math.min(endMs, clock.monotonic() + RETRY_BACKOFF_MS));
     }
-    const why = this.isClosed ? "this node stops" : `no controller answers within ${timeoutMs} ms`;
-    throw new KafkaError("REQUEST_TIMED_OUT", `${api.name}: ${why}`);
+    const reason = this.isClosed
+      ? "this node is shutting down"
+      : `no response from the controller within ${timeoutMs} ms`;
+    throw new KafkaError("REQUEST_TIMED_OUT", `${api.name}: ${reason}`);
   }
 
-  /** The node's answer; null where it cannot be reached, or does not lead any more. */
+  /**
+   * Returns the node's response, or null if it is unreachable or no longer the active controller.
+   */
   private async askNode<Q extends Fields, S extends Fields>(
     id: number,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>> | null> {
-    const { nodeId, controllers, answerHere } = this.options;
+    const { nodeId, controllers, answerHere: handleLocally } = this.options;
     try {
-      const answer = id === nodeId
-        ? await answerHere(api, body)
+      const response = id === nodeId
+        ? await handleLocally(api, body)
         : await controllers.ask(id, api, body);
-      return isToldIn(answer, formerControllerErrors(api)) ? null : answer;
+      return hasRequestError(response, formerControllerErrors(api)) ? null : response;
     } catch (error) {
       if (error instanceof PeerGoneError) return null;
       throw error;
     }
   }
 
-  /** What a leader was asked for. Null once another one is known, since this one may never answer. */
+  /**
+   * Waits for a leader's response. Returns null on timeout, on close, or once there is a new
+   * leader, because the old one may never respond.
+   */
   private async unlessReplaced<T>(
     leaderId: number,
-    asked: Promise<T>,
+    pending: Promise<T>,
     endMs: number,
   ): Promise<T | null> {
     const { promise, resolve } = Promise.withResolvers<null>();
@@ -92,17 +99,17 @@ export class ControllerChannel implements RaftListener {
       const { leaderId: now } = this.options.leader();
       return now >= 0 && now !== leaderId;
     };
-    const stop = this.wakeAt(endMs, (isLate) => {
-      if (isLate || this.isClosed || isReplaced()) resolve(null);
+    const stop = this.wakeAt(endMs, (isTimedOut) => {
+      if (isTimedOut || this.isClosed || isReplaced()) resolve(null);
     });
     try {
-      return await Promise.race([asked, promise]);
+      return await Promise.race([pending, promise]);
     } finally {
       stop();
     }
   }
 
-  /** Waits for that time, or for news of the leader. */
+  /** Waits until `endMs` or the next leader change. */
   private pause(endMs: number): Promise<void> {
     return new Promise((resolve) => {
       const stop = this.wakeAt(endMs, () => {
@@ -112,27 +119,30 @@ export class ControllerChannel implements RaftListener {
     });
   }
 
-  /** Calls `wake` at that time, and until then with each news of the leader. Returns what ends that. */
-  private wakeAt(endMs: number, wake: (isLate: boolean) => void): () => void {
+  /**
+   * Calls `wake` at `endMs`, and on every leader change before that. Returns a function that
+   * cancels both.
+   */
+  private wakeAt(endMs: number, wake: (isTimedOut: boolean) => void): () => void {
     const { clock } = this.options;
     const timer = clock.schedule(endMs - clock.monotonic(), () => wake(true));
-    const onNews = () => wake(false);
-    this.waiting.add(onNews);
+    const onChange = () => wake(false);
+    this.waiting.add(onChange);
     return () => {
       timer.cancel();
-      this.waiting.delete(onNews);
+      this.waiting.delete(onChange);
     };
   }
 
   private wake(): void {
-    for (const onNews of [...this.waiting]) onNews();
+    for (const onChange of [...this.waiting]) onChange();
   }
 
   handleLeaderChange(): void {
     this.wake();
   }
 
-  /** Nobody is asked any more: those that wait are told. */
+  /** Fails all pending and future requests. */
   close(): void {
     this.isClosed = true;
     this.wake();
@@ -140,19 +150,24 @@ export class ControllerChannel implements RaftListener {
 }
 
 /**
- * What a node answers that does not lead: to what is asked about the quorum itself, the same as a partition's
- * former leader. KAFKA_STORAGE_ERROR comes while it ends, since its metadata log has failed.
+ * The errors of a node that is no longer the active controller. DescribeQuorum uses the same error
+ * as a former partition leader. KAFKA_STORAGE_ERROR means that the node is exiting because its
+ * metadata log has failed.
  */
 const formerControllerErrors = ({ key }: Api): readonly number[] => [
   key === DescribeQuorum.key ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NOT_CONTROLLER,
   ErrorCode.KAFKA_STORAGE_ERROR,
 ];
 
-/** Whether a request failed with such an error as a whole: some APIs tell that only for each item. */
-function isToldIn(answer: unknown, codes: readonly number[]): boolean {
-  if (typeof answer !== "object" || answer === null) return false;
-  if (Array.isArray(answer)) return isToldIn(answer[0], codes);
-  const { errorCode } = answer as { errorCode?: number };
+/**
+ * Whether the entire request failed with one of these codes. Some APIs report that only per item.
+ */
+function hasRequestError(response: unknown, codes: readonly number[]): boolean {
+  if (typeof response !== "object" || response === null) return false;
+  if (Array.isArray(response)) return hasRequestError(response[0], codes);
+  const { errorCode } = response as { errorCode?: number };
   if (errorCode !== undefined && errorCode !== ErrorCode.NONE) return codes.includes(errorCode);
-  return Object.values(answer).some((field) => Array.isArray(field) && isToldIn(field, codes));
+  return Object.values(response).some((field) =>
+    Array.isArray(field) && hasRequestError(field, codes)
+  );
 }

@@ -1,6 +1,6 @@
 /**
- * From a request's bytes to its handler and back to an answer: finds the API and version, decodes,
- * and turns what goes wrong into the answer that the API has for it.
+ * Dispatches a request to its handler: looks up the API and version, decodes the request, and
+ * converts errors to the API's error response.
  */
 import { DecodeError, type Reader } from "../../protocol/codec/reader.ts";
 import { isFlexible } from "../../protocol/codec/shape.ts";
@@ -32,16 +32,19 @@ import {
 } from "./request_decoding.ts";
 import type { Services } from "./services.ts";
 
-/** A request shorter than this has no key, version and correlation id, in bytes. */
+/** The size of the API key, version and correlation ID that start every request, in bytes. */
 const HEADER_BYTES_MIN = 8;
 
-/** Most requests are for records, and each has few partitions. */
-const areRecords = (key: number) => key === Produce.key || key === Fetch.key;
+/** Produce and Fetch make up most requests, and usually have few partitions. */
+const isProduceOrFetch = (key: number) => key === Produce.key || key === Fetch.key;
 
-/** By listener and principal, resolves when its last large request has been decoded. */
+/**
+ * Maps a listener and principal to a promise that resolves when its last large request has been
+ * decoded.
+ */
 type DecodingQueues = Map<string, Promise<void>>;
 
-/** Makes the function that connections hand their requests to. */
+/** Creates the function that connections pass their requests to. */
 export function makeProcessor(services: Services): RequestProcessor {
   const queues: DecodingQueues = new Map();
   return (frame, start, end, client) => {
@@ -55,7 +58,7 @@ export function makeProcessor(services: Services): RequestProcessor {
 
 function rethrowDecodeError(error: unknown): never {
   if (!(error instanceof DecodeError)) throw error;
-  throw new CloseConnectionError(`request cannot be decoded: ${error.message}`);
+  throw new CloseConnectionError(`failed to decode request: ${error.message}`);
 }
 
 /**
@@ -81,7 +84,9 @@ function processRequest(
   queues: DecodingQueues,
 ): Outcome | Promise<Outcome> {
   if (reader.remaining < HEADER_BYTES_MIN) {
-    throw new CloseConnectionError(`request of ${reader.remaining} bytes is none`);
+    throw new CloseConnectionError(
+      `request too short: got ${reader.remaining} bytes, need at least ${HEADER_BYTES_MIN}`,
+    );
   }
   const { view, pos } = reader;
   const requestBytes = reader.remaining;
@@ -93,7 +98,7 @@ function processRequest(
       const counts = services.counts.requests.of(api);
       return unsupportedApiVersions(view.getInt32(pos + 4), entry, counts);
     }
-    throw new CloseConnectionError(`${api.name} has no version ${version}`);
+    throw new CloseConnectionError(`unsupported version ${version} of ${api.name}`);
   }
   const decoded = decodeOrdinary(api, version, reader);
   if (decoded !== null) return dispatch(entry, decoded, requestBytes, client, services, null);
@@ -126,15 +131,16 @@ function dispatch(
   const isLarge = decodingMs !== null;
   client.clientId = clientId;
   const { quotas, clock } = services;
-  // What the node does for itself is nobody's, and others wait for it.
+  // The node's internal requests are exempt from quotas: they belong to no client, and other work
+  // waits for them.
   const throttle = quotas.areEnabled && !client.isNode
     ? new RequestThrottle(quotas, client, clientId, requestBytes, clock, decodingMs ?? 0)
     : null;
   const counts = services.counts.requests.of(api, request);
   counts.received(version);
   const context: RequestContext = { services, client, clientId, version, throttle, isLarge };
-  const respond = (answer: Draft<Message> | null): Outcome | Promise<Outcome> => {
-    const body = throttle === null ? answer : throttled(handler, throttle, answer);
+  const respond = (result: Draft<Message> | null): Outcome | Promise<Outcome> => {
+    const body = throttle === null ? result : throttled(handler, throttle, result);
     if (body === null) return null;
     counts.answered(version, body);
     const response = {
@@ -145,37 +151,43 @@ function dispatch(
       correlationId,
       body,
     };
-    return isLarge || (!areRecords(api.key) && isLongAnswer(body))
+    return isLarge || (!isProduceOrFetch(api.key) && isLongAnswer(body))
       ? inSteps(context, encodedInSteps(response))
       : response;
   };
-  const refuse = (error: unknown) => {
-    const answer = inStepsIfLarge(context, failedInSteps(handler, error, request, context));
-    return answer instanceof Promise ? answer.then(respond) : respond(answer);
+  const respondWithError = (error: unknown) => {
+    const result = inStepsIfLarge(context, failedInSteps(handler, error, request, context));
+    return result instanceof Promise ? result.then(respond) : respond(result);
   };
   try {
-    const answer = handler.forwards === "all"
+    const result = handler.forwards === "all"
       ? answerOrForward(handler, request, context)
       : handler.handle(request, context);
     throttle?.handled();
-    return answer instanceof Promise ? answer.then(respond, refuse) : respond(answer);
+    return result instanceof Promise ? result.then(respond, respondWithError) : respond(result);
   } catch (error) {
-    return refuse(error);
+    return respondWithError(error);
   }
 }
 
 function requireEntry(key: number, client: Client): ApiEntry {
   const entry = apiEntry(key);
   if (entry?.api.listeners.includes(client.role)) return entry;
-  throw new CloseConnectionError(`API ${key} is not served on listener ${client.listener}`);
+  throw new CloseConnectionError(`API ${key} is not enabled on listener ${client.listener}`);
 }
 
-/** ApiVersions' answer keeps the old header, since the client cannot know what is spoken (KIP-511). */
+/**
+ * An ApiVersions response always uses header version 0, because the client does not know the
+ * supported versions yet (KIP-511).
+ */
 export function responseHeaderVersion({ api }: ApiEntry, version: number): number {
   return api.key !== ApiVersions.key && isFlexible(api.response, version) ? 1 : 0;
 }
 
-/** A version of ApiVersions that is not known is answered in version 0, so that the client learns. */
+/**
+ * An unsupported ApiVersions version gets a version 0 response with the supported range, so that
+ * the client can retry.
+ */
 function unsupportedApiVersions(
   correlationId: number,
   { api, min, max }: ApiEntry,

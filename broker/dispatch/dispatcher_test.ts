@@ -34,7 +34,9 @@ import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 import { WireClient } from "../../tests/support/wire_client.ts";
 
-/** A request header of version 0: key, version, correlation id, and what follows. */
+/**
+ * Builds a version 0 request header (key, version, correlation ID), followed by `rest` zero bytes.
+ */
 function rawRequest(key: number, version: number, correlationId: number, rest = 0): Uint8Array {
   const bytes = new Uint8Array(8 + rest);
   const view = new DataView(bytes.buffer);
@@ -48,15 +50,15 @@ function ranges({ apiKeys }: Decoded<typeof ApiVersionsResponse>): number[][] {
   return apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, minVersion, maxVersion]);
 }
 
-/** A client that came to a listener where the API is served. */
+/** Returns a client on a listener that serves the API. */
 function clientOf({ listeners }: Api): Client {
   const [role] = listeners;
   return new Client("127.0.0.1", 1, role === "broker" ? "PLAINTEXT" : "CONTROLLER", role);
 }
 
-/** Services in which everything that a handler touches fails. */
+/** Returns services that throw on any access by a handler. */
 function brokenServices(logger: LogRecorder, error: unknown): Services {
-  const here: Record<string, unknown> = {
+  const available: Record<string, unknown> = {
     logger,
     clock: systemClock,
     quotas: { areEnabled: false },
@@ -66,7 +68,7 @@ function brokenServices(logger: LogRecorder, error: unknown): Services {
   };
   return new Proxy({} as Services, {
     get(_target, name) {
-      if (String(name) in here) return here[String(name)];
+      if (String(name) in available) return available[String(name)];
       throw error;
     },
   });
@@ -78,16 +80,16 @@ async function handle<Q extends Fields, S extends Fields>(
   api: Api<Q, S>,
   version: number,
   body: Draft<Message<Q>>,
-): Promise<{ outcome: Outcome; answer: Decoded<Message<S>> }> {
+): Promise<{ outcome: Outcome; response: Decoded<Message<S>> }> {
   const encoder = WireClient.prototype.encode.bind({ correlationId: 0, clientId: "c" });
   const frame = (encoder as WireClient["encode"])(api, version, body);
   const outcome = await makeProcessor(services)(frame, 0, frame.length, clientOf(api));
-  return { outcome, answer: outcome?.body as unknown as Decoded<Message<S>> };
+  return { outcome, response: outcome?.body as unknown as Decoded<Message<S>> };
 }
 
 /**
- * A request with so many elements in every array. Small integers are 1, since 0 is no type of a
- * resource and no kind of a pattern; other scalars have their defaults.
+ * Builds a request with `elements` entries in every array. Small integers are 1, because 0 is not a
+ * valid resource type or pattern type. Other scalars have their defaults.
  */
 function sample({ fields }: Struct, version: number, elements: number): Record<string, unknown> {
   const values: Record<string, unknown> = {};
@@ -107,7 +109,7 @@ function sampleElement({ kind, struct }: Field, version: number): unknown {
   return kind === "string" ? "name" : 1;
 }
 
-/** All values of `errorCode`, at any depth. */
+/** Collects all `errorCode` values, at any depth. */
 function errorCodesIn(value: unknown): number[] {
   if (Array.isArray(value)) return value.flatMap(errorCodesIn);
   if (typeof value !== "object" || value === null) return [];
@@ -116,53 +118,53 @@ function errorCodesIn(value: unknown): number[] {
   );
 }
 
-Deno.test("dispatcher: ApiVersions in an unknown version is answered in version 0 with error 35", async () => {
+Deno.test("dispatcher: an unknown ApiVersions version gets a version 0 response with UNSUPPORTED_VERSION", async () => {
   await using broker = await TestBroker.start();
   for (const version of [5, 99, 32767, -1]) {
     const wire = await broker.connect();
-    // What follows the version may have any form: it is not looked at.
+    // The bytes after the header are never parsed.
     await wire.sendFrame(rawRequest(18, version, 4711, 20));
     const reader = new Reader((await wire.receiveFrame())!);
     assertEquals(reader.int32(), 4711);
-    const answer = decode(ApiVersionsResponse, 0, reader);
+    const response = decode(ApiVersionsResponse, 0, reader);
     assertEquals(reader.remaining, 0);
-    assertEquals(answer.errorCode, ErrorCode.UNSUPPORTED_VERSION);
-    assertEquals(ranges(answer), [[18, 0, 4]]);
-    // The client goes on with what it has learned.
-    const known = await wire.request(ApiVersions, 4, {
+    assertEquals(response.errorCode, ErrorCode.UNSUPPORTED_VERSION);
+    assertEquals(ranges(response), [[18, 0, 4]]);
+    // The client retries with a supported version on the same connection.
+    const retried = await wire.request(ApiVersions, 4, {
       clientSoftwareName: "test",
       clientSoftwareVersion: "1",
     });
-    assertEquals(known.errorCode, ErrorCode.NONE);
+    assertEquals(retried.errorCode, ErrorCode.NONE);
   }
 });
 
-Deno.test("dispatcher: ApiVersions lists exactly what is handled, and Produce from 0 for old clients", async () => {
+Deno.test("dispatcher: ApiVersions lists exactly the supported APIs, with Produce from version 0 for old clients", async () => {
   await using broker = await TestBroker.start();
   const wire = await broker.connect();
-  const told = ranges(await wire.request(ApiVersions, 0, {}));
+  const advertised = ranges(await wire.request(ApiVersions, 0, {}));
   const lowest = ({ api, min }: ApiEntry) => api.key === Produce.key ? 0 : min;
-  // Those of telemetry are told only while something is wanted of clients.
+  // The telemetry APIs are advertised only while there is a metrics subscription.
   const served = API_TABLE.filter(({ api }) =>
     api.listeners.includes("broker") && !/Telemetry/.test(api.name)
   );
-  assertEquals(told, served.map((entry) => [entry.api.key, lowest(entry), entry.max]));
-  assertEquals(told, told.toSorted(([a], [b]) => a - b));
+  assertEquals(advertised, served.map((entry) => [entry.api.key, lowest(entry), entry.max]));
+  assertEquals(advertised, advertised.toSorted(([a], [b]) => a - b));
 });
 
-Deno.test("dispatcher: what is not an API or not a version of it ends that connection only", async () => {
+Deno.test("dispatcher: an unknown API or version closes only that connection", async () => {
   await using broker = await TestBroker.start();
   const bystander = await broker.connect();
   const cases: [name: string, frame: Uint8Array][] = [
     ["an unknown API", rawRequest(9999, 0, 1)],
-    ["a negative API", rawRequest(-1, 0, 1)],
-    ["an API of the controller", rawRequest(62, 0, 1)],
-    ["a version above", rawRequest(Metadata.key, 14, 1)],
-    ["a version below", rawRequest(Produce.key, 2, 1)],
+    ["a negative API key", rawRequest(-1, 0, 1)],
+    ["a controller-only API", rawRequest(62, 0, 1)],
+    ["a version that is too high", rawRequest(Metadata.key, 14, 1)],
+    ["a version that is too low", rawRequest(Produce.key, 2, 1)],
     ["no header", new Uint8Array(7)],
     ["nothing", new Uint8Array(0)],
-    ["a header that ends early", rawRequest(Metadata.key, 9, 1)],
-    ["a body that ends early", rawRequest(Metadata.key, 9, 1, 3)],
+    ["a truncated header", rawRequest(Metadata.key, 9, 1)],
+    ["a truncated body", rawRequest(Metadata.key, 9, 1, 3)],
   ];
   for (const [name, frame] of cases) {
     const wire = await broker.connect();
@@ -178,23 +180,23 @@ Deno.test("dispatcher: what is not an API or not a version of it ends that conne
   assertEquals(brokers.length, 1);
 });
 
-Deno.test("dispatcher: what fails unexpectedly is UNKNOWN_SERVER_ERROR in the form of its API", async () => {
+Deno.test("dispatcher: an unexpected error becomes the API's UNKNOWN_SERVER_ERROR response", async () => {
   const logger = new LogRecorder();
   const services = brokenServices(logger, new TypeError("boom"));
   const unknown = ErrorCode.UNKNOWN_SERVER_ERROR;
 
   const metadata = await handle(services, Metadata, 9, { topics: [{ name: "a" }, { name: "b" }] });
-  assertEquals(metadata.answer.topics.map(({ name, errorCode }) => [name, errorCode]), [
+  assertEquals(metadata.response.topics.map(({ name, errorCode }) => [name, errorCode]), [
     ["a", unknown],
     ["b", unknown],
   ]);
   const cluster = await handle(services, DescribeCluster, 1, {});
-  assertEquals(cluster.answer.errorCode, unknown);
+  assertEquals(cluster.response.errorCode, unknown);
   const producer = await handle(services, InitProducerId, 4, { transactionalId: null });
-  assertEquals(producer.answer.errorCode, unknown);
+  assertEquals(producer.response.errorCode, unknown);
   const topics = [{ topic: "t", partitions: [{ partition: 3 }] }];
   const fetched = await handle(services, Fetch, 12, { topics });
-  assertEquals(fetched.answer.responses[0].partitions[0].errorCode, unknown);
+  assertEquals(fetched.response.responses[0].partitions[0].errorCode, unknown);
 
   const lines = logger.of("request failed unexpectedly");
   assertEquals(lines.map(({ level, fields }) => [level, fields.api, fields.version]), [
@@ -206,7 +208,7 @@ Deno.test("dispatcher: what fails unexpectedly is UNKNOWN_SERVER_ERROR in the fo
   assert(lines.every(({ fields }) => String(fields.error).includes("boom")));
 });
 
-Deno.test("dispatcher: every API answers a failure in every version that it handles", async () => {
+Deno.test("dispatcher: every API returns an error response in every supported version", async () => {
   const logger = new LogRecorder();
   const services = brokenServices(logger, new Error("boom"));
   for (const { api, min, max } of API_TABLE) {
@@ -216,17 +218,17 @@ Deno.test("dispatcher: every API answers a failure in every version that it hand
         ...(api.key === Produce.key ? { acks: 1 } : {}),
       });
       const { message, body } = outcome!;
-      const answer = decodeBytes(message, version, encodeBytes(message, version, body));
-      const codes = errorCodesIn(answer);
-      const where = `${api.name} version ${version}: ${JSON.stringify(answer)}`;
-      const isTold = codes.some((code) => code !== ErrorCode.NONE);
+      const response = decodeBytes(message, version, encodeBytes(message, version, body));
+      const codes = errorCodesIn(response);
+      const label = `${api.name} version ${version}: ${JSON.stringify(response)}`;
+      const hasError = codes.some((code) => code !== ErrorCode.NONE);
       const hasNoField = api.key === DescribeLogDirs.key && version < 3;
-      assertEquals(isTold, !hasNoField, where);
+      assertEquals(hasError, !hasNoField, label);
     }
   }
 });
 
-Deno.test("dispatcher: every API answers a request in every version that it handles", async () => {
+Deno.test("dispatcher: every API responds in every supported version", async () => {
   await using broker = await TestBroker.start({
     "listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
     "controller.listener.names": "CONTROLLER",
@@ -247,15 +249,15 @@ Deno.test("dispatcher: every API answers a request in every version that it hand
   assertEquals(broker.logger.lines.filter(({ level }) => level === "error"), []);
 });
 
-Deno.test("dispatcher: an error that is thrown on purpose is not one of the log", async () => {
+Deno.test("dispatcher: an expected KafkaError is not logged", async () => {
   const logger = new LogRecorder();
   const services = brokenServices(logger, new Error("boom"));
-  const { answer } = await handle(services, InitProducerId, 4, { transactionalId: "" });
-  assertEquals(answer.errorCode, ErrorCode.INVALID_REQUEST);
+  const { response } = await handle(services, InitProducerId, 4, { transactionalId: "" });
+  assertEquals(response.errorCode, ErrorCode.INVALID_REQUEST);
   assertEquals(logger.lines, []);
 });
 
-Deno.test("dispatcher: a failed Produce with acks=0 can only be told by closing the connection", async () => {
+Deno.test("dispatcher: a failed Produce with acks=0 closes the connection", async () => {
   const services = brokenServices(new LogRecorder(), new Error("boom"));
   const topicData = [{ name: "t", partitionData: [{ index: 0, records: new Uint8Array(0) }] }];
   const outcome = await handle(services, Produce, 9, { acks: 0, topicData })
@@ -263,7 +265,7 @@ Deno.test("dispatcher: a failed Produce with acks=0 can only be told by closing 
   assert(outcome instanceof CloseConnectionError);
 });
 
-Deno.test("dispatcher: a request that is pipelined behind a slow one is answered after it", async () => {
+Deno.test("dispatcher: pipelined requests get their responses in order", async () => {
   await using broker = await TestBroker.start();
   const wire = await broker.connect();
   const first = await wire.send(ApiVersions, 0, {});
@@ -274,12 +276,12 @@ Deno.test("dispatcher: a request that is pipelined behind a slow one is answered
   assertEquals((await wire.receive(Metadata, 12)).correlationId, third);
 });
 
-Deno.test("dispatcher: a request that names too many things is refused, and says so", async () => {
-  const named = (count: number) =>
+Deno.test("dispatcher: a request with too many elements is rejected with a reason", async () => {
+  const sendTopics = (count: number) =>
     handle(brokenServices(new LogRecorder(), new Error("reached")), Metadata, 9, {
       topics: Array.from({ length: count }, () => ({ name: "" })),
     });
-  await assertRejects(() => named(200_001), CloseConnectionError, "more than 200000 elements");
-  const { answer } = await named(200_000);
-  assertEquals(answer.topics.length, 200_000, "the handler was reached, and failed");
+  await assertRejects(() => sendTopics(200_001), CloseConnectionError, "more than 200000 elements");
+  const { response } = await sendTopics(200_000);
+  assertEquals(response.topics.length, 200_000, "the handler was reached, and failed");
 });

@@ -1,6 +1,6 @@
 /**
- * Clients ask any broker for what only the active controller decides. The broker hands such a request on,
- * with the name and address of whoever asks, and the answer back (KIP-590).
+ * Clients may send controller requests to any broker. The broker forwards the request with the
+ * client's principal and address, and relays the response (KIP-590).
  */
 import { addressBytes } from "../../lib/net/ip_address.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
@@ -20,7 +20,7 @@ import { auditChange, forwardingId } from "../audit/audit_requests.ts";
 
 const IPV4_BYTES = 4;
 
-/** Answers a request here if this node is the active controller, else by forwarding it. */
+/** Handles a request locally if this node is the active controller, and forwards it otherwise. */
 export async function answerOrForward(
   handler: ApiHandler,
   request: Parameters<ApiHandler["handle"]>[0],
@@ -34,17 +34,17 @@ export async function answerOrForward(
     ));
 }
 
-/** Has the controller decide: in this process if it is the active one, and for clients elsewhere if not. */
+/** Calls `local` if this node is the active controller, and `forwarded` otherwise. */
 export async function hereOrForwarded<T>(
   { client, services }: RequestContext,
-  here: () => T | Promise<T>,
+  local: () => T | Promise<T>,
   forwarded: () => Promise<T>,
 ): Promise<T> {
-  // Who came to the listener for controllers looks for the active one.
-  if (client.role === "controller") return await here();
+  // A client on the controller listener finds the active controller itself.
+  if (client.role === "controller") return await local();
   if (services.controller.isActive) {
     try {
-      return await here();
+      return await local();
     } catch (error) {
       if (!isNotController(error)) throw error;
     }
@@ -53,8 +53,8 @@ export async function hereOrForwarded<T>(
 }
 
 /**
- * Has the active controller answer a request in the name of the client. Throws UNKNOWN_SERVER_ERROR where
- * the nodes do not understand each other, and REQUEST_TIMED_OUT where there is no controller.
+ * Forwards a request to the active controller on behalf of the client. Throws UNKNOWN_SERVER_ERROR
+ * if the controller rejects the envelope, and REQUEST_TIMED_OUT if there is no controller.
  */
 export async function forward<Q extends Fields, S extends Fields>(
   api: Api<Q, S>,
@@ -108,14 +108,16 @@ async function sendEnvelope<Q extends Fields, S extends Fields>(
   if (errorCode === ErrorCode.NONE) {
     return await services.pacer.run(decodeResponse(api.response, version, responseData!));
   }
-  services.logger.warn("the controller does not take a forwarded request", {
+  services.logger.warn("controller rejected forwarded request", {
     api: api.name,
     version,
     error: errorName(errorCode),
   });
-  // The client connects anew and learns what can be served.
+  // The client reconnects and negotiates API versions again.
   if (errorCode === ErrorCode.UNSUPPORTED_VERSION) {
-    throw new CloseConnectionError(`the controller does not know ${api.name} version ${version}`);
+    throw new CloseConnectionError(
+      `the controller does not support ${api.name} version ${version}`,
+    );
   }
   throw new KafkaError("UNKNOWN_SERVER_ERROR");
 }

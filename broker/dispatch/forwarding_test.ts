@@ -30,20 +30,20 @@ const TOPIC = 2;
 const BROKER = 4;
 const BROKER_LOGGER = 8;
 
-/** Makes a topic of one partition and replica. Returns the answer's result. */
-async function makeTopic(client: WireClient, name: string, partitions = 1) {
+/** Creates a topic with replication factor 1, and returns its result. */
+async function createTopic(client: WireClient, name: string, partitions = 1) {
   const topics = [{ name, numPartitions: partitions, replicationFactor: 1 }];
-  const answer = await client.request(CreateTopics, 7, { topics, timeoutMs });
-  return answer.topics[0];
+  const response = await client.request(CreateTopics, 7, { topics, timeoutMs });
+  return response.topics[0];
 }
 
-Deno.test("forwarding: whichever node is asked, the controller decides", async () => {
+Deno.test("forwarding: any broker forwards admin requests to the controller", async () => {
   await using cluster = await TestCluster.start();
   const { other } = await cluster.controllers();
   const client = cluster.connect(other);
-  const made = await makeTopic(client, "t");
-  assertEquals([made.errorCode, made.numPartitions], [ErrorCode.NONE, 1]);
-  assertEquals((await makeTopic(client, "t")).errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
+  const created = await createTopic(client, "t");
+  assertEquals([created.errorCode, created.numPartitions], [ErrorCode.NONE, 1]);
+  assertEquals((await createTopic(client, "t")).errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
 
   const more = { topics: [{ name: "t", count: 3, assignments: null }], timeoutMs };
   const { results } = await client.request(CreatePartitions, 3, more);
@@ -89,11 +89,11 @@ Deno.test("forwarding: whichever node is asked, the controller decides", async (
   assertEquals(responses[0].errorCode, ErrorCode.NONE);
 });
 
-Deno.test("forwarding: of configs the asked node does its own part, the controller the rest", async () => {
+Deno.test("forwarding: the broker handles its part of a config change and forwards the rest", async () => {
   await using cluster = await TestCluster.start();
   const { active, other } = await cluster.controllers();
   const client = cluster.connect(other);
-  await makeTopic(client, "t");
+  await createTopic(client, "t");
   const alter = (resourceType: number, resourceName: string | number, name: string) => ({
     resourceType,
     resourceName: `${resourceName}`,
@@ -125,7 +125,7 @@ Deno.test("forwarding: of configs the asked node does its own part, the controll
   assertEquals(replaced.responses.map(({ errorCode }) => errorCode), [0]);
 });
 
-Deno.test("forwarding: a client's quota for changes counts at the controller, whichever node it asks", async () => {
+Deno.test("forwarding: the controller enforces the mutation quota for forwarded requests", async () => {
   await using cluster = await TestCluster.start();
   const { active, other } = await cluster.controllers();
   const [client, direct] = [cluster.connect(other), cluster.connect(active)];
@@ -133,27 +133,27 @@ Deno.test("forwarding: a client's quota for changes counts at the controller, wh
   await client.request(AlterClientQuotas, 1, {
     entries: [{ entity, ops: [{ key: "controller_mutation_rate", value: 0.01 }] }],
   });
-  assertEquals((await makeTopic(direct, "a", 3)).errorCode, ErrorCode.NONE);
-  const answer = await client.request(CreateTopics, 7, {
+  assertEquals((await createTopic(direct, "a", 3)).errorCode, ErrorCode.NONE);
+  const response = await client.request(CreateTopics, 7, {
     topics: [{ name: "b", numPartitions: 1, replicationFactor: 1 }],
     timeoutMs,
   });
-  assertEquals(answer.topics[0].errorCode, ErrorCode.THROTTLING_QUOTA_EXCEEDED);
-  assert(answer.throttleTimeMs > 0);
+  assertEquals(response.topics[0].errorCode, ErrorCode.THROTTLING_QUOTA_EXCEEDED);
+  assert(response.throttleTimeMs > 0);
 });
 
-Deno.test("forwarding: a topic that is asked for comes into being, whichever node is asked", async () => {
+Deno.test("forwarding: any broker can auto-create a topic", async () => {
   await using cluster = await TestCluster.start();
   const { other } = await cluster.controllers();
   const client = cluster.connect(other);
-  const ask = () => client.request(Metadata, 12, { topics: [{ name: "t" }] });
-  await waitUntil(async () => (await ask()).topics[0].errorCode === ErrorCode.NONE);
+  const getMetadata = () => client.request(Metadata, 12, { topics: [{ name: "t" }] });
+  await waitUntil(async () => (await getMetadata()).topics[0].errorCode === ErrorCode.NONE);
 });
 
-Deno.test("forwarding: an envelope has to hold what the controller decides, in a form that it knows", async () => {
+Deno.test("forwarding: an envelope must contain a valid, forwardable request", async () => {
   await using cluster = await TestCluster.start(1);
   const controller = cluster.connectController(cluster.nodes[0]);
-  const seal = async (
+  const sendEnvelope = async (
     requestData: Uint8Array,
     clientHostAddress: Uint8Array = new Uint8Array(4),
   ) => {
@@ -164,20 +164,20 @@ Deno.test("forwarding: an envelope has to hold what the controller decides, in a
   const writer = new Writer();
   encodeFrame(ListPartitionReassignments, 0, { correlationId: 7, clientId: "a" }, {}, writer);
   const list = writer.copy().subarray(4);
-  const answered = await seal(list);
-  assertEquals(answered.errorCode, ErrorCode.NONE);
-  const frame = answered.responseData!;
+  const response = await sendEnvelope(list);
+  assertEquals(response.errorCode, ErrorCode.NONE);
+  const frame = response.responseData!;
   assertEquals(decodeFrame(ListPartitionReassignments, 0, frame).topics, []);
   writer.reset();
   encodeFrame(Metadata, 12, { correlationId: 7, clientId: "a" }, {}, writer);
-  const refused: [Uint8Array, Uint8Array | undefined, number][] = [
+  const invalidCases: [Uint8Array, Uint8Array | undefined, number][] = [
     [writer.copy().subarray(4), undefined, ErrorCode.INVALID_REQUEST],
     [list, new Uint8Array(3), ErrorCode.INVALID_REQUEST],
     [list.subarray(0, 9), undefined, ErrorCode.UNSUPPORTED_VERSION],
     [new Uint8Array(2), undefined, ErrorCode.UNSUPPORTED_VERSION],
     [new Uint8Array([0, 46, 0, 9, 0, 0, 0, 0]), undefined, ErrorCode.UNSUPPORTED_VERSION],
   ];
-  for (const [data, address, error] of refused) {
-    assertEquals((await seal(data, address)).errorCode, error);
+  for (const [data, address, error] of invalidCases) {
+    assertEquals((await sendEnvelope(data, address)).errorCode, error);
   }
 });

@@ -1,4 +1,4 @@
-/** A request's way through its handler, wherever it came from; a failure becomes the API's own answer. */
+/** Error handling and throttling, shared by network, forwarded and local requests. */
 import { atOnce, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { Draft, Message } from "../../protocol/schema/schema.ts";
@@ -6,12 +6,12 @@ import type { ApiHandler, Failure, RequestContext } from "./api_handler.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import type { RequestThrottle } from "../quotas/request_throttle.ts";
 
-/** Whether it failed because this node is not the active controller, or ceased to be. */
+/** Whether the error means that this node is not, or is no longer, the active controller. */
 export function isNotController(error: unknown): boolean {
   return error instanceof KafkaError && error.code === ErrorCode.NOT_CONTROLLER;
 }
 
-/** The answer to a request that failed as a whole. */
+/** Returns the response for a request-level error. */
 export function failed(...args: Parameters<typeof failedInSteps>): Draft<Message> {
   return atOnce(failedInSteps(...args));
 }
@@ -39,18 +39,20 @@ export function* failedInSteps(
   return yield* handler.failedInSteps(failure, request, context);
 }
 
-/** Holds a request against the quotas of its client. Returns the answer with what came of it. */
+/**
+ * Records a request against the client's quotas, and returns the response with its throttle time.
+ */
 export function throttled(
   handler: ApiHandler,
   throttle: RequestThrottle,
-  answer: Draft<Message> | null,
+  response: Draft<Message> | null,
 ): Draft<Message> | null {
-  const here = handler.throttleMs?.(throttle, answer) ?? throttle.request();
-  // The controller may have answered, and counts changes of metadata itself.
-  const { throttleTimeMs: there = 0 } = (answer ?? {}) as { throttleTimeMs?: number };
-  const throttleTimeMs = Math.max(here, there);
-  if (throttleTimeMs === 0) return answer;
+  const localMs = handler.throttleMs?.(throttle, response) ?? throttle.request();
+  // A forwarded response carries the controller's throttle time for the mutation quota.
+  const { throttleTimeMs: controllerMs = 0 } = (response ?? {}) as { throttleTimeMs?: number };
+  const throttleTimeMs = Math.max(localMs, controllerMs);
+  if (throttleTimeMs === 0) return response;
   throttle.mute(throttleTimeMs);
-  // An answer that has no such field is sent without it.
-  return answer === null ? null : { ...answer, throttleTimeMs };
+  // The encoder drops the field if the response type lacks it.
+  return response === null ? null : { ...response, throttleTimeMs };
 }

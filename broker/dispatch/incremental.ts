@@ -1,15 +1,22 @@
-/** Requests that may name thousands of things are worked off in steps, other clients in between. */
+/**
+ * Processes requests with thousands of elements incrementally, so that other clients are served in
+ * between.
+ */
 import { atOnce, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type { RequestContext } from "./api_handler.ts";
 import type { Client } from "../network/client.ts";
 
-/** What the steps come to: at once for the usual request, later for one that takes long. */
+/**
+ * Runs the steps. Returns the result synchronously for a typical request, or a promise if they take
+ * long.
+ */
 export function inSteps<R>(
   { services, throttle }: RequestContext,
   steps: Steps<R>,
 ): R | Promise<R> {
   const { pacer } = services;
-  return throttle === null ? pacer.run(steps) : pacer.run(steps, (step) => throttle.measure(step)); // What comes later counts as well.
+  // Later steps count toward the quota too.
+  return throttle === null ? pacer.run(steps) : pacer.run(steps, (step) => throttle.measure(step));
 }
 
 /** Paces the work only for a large request: an ordinary Produce or Fetch must stay synchronous. */
@@ -61,36 +68,43 @@ export function inStepsThen<T, R>(
   );
 }
 
-/** How many questions may wait for their answers at a time. */
-const ASKED_AT_ONCE = 1000;
+/** The maximum number of concurrent calls for one request. */
+const CONCURRENT_CALLS_MAX = 1000;
 
-/** Asks about each item, in steps, and fulfils with all answers. */
+/**
+ * Calls `operation` for each item with bounded concurrency, yielding in between, and resolves with
+ * all results.
+ */
 export async function askInSteps<T, R>(
   context: RequestContext,
   items: readonly T[],
-  ask: (item: T) => Promise<R>,
+  operation: (item: T) => Promise<R>,
 ): Promise<R[]> {
-  const answers = await askAtOnce(context, items.slice(0, ASKED_AT_ONCE), ask);
-  for (let from = ASKED_AT_ONCE; from < items.length; from += ASKED_AT_ONCE) {
+  const results = await mapConcurrently(context, items.slice(0, CONCURRENT_CALLS_MAX), operation);
+  for (let from = CONCURRENT_CALLS_MAX; from < items.length; from += CONCURRENT_CALLS_MAX) {
     await context.services.pacer.rest();
-    const more = await askAtOnce(context, items.slice(from, from + ASKED_AT_ONCE), ask);
-    for (const answer of more) answers.push(answer);
+    const more = await mapConcurrently(
+      context,
+      items.slice(from, from + CONCURRENT_CALLS_MAX),
+      operation,
+    );
+    for (const result of more) results.push(result);
   }
-  return answers;
+  return results;
 }
 
-async function askAtOnce<T, R>(
+async function mapConcurrently<T, R>(
   context: RequestContext,
   items: readonly T[],
-  ask: (item: T) => Promise<R>,
+  operation: (item: T) => Promise<R>,
 ): Promise<R[]> {
-  const asked = await inSteps(
+  const pending = await inSteps(
     context,
     mapInSteps(items, (item) => {
-      const answer = ask(item);
-      answer.catch(() => {}); // Whoever awaits them all is told.
-      return answer;
+      const result = operation(item);
+      result.catch(() => {}); // `Promise.all` below reports the rejection.
+      return result;
     }),
   );
-  return await Promise.all(asked);
+  return await Promise.all(pending);
 }

@@ -24,7 +24,7 @@ import { waitUntil } from "../../lib/testing/wait.ts";
 const NAMES = Array.from({ length: 40 }, (_, i) => `name${i}`);
 const INDEXES = NAMES.map((_, i) => i);
 
-/** Requests that name 40 things, and how many their answer tells of. */
+/** Each function sends a request with 40 elements and returns the number of results. */
 const REQUESTS: Readonly<Record<string, (client: WireClient) => Promise<number>>> = {
   async ListOffsets(client) {
     const partitions = INDEXES.map((partitionIndex) => ({ partitionIndex, timestamp: -1 }));
@@ -106,8 +106,8 @@ const REQUESTS: Readonly<Record<string, (client: WireClient) => Promise<number>>
   },
 };
 
-/** A clock on which a step is over whenever it is looked at; counts what waits for its next turn. */
-class ShortSteps implements Clock {
+/** A clock that ends the time slice on every read, and counts the yields to the event loop. */
+class ShortStepClock implements Clock {
   pauses = 0;
   private extraMs = 0;
   readonly now = systemClock.now;
@@ -122,8 +122,8 @@ class ShortSteps implements Clock {
   }
 }
 
-/** Asks for the groups' coordinator until it is made and has loaded its partition. */
-async function untilCoordinated(client: WireClient): Promise<void> {
+/** Polls until the offsets topic exists and the group coordinator has loaded its partition. */
+async function waitForCoordinator(client: WireClient): Promise<void> {
   await waitUntil(async () => {
     await client.request(FindCoordinator, 4, { coordinatorKeys: ["g"] });
     const { groups } = await client.request(DescribeGroups, 5, { groups: ["g"] });
@@ -131,17 +131,17 @@ async function untilCoordinated(client: WireClient): Promise<void> {
   }, "the group coordinator to load");
 }
 
-Deno.test("requests that name much are worked off in steps, with the same answer", async (t) => {
-  const clock = new ShortSteps();
+Deno.test("requests with many elements are processed incrementally and return all results", async (t) => {
+  const clock = new ShortStepClock();
   await using node = await TestBroker.start({ "offsets.topic.num.partitions": "1" }, { clock });
   const client = await node.connect();
-  await untilCoordinated(client);
+  await waitForCoordinator(client);
   await createTopic(client, "t", { partitions: INDEXES.length });
   for (const [name, request] of Object.entries(REQUESTS)) {
     await t.step(name, async () => {
       const before = clock.pauses;
       assertEquals(await request(client), NAMES.length);
-      assert(clock.pauses > before + 1, `${clock.pauses - before} pauses`);
+      assert(clock.pauses > before + 1, `${clock.pauses - before} yields`);
     });
   }
 });

@@ -16,18 +16,20 @@ export async function handleLocalRequest<Q extends Fields, S extends Fields>(
   services: Services,
 ): Promise<Decoded<Message<S>>> {
   const entry = apiEntry(api.key);
-  if (entry === undefined) throw new KafkaError("UNSUPPORTED_VERSION", `${api.name} is not served`);
+  if (entry === undefined) {
+    throw new KafkaError("UNSUPPORTED_VERSION", `${api.name} is not supported`);
+  }
   const { handler, max: version } = entry;
   const client = Client.ownNode();
   client.isNode = true;
   const clientId = nodeClientId(services.nodeId);
   const context: RequestContext = { services, client, clientId, version, throttle: null };
   const request = completed(api.request, body);
-  let answer: Draft<Message> | null;
+  let response: Draft<Message> | null;
   try {
-    answer = await handler.handle(request, context);
+    response = await handler.handle(request, context);
   } catch (error) {
-    answer = failed(handler, error, request, context);
+    response = failed(handler, error, request, context);
   }
-  return completed(api.response, (answer ?? {}) as Draft<Message<S>>);
+  return completed(api.response, (response ?? {}) as Draft<Message<S>>);
 }

@@ -33,7 +33,7 @@ Deno.test("request decoding: incremental decoding gives the same result for ever
   }
 });
 
-Deno.test("incremental encoding: a buffer that grows in steps keeps its content", () => {
+Deno.test("incremental encoding: the buffer keeps its content as it grows", () => {
   const request = { groups: Array.from({ length: 5000 }, (_, i) => String(i).padEnd(1000, "g")) };
   const writer = new Writer();
   atOnce(encodeInSteps(DescribeGroups.request, 5, request, writer));

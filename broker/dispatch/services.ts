@@ -1,4 +1,4 @@
-/** What request handlers work with: the parts of a running node. */
+/** The components of a running node that request handlers use. */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerWatch } from "../../cluster/controller/broker_watch.ts";
 import type { Controller } from "../../cluster/controller/controller.ts";
@@ -30,7 +30,7 @@ import type { ValidatedTopics } from "../produce/validated_topics.ts";
 import type { AddPartitionsToTxnManager } from "../transactions/add_partitions_to_txn_manager.ts";
 import type { ClientTelemetry } from "../telemetry/client_telemetry.ts";
 
-/** The versions of an API that clients may use. */
+/** The range of versions that clients may use for an API. */
 export interface AdvertisedApi {
   readonly apiKey: number;
   readonly minVersion: number;
@@ -42,24 +42,24 @@ export interface Services {
   readonly clusterId: string;
   readonly config: BrokerConfig;
   readonly clock: Clock;
-  /** Works off what takes long, in steps. */
+  /** Runs long operations incrementally. */
   readonly pacer: Pacer;
   readonly logger: LogOutput;
   readonly logAreas: LogAreas<LogArea>;
-  /** The metadata that is committed and known here. */
+  /** The committed metadata that this node has applied. */
   readonly image: MetadataImage;
   readonly replicas: ReplicaManager;
   readonly logs: LogManager;
-  /** Decides while this node is the active controller; others reach that one by the channel. */
+  /** Usable only while this node is the active controller. Otherwise use `controllerChannel`. */
   readonly controller: Controller;
   readonly controllerChannel: ControllerChannel;
   readonly brokerWatch: BrokerWatch;
   readonly raft: RaftNode;
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
-  /** Ends transactions in partitions that this node leads. */
+  /** Writes transaction markers to partitions that this broker leads. */
   readonly writeMarker: WriteMarker;
-  /** Asks the coordinators of transactions, wherever they are. */
+  /** Adds or verifies partitions with the transaction coordinator, local or remote. */
   readonly txnPartitions: AddPartitionsToTxnManager;
   readonly fetchSessions: FetchSessions;
   readonly waitingFetches: WaitingFetches;
@@ -67,13 +67,13 @@ export interface Services {
   readonly autoTopics: AutoTopics;
   readonly validatedTopics: ValidatedTopics;
   readonly quotas: QuotaManagers;
-  /** Decides who may do what; null where everybody may do everything. */
+  /** Null if authorization is disabled. */
   readonly authorizer: Authorizer | null;
   readonly accessLog: AccessLog;
   readonly audit: AuditLog;
   readonly counts: NodeCounts;
   readonly telemetry: ClientTelemetry;
   readonly reports: NodeReports;
-  /** What ApiVersions lists on listeners of a role. */
+  /** Returns the APIs that ApiVersions advertises on listeners with this role. */
   readonly advertisedApis: (role: ListenerRole) => readonly AdvertisedApi[];
 }

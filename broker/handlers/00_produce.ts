@@ -31,18 +31,20 @@ import {
 
 const LEADER_HINTS_VERSION = 10;
 
-interface TopicAnswer {
+interface TopicResponse {
   readonly name: string;
   readonly topicId: string;
   readonly partitionResponses: PartitionAnswer[];
 }
 
-/** The answers, those of one topic together, with the leaders of partitions that moved. */
+/**
+ * Builds the response, grouped by topic, with leader hints for partitions whose leader has changed.
+ */
 function responseOf(
   appends: readonly PartitionAppend[],
   context: RequestContext,
 ): ProduceResponse | Promise<ProduceResponse> {
-  if (appends.length !== 1 || isMoved(appends[0])) {
+  if (appends.length !== 1 || hasLeaderChanged(appends[0])) {
     return inStepsIfLarge(context, responseInSteps(appends, context));
   }
   const [{ topic: name, topicId, answer }] = appends;
@@ -53,38 +55,38 @@ function* responseInSteps(
   appends: readonly PartitionAppend[],
   { services, client, version }: RequestContext,
 ): Steps<ProduceResponse> {
-  if (version < LEADER_HINTS_VERSION || !appends.some(isMoved)) {
+  if (version < LEADER_HINTS_VERSION || !appends.some(hasLeaderChanged)) {
     return { responses: yield* byTopic(appends) };
   }
   const hints = new LeaderHints(services, client.listener);
-  const told = appends.map((append) => {
-    if (!isMoved(append)) return append;
+  const hinted = appends.map((append) => {
+    if (!hasLeaderChanged(append)) return append;
     const { topic, answer } = append;
     return {
       ...append,
       answer: { ...answer, currentLeader: hints.leaderOf(topic, answer.index!) },
     };
   });
-  return { responses: yield* byTopic(told), nodeEndpoints: hints.nodeEndpoints };
+  return { responses: yield* byTopic(hinted), nodeEndpoints: hints.nodeEndpoints };
 }
 
-function isMoved({ answer }: PartitionAppend): boolean {
+function hasLeaderChanged({ answer }: PartitionAppend): boolean {
   return answer.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER;
 }
 
-function* byTopic(appends: readonly PartitionAppend[]): Steps<TopicAnswer[]> {
-  const topics = new Map<string, TopicAnswer>();
+function* byTopic(appends: readonly PartitionAppend[]): Steps<TopicResponse[]> {
+  const topics = new Map<string, TopicResponse>();
   for (const { topic: name, topicId, answer } of appends) {
     const key = `${boundedTopicName(name)}/${topicId}`;
-    const known = topics.get(key);
-    if (known !== undefined) known.partitionResponses.push(answer);
+    const existing = topics.get(key);
+    if (existing !== undefined) existing.partitionResponses.push(answer);
     else topics.set(key, { name, topicId, partitionResponses: [answer] });
     yield;
   }
   return [...topics.values()];
 }
 
-/** With acks=0 a closed connection is the only way to tell of an error. */
+/** With acks=0, closing the connection is the only way to report an error. */
 function requireNoError(appends: readonly PartitionAppend[]): void {
   const failed = appends.find(({ answer }) => (answer.errorCode ?? 0) !== ErrorCode.NONE);
   if (failed === undefined) return;
@@ -94,7 +96,7 @@ function requireNoError(appends: readonly PartitionAppend[]): void {
   );
 }
 
-/** The answers once everything that was appended is acknowledged. */
+/** Returns the response once all appends are acknowledged. */
 async function settle(
   appends: readonly PartitionAppend[],
   acks: number,
@@ -114,7 +116,8 @@ async function settle(
     if (append.appended === null) return append;
     const errorCode = codes[next++];
     if (errorCode === ErrorCode.NONE) return append;
-    // What the disk did not take was not appended; Kafka finds out at once.
+    // The write to disk failed, so nothing was appended. Kafka detects this during the append
+    // itself.
     const answer = errorCode === ErrorCode.KAFKA_STORAGE_ERROR
       ? plainAnswer(append.answer.index!, errorCode)
       : { ...append.answer, errorCode };
@@ -133,25 +136,25 @@ function finish(
   return null;
 }
 
-/** Appends once it is known that the topics take the records, and that their transaction knows of them. */
+/** Appends after schema validation and transaction verification. */
 async function verifyAndAppend(
-  wanted: readonly PartitionRecords[],
+  requested: readonly PartitionRecords[],
   request: ProduceRequest,
   context: RequestContext,
 ): Promise<PartitionAppend[]> {
-  const before = context.client.appending;
-  const accepted = wanted.filter(({ refusal }) => refusal === ErrorCode.NONE);
-  // Requests that follow each other look schemas up at the same time, but append in their order.
-  const lookUp = context.services.validatedTopics.verify(accepted);
-  await Promise.allSettled([lookUp, before]);
-  const refused = await lookUp;
-  const others = accepted.filter((each) => !refused.has(each));
-  const verified = await verifyTransactions(others, request, context);
-  const verifications = new Map([...verified, ...refused]);
-  return await inSteps(context, appendAll(wanted, verifications, request, context));
+  const previousAppend = context.client.appending;
+  const accepted = requested.filter(({ refusal }) => refusal === ErrorCode.NONE);
+  // Pipelined requests look up schemas concurrently, but append in order.
+  const schemaCheck = context.services.validatedTopics.verify(accepted);
+  await Promise.allSettled([schemaCheck, previousAppend]);
+  const rejected = await schemaCheck;
+  const valid = accepted.filter((each) => !rejected.has(each));
+  const verified = await verifyTransactions(valid, request, context);
+  const verifications = new Map([...verified, ...rejected]);
+  return await inSteps(context, appendAll(requested, verifications, request, context));
 }
 
-/** Holds back the appends of the connection's later requests until `appending` has settled. */
+/** Delays the appends of later requests on this connection until `appending` has settled. */
 async function finishLater(
   appending: Promise<PartitionAppend[]>,
   request: ProduceRequest,
@@ -171,27 +174,28 @@ async function finishLater(
 }
 
 function append(
-  wanted: readonly PartitionRecords[],
+  requested: readonly PartitionRecords[],
   request: ProduceRequest,
   context: RequestContext,
 ): Promise<ProduceResponse | null> | null {
   const { client, services: { validatedTopics } } = context;
   if (
-    client.appending !== null || needsVerification(wanted, context) ||
-    validatedTopics.haveToAsk(wanted)
+    client.appending !== null || needsVerification(requested, context) ||
+    validatedTopics.haveToAsk(requested)
   ) {
-    keepRecords(wanted);
-    return finishLater(verifyAndAppend(wanted, request, context), request, context);
+    keepRecords(requested);
+    return finishLater(verifyAndAppend(requested, request, context), request, context);
   }
-  const appends = inSteps(context, appendAll(wanted, NOTHING_VERIFIED, request, context));
+  const appends = inSteps(context, appendAll(requested, NOTHING_VERIFIED, request, context));
   if (!(appends instanceof Promise)) return finish(appends, request, context);
-  keepRecords(wanted);
+  keepRecords(requested);
   return finishLater(appends, request, context);
 }
 
 export const produce = apiHandler({
   api: Produce,
-  // Before 3 nothing is handled, but older librdkafka compresses only where 0 is advertised.
+  // Versions before 3 are not supported, but older librdkafka only compresses if version 0 is
+  // advertised.
   advertisedMin: 0,
   handle(request, context) {
     checkWholeRequest(request);
@@ -199,14 +203,14 @@ export const produce = apiHandler({
       ? inStepsThen(
         context,
         sortOutInSteps(request, context),
-        (wanted) => append(wanted, request, context),
+        (requested) => append(requested, request, context),
       )
       : append(sortOut(request, context), request, context);
   },
-  throttleMs: (throttle, answer) => throttle.produced(answer !== null),
+  throttleMs: (throttle, response) => throttle.produced(response !== null),
   *failedInSteps({ code: errorCode, message: errorMessage }, request) {
     if (request.acks === 0) throw new CloseConnectionError(errorMessage ?? "Produce failed");
-    const topics = new Map<string, TopicAnswer & { indexes: Set<number> }>();
+    const topics = new Map<string, TopicResponse & { indexes: Set<number> }>();
     for (const { name, topicId, partitionData } of request.topicData) {
       const key = `${name}/${topicId}`;
       const topic = topics.get(key) ??
@@ -215,7 +219,7 @@ export const produce = apiHandler({
       yield;
       for (const { index } of partitionData) {
         yield;
-        if (topic.indexes.has(index)) continue; // A partition named twice is answered once.
+        if (topic.indexes.has(index)) continue; // A duplicate partition gets one result.
         topic.indexes.add(index);
         topic.partitionResponses.push({ index, errorCode, errorMessage, baseOffset: -1 });
       }

@@ -34,19 +34,19 @@ import { LeaderHints } from "./shared/leader_hints.ts";
 import { messageBytes } from "../network/response.ts";
 import { fetchMetadata } from "./shared/quorum_handler.ts";
 
-/** Before it, clients do not know KAFKA_STORAGE_ERROR. */
+/** The first version whose clients understand KAFKA_STORAGE_ERROR. */
 const STORAGE_ERROR_VERSION = 6;
-/** From it on, a top-level error says it all. */
+/** From this version on, a top-level error is not repeated for each partition. */
 const TOP_LEVEL_ERROR_VERSION = 13;
-/** From it on, consumers may read from followers (KIP-392). */
+/** The first version in which consumers may fetch from followers (KIP-392). */
 const FOLLOWER_FETCH_VERSION = 11;
 const REPLICA_STATE_VERSION = 15;
 const LEADER_HINTS_VERSION = 16;
 
-/** The replica id of a log that moves between directories of one node. */
+/** The replica ID of a future replica, which moves between the log directories of one broker. */
 const FUTURE_LOCAL_REPLICA_ID = -3;
 
-/** A follower that does not say the epoch of its registration. */
+/** The follower did not send its broker epoch. */
 const NO_BROKER_EPOCH = -1;
 
 /**
@@ -95,7 +95,10 @@ function paramsOf(request: FetchRequest, context: RequestContext): FetchParams {
   };
 }
 
-/** How the replica is chosen that a consumer reads from; null where it is always the one that is asked. */
+/**
+ * Returns the selector of the consumer's preferred read replica, or null if this broker always
+ * serves the fetch.
+ */
 function selectorOf(
   { rackId: rack }: FetchRequest,
   { services, client: { listener } }: RequestContext,
@@ -218,15 +221,16 @@ function partitionData(
       records: info.slice ?? NO_RECORDS,
     };
   }
-  const told = errorCode === ErrorCode.KAFKA_STORAGE_ERROR && version < STORAGE_ERROR_VERSION
-    ? ErrorCode.NOT_LEADER_OR_FOLLOWER
-    : errorCode;
-  const moved = errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER ||
+  const responseCode =
+    errorCode === ErrorCode.KAFKA_STORAGE_ERROR && version < STORAGE_ERROR_VERSION
+      ? ErrorCode.NOT_LEADER_OR_FOLLOWER
+      : errorCode;
+  const hasLeaderChanged = errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER ||
     errorCode === ErrorCode.FENCED_LEADER_EPOCH;
-  const currentLeader = moved && version >= LEADER_HINTS_VERSION
+  const currentLeader = hasLeaderChanged && version >= LEADER_HINTS_VERSION
     ? hints.leaderOf(partition.topic!, index)
     : undefined;
-  return { ...failedPartition(index, told), abortedTransactions: null, currentLeader };
+  return { ...failedPartition(index, responseCode), abortedTransactions: null, currentLeader };
 }
 
 /** Like `messageBytes`, for the response to a large request. */
@@ -249,7 +253,7 @@ export const fetch = apiHandler({
       services.replicas.followerAsks(replicaId);
       client.onLeft ??= () => services.replicas.followerLeft(replicaId);
     }
-    const beginning = inStepsIfLarge(
+    const pendingSession = inStepsIfLarge(
       context,
       services.fetchSessions.begin(
         request,
@@ -259,7 +263,7 @@ export const fetch = apiHandler({
         readConditions(request, context),
       ),
     );
-    const session = beginning instanceof Promise ? await beginning : beginning;
+    const session = pendingSession instanceof Promise ? await pendingSession : pendingSession;
     const { idle = null } = session;
     const sorting = inStepsIfLarge(context, sortPartitions(session.partitions, context, isReplica));
     const sorted = sorting instanceof Promise ? await sorting : sorting;
@@ -293,7 +297,7 @@ export const fetch = apiHandler({
     const response = sessionless ?? session.answer(all);
     countSent(reads, client, isReplica);
     if (isReplica) countThrottled(reads, services.replicas);
-    // Replicas know the other brokers from the metadata log.
+    // Followers get the other brokers' endpoints from the metadata log.
     return isReplica ? response : { ...response, nodeEndpoints };
   },
   throttleMs: (throttle) => throttle.decided(),

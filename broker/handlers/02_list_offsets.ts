@@ -1,4 +1,6 @@
-/** API 2, ListOffsets: finds offsets by time (KIP-33, KIP-320, KIP-734, KIP-1005, KIP-1023). */
+/**
+ * API 2, ListOffsets: looks up offsets by timestamp (KIP-33, KIP-320, KIP-734, KIP-1005, KIP-1023).
+ */
 import type { Partition } from "../../cluster/replicas/partition.ts";
 import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
@@ -12,7 +14,7 @@ import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 import { isUnknownPartition } from "./shared/unknown_partition.ts";
 
-/** Times with a meaning of their own, and the version from which each may be asked for. */
+/** Special timestamps. `VERSION_OF_TIMESTAMP` has the first version that supports each. */
 const Timestamp = {
   LATEST: -1,
   EARLIEST: -2,
@@ -35,23 +37,23 @@ const CONSUMER_REPLICA_ID = -1;
 const DEBUGGING_REPLICA_ID = -2;
 
 const LEADER_EPOCH_VERSION = 4;
-/** From it on clients know OFFSET_NOT_AVAILABLE. */
+/** The first version whose clients understand OFFSET_NOT_AVAILABLE. */
 const OFFSET_NOT_AVAILABLE_VERSION = 5;
 
 type RequestedPartition = ListOffsetsRequest["topics"][number]["partitions"][number];
-type PartitionAnswer = NonNullable<
+type PartitionResponse = NonNullable<
   NonNullable<ListOffsetsResponse["topics"]>[number]["partitions"]
 >[number];
 
-interface Found {
+interface TimestampAndOffset {
   readonly timestamp: number;
   readonly offset: number;
   readonly leaderEpoch: number;
 }
 
-const NOTHING: Found = { timestamp: -1, offset: -1, leaderEpoch: -1 };
+const NOT_FOUND: TimestampAndOffset = { timestamp: -1, offset: -1, leaderEpoch: -1 };
 
-/** Up to where the asker may see records. */
+/** Returns the isolation that limits which offsets the caller may see. */
 function isolationOf({ replicaId, isolationLevel }: ListOffsetsRequest): Isolation {
   if (replicaId !== CONSUMER_REPLICA_ID) return "logEnd";
   return isolationLevel === 1 ? "committed" : "highWatermark";
@@ -61,19 +63,19 @@ function find(
   partition: Partition,
   requested: RequestedPartition,
   request: ListOffsetsRequest,
-): Found {
+): TimestampAndOffset {
   const { timestamp, currentLeaderEpoch } = requested;
   partition.requireServing(currentLeaderEpoch, request.replicaId !== DEBUGGING_REPLICA_ID);
   if (request.replicaId < 0) partition.requireInTouch();
   const isolation = isolationOf(request);
   const { log } = partition;
-  const requireSettled = () => {
+  const requireCurrentWatermark = () => {
     const lags = isolation !== "logEnd" && partition.isWatermarkLagging;
     if (lags) throw new KafkaError("OFFSET_NOT_AVAILABLE");
   };
   switch (timestamp) {
     case Timestamp.LATEST:
-      requireSettled();
+      requireCurrentWatermark();
       return {
         timestamp: -1,
         offset: partition.upperOffset(isolation),
@@ -88,29 +90,29 @@ function find(
     }
     case Timestamp.LATEST_TIERED:
     case Timestamp.EARLIEST_PENDING_UPLOAD:
-      return NOTHING; // Nothing is tiered.
+      return NOT_FOUND; // Tiered storage is not supported.
   }
   const found = timestamp === Timestamp.MAX_TIMESTAMP
     ? log.findMaxTimestamp()
     : log.findByTimestamp(timestamp);
   if (found !== null && found.offset < partition.upperOffset(isolation)) return found;
-  requireSettled();
-  return NOTHING;
+  requireCurrentWatermark();
+  return NOT_FOUND;
 }
 
-function failed(partitionIndex: number, errorCode: number): PartitionAnswer {
+function failed(partitionIndex: number, errorCode: number): PartitionResponse {
   return { partitionIndex, errorCode, timestamp: -1, offset: -1 };
 }
 
-function answer(
+function listOffset(
   topic: string,
   requested: RequestedPartition,
   request: ListOffsetsRequest,
   { services, version }: RequestContext,
-): PartitionAnswer {
+): PartitionResponse {
   const { partitionIndex, timestamp } = requested;
-  const since = VERSION_OF_TIMESTAMP.get(timestamp) ?? Infinity;
-  if (timestamp < 0 && version < since) {
+  const minVersion = VERSION_OF_TIMESTAMP.get(timestamp) ?? Infinity;
+  if (timestamp < 0 && version < minVersion) {
     return failed(partitionIndex, ErrorCode.UNSUPPORTED_VERSION);
   }
   if (isUnknownPartition(services, topic, partitionIndex)) {
@@ -119,51 +121,51 @@ function answer(
   try {
     const found = find(services.replicas.require(topic, partitionIndex), requested, request);
     const { offset, leaderEpoch } = found;
-    const told = { partitionIndex, timestamp: found.timestamp, offset };
-    return version >= LEADER_EPOCH_VERSION ? { ...told, leaderEpoch } : told;
+    const result = { partitionIndex, timestamp: found.timestamp, offset };
+    return version >= LEADER_EPOCH_VERSION ? { ...result, leaderEpoch } : result;
   } catch (error) {
     if (!(error instanceof KafkaError)) {
-      services.logger.error("offset cannot be found", { topic, error: String(error) });
+      services.logger.error("failed to look up offset", { topic, error: String(error) });
     }
-    const tooNew = version < OFFSET_NOT_AVAILABLE_VERSION &&
+    const isOldClient = version < OFFSET_NOT_AVAILABLE_VERSION &&
       codeOf(error) === ErrorCode.OFFSET_NOT_AVAILABLE;
-    return failed(partitionIndex, tooNew ? ErrorCode.LEADER_NOT_AVAILABLE : codeOf(error));
+    return failed(partitionIndex, isOldClient ? ErrorCode.LEADER_NOT_AVAILABLE : codeOf(error));
   }
 }
 
 /**
- * What is asked of each partition, by topic and partition. Null for those that a request names more
- * than once: each gets an error, and only one.
+ * Groups the requested partitions by topic and index. A duplicate partition maps to null, and gets
+ * a single error.
  */
-function* askedOnce(
+function* deduplicate(
   { topics }: ListOffsetsRequest,
 ): Steps<Map<string, Map<number, RequestedPartition | null>>> {
-  const asked = new Map<string, Map<number, RequestedPartition | null>>();
+  const entries = new Map<string, Map<number, RequestedPartition | null>>();
   for (const { name, partitions } of topics) {
     if (partitions.length === 0) continue;
-    let ofTopic = asked.get(name);
-    if (ofTopic === undefined) asked.set(name, ofTopic = new Map());
+    let ofTopic = entries.get(name);
+    if (ofTopic === undefined) entries.set(name, ofTopic = new Map());
     for (const requested of partitions) {
       const { partitionIndex } = requested;
       ofTopic.set(partitionIndex, ofTopic.has(partitionIndex) ? null : requested);
       yield;
     }
   }
-  return asked;
+  return entries;
 }
 
-function* answers(
+function* buildResponse(
   request: ListOffsetsRequest,
   context: RequestContext,
 ): Steps<ListOffsetsResponse> {
-  const topics: { name: string; partitions: PartitionAnswer[] }[] = [];
-  for (const [name, asked] of yield* askedOnce(request)) {
-    const partitions: PartitionAnswer[] = [];
-    for (const [partitionIndex, requested] of asked) {
+  const topics: { name: string; partitions: PartitionResponse[] }[] = [];
+  for (const [name, entries] of yield* deduplicate(request)) {
+    const partitions: PartitionResponse[] = [];
+    for (const [partitionIndex, requested] of entries) {
       partitions.push(
         requested === null
           ? failed(partitionIndex, ErrorCode.INVALID_REQUEST)
-          : answer(name, requested, request, context),
+          : listOffset(name, requested, request, context),
       );
       yield;
     }
@@ -175,11 +177,11 @@ function* answers(
 export const listOffsets = apiHandler({
   api: ListOffsets,
   handle(request, context) {
-    const { isolationLevel, topics: wanted } = request;
-    if (wanted.length > 0 && isolationLevel !== 0 && isolationLevel !== 1) {
+    const { isolationLevel, topics: requestedTopics } = request;
+    if (requestedTopics.length > 0 && isolationLevel !== 0 && isolationLevel !== 1) {
       throw new KafkaError("UNKNOWN_SERVER_ERROR", "Unknown isolation level");
     }
-    return inSteps(context, answers(request, context));
+    return inSteps(context, buildResponse(request, context));
   },
   failed({ code }, request) {
     const topics = request.topics.map(({ name, partitions }) => ({

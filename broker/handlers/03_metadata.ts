@@ -1,4 +1,7 @@
-/** API 3, Metadata: brokers, topics and their partitions, making topics where configured. */
+/**
+ * API 3, Metadata: returns brokers, topics and partitions, and auto-creates topics if that is
+ * enabled.
+ */
 import {
   type MetadataImage,
   NO_LEADER,
@@ -28,18 +31,21 @@ import { isReachable, leaderFor, offlineReplicas } from "./shared/partition_meta
 
 const { max: CREATE_TOPICS_VERSION } = parseVersions(CreateTopics.request.versions);
 
-/** From it on topics may be named by id. */
+/** The first version that supports topic IDs. */
 const TOPIC_IDS_VERSION = 12;
-/** From it on a leader without the client's listener is told as such. */
+/**
+ * From this version on, a leader that lacks the client's listener is reported as
+ * LISTENER_NOT_FOUND.
+ */
 const LISTENER_NOT_FOUND_VERSION = 6;
-/** The cluster's operations are told up to this version; later by DescribeCluster. */
+/** The last version with the cluster's authorized operations. Later clients use DescribeCluster. */
 const CLUSTER_OPERATIONS_VERSION_MAX = 10;
 
-/** More partitions than one request may make are refused (`MAX_PARTITIONS_PER_BATCH`). */
-const CREATED_MAX = 10_000;
+/** The maximum number of topics that one request may auto-create (`MAX_PARTITIONS_PER_BATCH`). */
+const AUTO_CREATED_TOPICS_MAX = 10_000;
 
-type TopicAnswer = NonNullable<MetadataResponse["topics"]>[number];
-type PartitionAnswer = NonNullable<TopicAnswer["partitions"]>[number];
+type TopicResponse = NonNullable<MetadataResponse["topics"]>[number];
+type PartitionResponse = NonNullable<TopicResponse["partitions"]>[number];
 
 function isAllTopics({ topics }: MetadataRequest, version: number): boolean {
   return topics === null || (topics.length === 0 && version === 0);
@@ -49,10 +55,13 @@ function checkRequest(request: MetadataRequest, version: number): void {
   if (version >= TOPIC_IDS_VERSION) return;
   for (const { name, topicId } of request.topics ?? []) {
     if (name === null) {
-      throw new KafkaError("INVALID_REQUEST", `Version ${version} needs the names of topics`);
+      throw new KafkaError("INVALID_REQUEST", `Topic name can not be null for version ${version}`);
     }
     if (topicId !== ZERO_UUID) {
-      throw new KafkaError("INVALID_REQUEST", `Version ${version} has no topic ids`);
+      throw new KafkaError(
+        "INVALID_REQUEST",
+        `Topic IDs are not supported in requests for version ${version}`,
+      );
     }
   }
 }
@@ -61,22 +70,22 @@ function partitionsOf(
   image: MetadataImage,
   topic: TopicImage,
   { version, client, services }: RequestContext,
-): Steps<PartitionAnswer[]> {
+): Steps<PartitionResponse[]> {
   const { listener } = client;
-  // Version 0 leaves out replicas that cannot be reached, and says so.
+  // Version 0 omits unreachable replicas and reports REPLICA_NOT_AVAILABLE.
   const onlyReachable = version === 0;
-  const shown = (ids: readonly number[]) =>
+  const visible = (ids: readonly number[]) =>
     onlyReachable ? ids.filter((id) => isReachable(image.brokers.get(id), listener)) : ids;
   return mapInSteps(topic.partitions.entries(), ([partitionIndex, partition]) => {
-    const replicaNodes = shown(partition.replicas);
-    const isrNodes = shown(partition.isr);
-    const isInVain = services.replicas.leadsInVain(topic.name, partitionIndex);
-    const leaderId = isInVain ? NO_LEADER : leaderFor(image, partition, listener);
+    const replicaNodes = visible(partition.replicas);
+    const isrNodes = visible(partition.isr);
+    const isIsolated = services.replicas.leadsInVain(topic.name, partitionIndex);
+    const leaderId = isIsolated ? NO_LEADER : leaderFor(image, partition, listener);
     let errorCode: number = ErrorCode.NONE;
     if (leaderId < 0) {
-      const unlisted = !isInVain && image.brokers.has(partition.leader) &&
+      const lacksListener = !isIsolated && image.brokers.has(partition.leader) &&
         version >= LISTENER_NOT_FOUND_VERSION;
-      errorCode = unlisted ? ErrorCode.LISTENER_NOT_FOUND : ErrorCode.LEADER_NOT_AVAILABLE;
+      errorCode = lacksListener ? ErrorCode.LISTENER_NOT_FOUND : ErrorCode.LEADER_NOT_AVAILABLE;
     } else if (
       replicaNodes.length < partition.replicas.length || isrNodes.length < partition.isr.length
     ) {
@@ -94,12 +103,12 @@ function partitionsOf(
   });
 }
 
-function failedTopic(name: string | null, topicId: string, errorCode: number): TopicAnswer {
+function failedTopic(name: string | null, topicId: string, errorCode: number): TopicResponse {
   const isInternal = name !== null && isInternalTopic(name);
   return { errorCode, name, topicId, isInternal, partitions: [] };
 }
 
-/** Topics that do not exist are made where that is allowed; whoever asked asks again. */
+/** Starts auto-creation of missing topics, if allowed. The client finds them when it retries. */
 function createMissing(
   names: readonly string[],
   request: MetadataRequest,
@@ -109,19 +118,22 @@ function createMissing(
   const mayCreate = request.allowAutoTopicCreation &&
     services.config.boolean("auto.create.topics.enable");
   if (!mayCreate || names.length === 0) return;
-  if (names.length <= CREATED_MAX) {
-    // The request is forwarded in the client's name, so that it counts toward the client's quota.
+  if (names.length <= AUTO_CREATED_TOPICS_MAX) {
+    // The request is forwarded on behalf of the client, so that it counts toward the client's
+    // quota.
     const forwarded = { ...context, version: CREATE_TOPICS_VERSION };
     services.autoTopics.create(names, (create) => forward(CreateTopics, create, forwarded));
-  } else services.logger.warn("too many topics at once to be made", { topics: names.length });
+  } else {services.logger.warn("too many topics to auto-create in one request", {
+      topics: names.length,
+    });}
 }
 
-/** What is told of topics, those that exist first. */
-class TopicAnswers {
-  /** Topics that do not exist and have names that they may have. */
+/** Collects the topics of a response, with existing topics first. */
+class TopicResponses {
+  /** Topics that have valid names but do not exist. */
   readonly missing: string[] = [];
-  private readonly found: TopicAnswer[] = [];
-  private readonly failed: TopicAnswer[] = [];
+  private readonly found: TopicResponse[] = [];
+  private readonly failed: TopicResponse[] = [];
 
   constructor(
     private readonly image: MetadataImage,
@@ -129,22 +141,22 @@ class TopicAnswers {
     private readonly context: RequestContext,
   ) {}
 
-  get all(): TopicAnswer[] {
+  get all(): TopicResponse[] {
     return this.found.length === 0 ? this.failed : this.found.concat(this.failed);
   }
 
-  private told(answer: TopicAnswer): TopicAnswer {
+  private told(response: TopicResponse): TopicResponse {
     return this.withOperations
-      ? { ...answer, topicAuthorizedOperations: TOPIC_OPERATIONS }
-      : answer;
+      ? { ...response, topicAuthorizedOperations: TOPIC_OPERATIONS }
+      : response;
   }
 
   *addByName(name: string): Steps<void> {
     const topic = this.image.topicsByName.get(name);
     if (topic !== undefined) return yield* this.add(topic);
-    const isPossible = topicNameProblem(name) === null;
-    if (isPossible) this.missing.push(name);
-    const errorCode = isPossible
+    const isValidName = topicNameProblem(name) === null;
+    if (isValidName) this.missing.push(name);
+    const errorCode = isValidName
       ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
       : ErrorCode.INVALID_TOPIC_EXCEPTION;
     this.failed.push(this.told(failedTopic(name, ZERO_UUID, errorCode)));
@@ -162,53 +174,58 @@ function* topicsOf(
   request: MetadataRequest,
   image: MetadataImage,
   context: RequestContext,
-): Steps<TopicAnswer[]> {
-  const answers = new TopicAnswers(image, request.includeTopicAuthorizedOperations, context);
+): Steps<TopicResponse[]> {
+  const responses = new TopicResponses(image, request.includeTopicAuthorizedOperations, context);
   if (isAllTopics(request, context.version)) {
     for (const topic of image.topicsByName.values()) {
-      yield* answers.add(topic);
+      yield* responses.add(topic);
       yield;
     }
-    return answers.all;
+    return responses.all;
   }
-  const wanted = request.topics ?? [];
-  if (wanted.some(({ topicId }) => topicId !== ZERO_UUID)) {
-    return yield* topicsById(wanted, image, answers);
+  const requested = request.topics ?? [];
+  if (requested.some(({ topicId }) => topicId !== ZERO_UUID)) {
+    return yield* topicsById(requested, image, responses);
   }
   const seen = new Set<string>();
-  for (const { name } of wanted) {
+  for (const { name } of requested) {
     if (!seen.has(name!)) {
       seen.add(name!);
-      yield* answers.addByName(name!);
+      yield* responses.addByName(name!);
     }
     yield;
   }
-  createMissing(answers.missing, request, context);
-  return answers.all;
+  createMissing(responses.missing, request, context);
+  return responses.all;
 }
 
-/** Ids that nobody knows come first. Where any topic is named by id, those named otherwise do not count. */
+/**
+ * Unknown IDs come first. If any topic is requested by ID, topics requested by name are ignored.
+ */
 function* topicsById(
-  wanted: readonly { readonly topicId: string }[],
+  requested: readonly { readonly topicId: string }[],
   image: MetadataImage,
-  answers: TopicAnswers,
-): Steps<TopicAnswer[]> {
+  responses: TopicResponses,
+): Steps<TopicResponse[]> {
   const seen = new Set([ZERO_UUID]);
-  const unknown: TopicAnswer[] = [];
-  for (const { topicId } of wanted) {
+  const unknown: TopicResponse[] = [];
+  for (const { topicId } of requested) {
     if (!seen.has(topicId)) {
       seen.add(topicId);
       const topic = image.topicsById.get(topicId);
       if (topic === undefined) {
         unknown.push(failedTopic(null, topicId, ErrorCode.UNKNOWN_TOPIC_ID));
-      } else yield* answers.add(topic);
+      } else yield* responses.add(topic);
     }
     yield;
   }
-  return unknown.concat(answers.all);
+  return unknown.concat(responses.all);
 }
 
-function* answer(request: MetadataRequest, context: RequestContext): Steps<MetadataResponse> {
+function* buildResponse(
+  request: MetadataRequest,
+  context: RequestContext,
+): Steps<MetadataResponse> {
   const { services: { image, clusterId }, version, client } = context;
   const topics = yield* topicsOf(request, image, context);
   const brokers = [...image.brokers.keys()].flatMap((id) =>
@@ -230,7 +247,7 @@ export const metadata = apiHandler({
   api: Metadata,
   handle(request, context) {
     checkRequest(request, context.version);
-    return inSteps(context, answer(request, context));
+    return inSteps(context, buildResponse(request, context));
   },
   failed({ code }, request) {
     const topics = (request.topics ?? []).map(({ name, topicId }) => ({

@@ -1,4 +1,4 @@
-/** API 8, OffsetCommit: up to where a group has read (topic ids from version 10 on). */
+/** API 8, OffsetCommit: commits a group's offsets (by topic ID from version 10 on). */
 import { commitFailure } from "../../coordinator/group/offsets/answers.ts";
 import { resolveCommit } from "../../coordinator/group/offsets/topics.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -29,9 +29,9 @@ async function commit(
 
 export const offsetCommit = apiHandler({
   api: OffsetCommit,
-  async handle(given, context) {
-    requireBounded(given.topics, context);
-    const { request, complete } = resolveCommit(context.services.image, given, context.version);
+  async handle(original, context) {
+    requireBounded(original.topics, context);
+    const { request, complete } = resolveCommit(context.services.image, original, context.version);
     return complete(await commit(request, context));
   },
   failed({ code }, request) {

@@ -1,4 +1,7 @@
-/** API 9, OffsetFetch: the committed offsets of groups (several from version 8 on, KIP-709). */
+/**
+ * API 9, OffsetFetch: returns a group's committed offsets (for several groups from version 8 on,
+ * KIP-709).
+ */
 import {
   type FetchedGroup,
   fetchErrorCode,
@@ -28,20 +31,20 @@ function* limitRepeats(groups: readonly RequestedGroup[]): Steps<void> {
 }
 
 async function fetchGroup(
-  given: RequestedGroup,
+  original: RequestedGroup,
   requireStable: boolean,
   { services, version }: RequestContext,
 ): Promise<FetchedGroup> {
-  const { request, complete } = resolveFetch(services.image, given, version);
+  const { request, complete } = resolveFetch(services.image, original, version);
   try {
-    const answer = await services.groups.readInSteps(
+    const response = await services.groups.readInSteps(
       request.groupId,
       (shard) => shard.offsets.fetch(request, requireStable, version),
     );
-    return complete(answer);
+    return complete(response);
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
-    return fetchFailure(given, fetchErrorCode(error.code), version);
+    return fetchFailure(original, fetchErrorCode(error.code), version);
   }
 }
 

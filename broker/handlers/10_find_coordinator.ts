@@ -1,7 +1,7 @@
 /**
- * API 10, FindCoordinator (KIP-699, KIP-932): the node that leads the partition in which a key's state
- * lives. The topic is made when somebody asks for the first time. Share groups are not coordinated yet:
- * their keys are answered with COORDINATOR_NOT_AVAILABLE, which clients retry.
+ * API 10, FindCoordinator (KIP-699, KIP-932): returns the leader of the partition that stores a
+ * key's state. The internal topic is created on first use. Share groups are not supported yet:
+ * their keys get COORDINATOR_NOT_AVAILABLE, which clients retry.
  */
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
 import { GROUP_METADATA_TOPIC } from "../../coordinator/group/group_coordinator.ts";
@@ -20,17 +20,17 @@ import { nodeEndpoint } from "./shared/leader_hints.ts";
 
 const CoordinatorType = { GROUP: 0, TRANSACTION: 1, SHARE: 2 } as const;
 
-/** The topics in which coordinators keep their state, by type. */
+/** The internal topic of each coordinator type. */
 const TOPICS: ReadonlyMap<number, string> = new Map([
   [CoordinatorType.GROUP, GROUP_METADATA_TOPIC],
   [CoordinatorType.TRANSACTION, TRANSACTION_STATE_TOPIC],
 ]);
 
-/** From it on one request asks for several keys. */
+/** The first version that supports several keys per request. */
 const BATCH_VERSION = 4;
 const SHARE_VERSION = 6;
 
-/** A node, or why there is none. */
+/** The coordinator's endpoint, or an error code. */
 interface Coordinator {
   readonly errorCode: number;
   readonly nodeId: number;
@@ -38,30 +38,30 @@ interface Coordinator {
   readonly port: number;
 }
 
-function nobody(errorCode: number): Coordinator {
+function noCoordinator(errorCode: number): Coordinator {
   return { errorCode, nodeId: -1, host: "", port: -1 };
 }
 
-/** A share group's key: group, topic id and partition, joined by colons. */
+/** A share group key has the form `group:topicId:partition`. */
 function isShareKey(key: string): boolean {
   const parts = key.split(":");
   const [group, topicId, partition] = [parts.slice(0, -2).join(":"), ...parts.slice(-2)];
   return parts.length >= 3 && group !== "" && isUuid(topicId) && /^\d+$/.test(partition);
 }
 
-/** The leader of a partition of a coordinator's topic, which there may not be yet. */
+/** Returns the leader of a partition of a coordinator's internal topic, which may not exist yet. */
 function leaderOf(
   topic: string,
   index: number | undefined,
   { services: { image, replicas }, client }: RequestContext,
 ): Coordinator {
-  // An isolated node must not name itself: it would only reject the client's next request.
+  // An isolated broker must not return itself, because it would reject the client's next request.
   if (index === undefined || replicas.leadsInVain(topic, index)) {
-    return nobody(ErrorCode.COORDINATOR_NOT_AVAILABLE);
+    return noCoordinator(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   }
   const leader = partitionOf(image, topic, index)?.leader ?? -1;
   const node = nodeEndpoint(image, leader, client.listener);
-  if (node === undefined) return nobody(ErrorCode.COORDINATOR_NOT_AVAILABLE);
+  if (node === undefined) return noCoordinator(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   return { errorCode: ErrorCode.NONE, nodeId: node.nodeId, host: node.host, port: node.port };
 }
 
@@ -73,7 +73,7 @@ function coordinatorOf(keyType: number, key: string, context: RequestContext): C
     case CoordinatorType.TRANSACTION:
       return leaderOf(TRANSACTION_STATE_TOPIC, transactions.partitionOf(key), context);
     case CoordinatorType.SHARE:
-      return nobody(
+      return noCoordinator(
         context.version >= SHARE_VERSION && isShareKey(key)
           ? ErrorCode.COORDINATOR_NOT_AVAILABLE
           : ErrorCode.INVALID_REQUEST,
@@ -83,8 +83,8 @@ function coordinatorOf(keyType: number, key: string, context: RequestContext): C
   }
 }
 
-/** Has the coordinator's topic made where somebody asks before it exists. */
-function requireTopic(keyType: number, { services }: RequestContext): void {
+/** Starts auto-creation of the coordinator's internal topic if it does not exist. */
+function createTopicIfMissing(keyType: number, { services }: RequestContext): void {
   const topic = TOPICS.get(keyType);
   const isMissing = topic !== undefined && !services.image.topicsByName.has(topic);
   if (isMissing) services.autoTopics.create([topic]);
@@ -101,7 +101,7 @@ function* coordinatorsOf(
   return { coordinators };
 }
 
-function single(coordinator: Coordinator): FindCoordinatorResponse {
+function singleKeyResponse(coordinator: Coordinator): FindCoordinatorResponse {
   return { ...coordinator, errorMessage: messageFor(coordinator.errorCode) };
 }
 
@@ -114,16 +114,16 @@ export const findCoordinator = apiHandler({
   handle(request, context) {
     const { keyType, key, coordinatorKeys } = request;
     const isBatch = context.version >= BATCH_VERSION;
-    if (!isBatch || coordinatorKeys.length > 0) requireTopic(keyType, context);
+    if (!isBatch || coordinatorKeys.length > 0) createTopicIfMissing(keyType, context);
     return isBatch
       ? inSteps(context, coordinatorsOf(request, context))
-      : single(coordinatorOf(keyType, key, context));
+      : singleKeyResponse(coordinatorOf(keyType, key, context));
   },
   failed({ code }, { coordinatorKeys }, { version }) {
-    if (version < BATCH_VERSION) return single(nobody(code));
+    if (version < BATCH_VERSION) return singleKeyResponse(noCoordinator(code));
     const coordinators = coordinatorKeys.map((key) => ({
       key,
-      ...nobody(code),
+      ...noCoordinator(code),
       errorMessage: errorMessage(code),
     }));
     return { coordinators };

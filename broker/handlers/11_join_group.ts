@@ -1,4 +1,7 @@
-/** API 11, JoinGroup: a member enters a group, or a rebalance (KIP-345, KIP-394, KIP-814). */
+/**
+ * API 11, JoinGroup: a member joins a group, or rejoins it during a rebalance (KIP-345, KIP-394,
+ * KIP-814).
+ */
 import { joinResponseOfVersion } from "../../coordinator/group/classic/responses.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { JoinGroup, type JoinGroupResponse } from "../../protocol/messages/11_join_group.ts";
@@ -14,12 +17,12 @@ export const joinGroup = apiHandler({
     const { groupId, memberId, sessionTimeoutMs } = request;
     const { groups } = context.services;
     const { minSessionTimeoutMs, maxSessionTimeoutMs } = groups.settings;
-    const refuse = (errorCode: number) =>
+    const errorResponse = (errorCode: number) =>
       joinResponseOfVersion({ memberId, errorCode }, context.version);
-    if (groupId === "") return refuse(ErrorCode.INVALID_GROUP_ID);
-    if (request.protocols.length > PROTOCOLS_MAX) return refuse(ErrorCode.INVALID_REQUEST);
+    if (groupId === "") return errorResponse(ErrorCode.INVALID_GROUP_ID);
+    if (request.protocols.length > PROTOCOLS_MAX) return errorResponse(ErrorCode.INVALID_REQUEST);
     if (sessionTimeoutMs < minSessionTimeoutMs || sessionTimeoutMs > maxSessionTimeoutMs) {
-      return refuse(ErrorCode.INVALID_SESSION_TIMEOUT);
+      return errorResponse(ErrorCode.INVALID_SESSION_TIMEOUT);
     }
     const origin = { ...originOf(context), topicAccess: topicAccessOf(context) };
     return new Promise<JoinGroupResponse>((resolve, reject) => {

@@ -1,4 +1,7 @@
-/** API 12, Heartbeat: a member of a classic group lives, and learns of a rebalance. */
+/**
+ * API 12, Heartbeat: keeps the session of a classic group member alive, and notifies it of a
+ * rebalance.
+ */
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
@@ -15,7 +18,7 @@ export const heartbeat = apiHandler({
     );
   },
   failed({ code }) {
-    // While the group is loaded nobody is told anything: its members' sessions begin anew then.
+    // Report no error while the group is loading: the members' sessions restart once it has loaded.
     return { errorCode: code === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.NONE : code };
   },
 });

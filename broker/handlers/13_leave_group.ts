@@ -1,4 +1,4 @@
-/** API 13, LeaveGroup: members leave, several at a time from version 3 on (KIP-345). */
+/** API 13, LeaveGroup: removes members from a group, in batches from version 3 on (KIP-345). */
 import { ErrorCode } from "../../protocol/errors.ts";
 import {
   LeaveGroup,

@@ -1,10 +1,12 @@
-/** API 14, SyncGroup: the leader hands in the assignment, and every member gets its part. */
+/**
+ * API 14, SyncGroup: the group leader submits the assignment, and each member receives its share.
+ */
 import { ErrorCode } from "../../protocol/errors.ts";
 import { SyncGroup, type SyncGroupResponse } from "../../protocol/messages/14_sync_group.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 import { originOf } from "./shared/request_origin.ts";
 
-/** From it on a member says which protocol it believes in (KIP-559). */
+/** The first version in which a member sends its protocol type and name (KIP-559). */
 const PROTOCOL_VERSION = 5;
 
 export const syncGroup = apiHandler({

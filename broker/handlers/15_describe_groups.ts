@@ -1,4 +1,4 @@
-/** API 15, DescribeGroups: classic groups with their members. */
+/** API 15, DescribeGroups: describes classic groups and their members. */
 import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import {
   DescribeGroups,

@@ -1,4 +1,6 @@
-/** API 16, ListGroups: the groups that this node coordinates (KIP-518, KIP-848 filters). */
+/**
+ * API 16, ListGroups: lists the groups that this broker coordinates (filters: KIP-518, KIP-848).
+ */
 import { groupFilter } from "../../coordinator/group/group_filter.ts";
 import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";

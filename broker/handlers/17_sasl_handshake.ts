@@ -1,4 +1,7 @@
-/** API 17, SaslHandshake, where there is nothing to log in for: see `login/login_gate.ts` for the others. */
+/**
+ * API 17, SaslHandshake, on a connection that needs no authentication. See `login/login_gate.ts`
+ * for SASL connections.
+ */
 import { ErrorCode } from "../../protocol/errors.ts";
 import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";

@@ -1,4 +1,7 @@
-/** API 18, ApiVersions: what this node serves, and the feature levels (KIP-35, KIP-511, KIP-584). */
+/**
+ * API 18, ApiVersions: returns the supported API versions and the feature levels (KIP-35, KIP-511,
+ * KIP-584).
+ */
 import { KRAFT_VERSION, SUPPORTED_FEATURES } from "../../cluster/features.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
@@ -9,14 +12,17 @@ import { PushTelemetry } from "../../protocol/messages/72_push_telemetry.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 import type { AdvertisedApi } from "../dispatch/services.ts";
 
-/** From it on the client says what it is. */
+/** The first version in which the client sends its software name and version. */
 const CLIENT_SOFTWARE_VERSION = 3;
-/** Before it, clients cannot read a feature whose lowest level is 0 (KAFKA-17492). */
+/** Before this version, clients cannot parse a feature whose minimum level is 0 (KAFKA-17492). */
 const LEVEL_ZERO_VERSION = 4;
 
-/** Clients that see these ask what to push: there is no use in that while nothing is wanted. */
+/**
+ * Advertised only while there is a metrics subscription, because clients that see these APIs start
+ * polling.
+ */
 const TELEMETRY_APIS: readonly number[] = [GetTelemetrySubscriptions.key, PushTelemetry.key];
-const isAlwaysTold = ({ apiKey }: AdvertisedApi) => !TELEMETRY_APIS.includes(apiKey);
+const isAlwaysAdvertised = ({ apiKey }: AdvertisedApi) => !TELEMETRY_APIS.includes(apiKey);
 
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
@@ -24,11 +30,14 @@ export const apiVersions = apiHandler({
   api: ApiVersions,
   handle(request, { services, client, version }) {
     const { clientSoftwareName, clientSoftwareVersion } = request;
-    const isNamed = SOFTWARE.test(clientSoftwareName) && SOFTWARE.test(clientSoftwareVersion);
-    if (version >= CLIENT_SOFTWARE_VERSION && !isNamed) {
+    const hasValidSoftware = SOFTWARE.test(clientSoftwareName) &&
+      SOFTWARE.test(clientSoftwareVersion);
+    if (version >= CLIENT_SOFTWARE_VERSION && !hasValidSoftware) {
       return { errorCode: ErrorCode.INVALID_REQUEST };
     }
-    if (isNamed) client.software = { name: clientSoftwareName, version: clientSoftwareVersion };
+    if (hasValidSoftware) {
+      client.software = { name: clientSoftwareName, version: clientSoftwareVersion };
+    }
     const { image } = services;
     const apis = services.advertisedApis(client.role);
     const supported = SUPPORTED_FEATURES.filter(({ min }) =>
@@ -38,7 +47,7 @@ export const apiVersions = apiHandler({
     const { kraftVersionLevel } = services.raft;
     if (kraftVersionLevel > 0) finalized.set(KRAFT_VERSION, kraftVersionLevel);
     return {
-      apiKeys: services.telemetry.isWanted ? apis : apis.filter(isAlwaysTold),
+      apiKeys: services.telemetry.isWanted ? apis : apis.filter(isAlwaysAdvertised),
       supportedFeatures: supported.map(({ name, min, max }) => ({
         name,
         minVersion: min,

@@ -1,10 +1,10 @@
-/** API 19, CreateTopics: decided by the controller (KIP-4, KIP-525, KIP-516). */
+/** API 19, CreateTopics: handled by the controller (KIP-4, KIP-525, KIP-516). */
 import { createTopics as decide } from "../../cluster/controller/topics.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 import { mutationQuota } from "../quotas/mutation_quota.ts";
 
-/** From it on clients know THROTTLING_QUOTA_EXCEEDED (KIP-599). */
+/** The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599). */
 const STRICT_QUOTA_VERSION = 6;
 
 export const createTopics = apiHandler({

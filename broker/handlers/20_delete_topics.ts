@@ -1,4 +1,6 @@
-/** API 20, DeleteTopics: by name or id, decided by the controller (KIP-4, KIP-516). */
+/**
+ * API 20, DeleteTopics: deletes topics by name or ID; handled by the controller (KIP-4, KIP-516).
+ */
 import { deleteTopics as decide } from "../../cluster/controller/delete_topics.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {
@@ -10,11 +12,11 @@ import { apiHandler } from "../dispatch/api_handler.ts";
 import { mutationQuota } from "../quotas/mutation_quota.ts";
 import { Access } from "../authorization/access.ts";
 
-/** From it on topics may be named by id. */
+/** The first version that supports topic IDs. */
 const TOPIC_STATES_VERSION = 6;
-/** From it on clients know TOPIC_DELETION_DISABLED. */
+/** The first version whose clients understand TOPIC_DELETION_DISABLED. */
 const DELETION_DISABLED_VERSION = 3;
-/** From it on clients know THROTTLING_QUOTA_EXCEEDED (KIP-599). */
+/** The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599). */
 const STRICT_QUOTA_VERSION = 5;
 
 function requestedTopics({ topics, topicNames }: DeleteTopicsRequest, version: number) {

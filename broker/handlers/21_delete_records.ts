@@ -1,4 +1,4 @@
-/** API 21, DeleteRecords: lets partitions begin later (KIP-107). */
+/** API 21, DeleteRecords: advances the log start offset of partitions (KIP-107). */
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -28,7 +28,7 @@ function failed(partitionIndex: number, errorCode: number): Result {
   return { partitionIndex, lowWatermark: NO_LOW_WATERMARK, errorCode };
 }
 
-/** Deletes here, and adds to `deletions` what others are to follow. */
+/** Deletes the records locally, and adds an entry to `deletions` to wait for the followers. */
 function deleteUpTo(
   topic: string,
   index: number,
@@ -47,7 +47,7 @@ function deleteUpTo(
     return { partitionIndex: index, lowWatermark, errorCode: ErrorCode.NONE };
   } catch (error) {
     if (!(error instanceof KafkaError)) {
-      services.logger.error("records cannot be deleted", { topic, error: String(error) });
+      services.logger.error("failed to delete records", { topic, error: String(error) });
     }
     return failed(index, codeOf(error));
   }
@@ -63,7 +63,7 @@ function* deleteAll(
   context: RequestContext,
   deletions: Deletion[],
 ): Steps<TopicResults[]> {
-  // Of a partition that is named twice the later offset counts.
+  // If a partition is listed twice, the last offset applies.
   const byTopic = new Map<string, Map<number, number>>();
   for (const { name, partitions } of request.topics) {
     if (partitions.length === 0) continue;
@@ -85,7 +85,7 @@ function* deleteAll(
   return topics;
 }
 
-/** What has become of a partition where others had to follow. */
+/** Returns the final result of a partition after the wait for its followers. */
 function settled(result: Result, deletion: Deletion | undefined): Result {
   if (deletion === undefined) return result;
   const { partition, offset } = deletion;
@@ -112,7 +112,7 @@ function* settleAll(
   deletions: readonly Deletion[],
 ): Steps<DeleteRecordsResponse> {
   const byName = new Map(deletions.map((deletion) => [deletion.partition.log.name, deletion]));
-  const of = (topic: string, partition: number) =>
+  const findDeletion = (topic: string, partition: number) =>
     byName.get(partitionDirectoryName({ topic: boundedTopicName(topic), partition }));
   const topics = [];
   for (const { name, partitions } of results) {
@@ -120,7 +120,7 @@ function* settleAll(
       name,
       partitions: yield* mapInSteps(
         partitions,
-        (result) => settled(result, of(name, result.partitionIndex)),
+        (result) => settled(result, findDeletion(name, result.partitionIndex)),
       ),
     });
   }

@@ -1,5 +1,5 @@
 /**
- * API 22, InitProducerId: ids and epochs of producers, idempotent ones and transactional ones (KIP-98,
+ * API 22, InitProducerId: assigns IDs and epochs to idempotent and transactional producers (KIP-98,
  * KIP-360, KIP-890, KIP-939).
  */
 import { NO_TIMEOUT_MS } from "../../coordinator/transaction/transaction_metadata.ts";
@@ -12,10 +12,13 @@ import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID } from "../../protocol/records/batch.
 import type { ProducerIdAndEpoch } from "../../coordinator/runtime/shard.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 
-/** From it on clients know PRODUCER_FENCED. */
+/** The first version whose clients understand PRODUCER_FENCED. */
 const PRODUCER_FENCED_VERSION = 4;
 
-/** Whom the producer takes itself for, or null. Id and epoch come together or not at all. */
+/**
+ * Returns the producer's current ID and epoch, or null if it sent neither. Throws if it sent only
+ * one.
+ */
 function expectedOf({ producerId, producerEpoch }: InitProducerIdRequest) {
   const hasId = producerId !== NO_PRODUCER_ID;
   const hasEpoch = producerEpoch !== NO_PRODUCER_EPOCH;
@@ -40,8 +43,8 @@ async function initialize(
   }
   // Kafka 4.3 does not keep prepared transactions either.
   if (keepPreparedTxn) throw new KafkaError("UNSUPPORTED_VERSION");
-  const isAllowed = transactionTimeoutMs > 0 && transactionTimeoutMs <= settings.maxTimeoutMs;
-  if (!enable2Pc && !isAllowed) throw new KafkaError("INVALID_TRANSACTION_TIMEOUT");
+  const isValidTimeout = transactionTimeoutMs > 0 && transactionTimeoutMs <= settings.maxTimeoutMs;
+  if (!enable2Pc && !isValidTimeout) throw new KafkaError("INVALID_TRANSACTION_TIMEOUT");
   const timeoutMs = enable2Pc ? NO_TIMEOUT_MS : transactionTimeoutMs;
   return await transactions.initProducer(transactionalId, { timeoutMs, expected });
 }
@@ -53,9 +56,9 @@ export const initProducerId = apiHandler({
     return { errorCode: ErrorCode.NONE, producerId, producerEpoch };
   },
   failed({ code }, _, { version }) {
-    const isOld = version < PRODUCER_FENCED_VERSION && code === ErrorCode.PRODUCER_FENCED;
+    const isOldClient = version < PRODUCER_FENCED_VERSION && code === ErrorCode.PRODUCER_FENCED;
     return {
-      errorCode: isOld ? ErrorCode.INVALID_PRODUCER_EPOCH : code,
+      errorCode: isOldClient ? ErrorCode.INVALID_PRODUCER_EPOCH : code,
       producerId: NO_PRODUCER_ID,
       producerEpoch: NO_PRODUCER_EPOCH,
     };

@@ -1,4 +1,7 @@
-/** API 23, OffsetForLeaderEpoch: where an epoch ended, to find divergence (KIP-101, KIP-320). */
+/**
+ * API 23, OffsetForLeaderEpoch: returns the end offset of a leader epoch, to detect log divergence
+ * (KIP-101, KIP-320).
+ */
 import { candidatesOf, type PartitionImage } from "../../cluster/image/metadata_image.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -39,7 +42,10 @@ function endOf(
     return { partition: index, errorCode: ErrorCode.NONE, leaderEpoch: epoch, endOffset };
   } catch (error) {
     if (!(error instanceof KafkaError)) {
-      services.logger.error("epoch cannot be found", { topic, error: String(error) });
+      services.logger.error("failed to look up end offset of leader epoch", {
+        topic,
+        error: String(error),
+      });
     }
     return { partition: index, errorCode: codeOf(error) };
   }

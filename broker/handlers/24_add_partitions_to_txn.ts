@@ -1,6 +1,7 @@
 /**
- * API 24, AddPartitionsToTxn (KIP-98): partitions become part of a producer's transaction. From version
- * 4 on brokers ask, for several transactions at once, or only whether they are (KIP-890).
+ * API 24, AddPartitionsToTxn (KIP-98): adds partitions to a producer's transaction. From version 4
+ * on, brokers send it, batch several transactions, and may only verify that the partitions were
+ * added (KIP-890).
  */
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
 import {
@@ -19,9 +20,9 @@ import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { askInSteps } from "../dispatch/incremental.ts";
 import { requireBounded } from "./shared/atomic_change_limits.ts";
 
-/** From it on one request is about several transactions. */
+/** The first version that supports several transactions per request. */
 const BATCH_VERSION = 4;
-/** From it on clients know PRODUCER_FENCED. */
+/** The first version whose clients understand PRODUCER_FENCED. */
 const PRODUCER_FENCED_VERSION = 2;
 
 type Transaction = AddPartitionsToTxnRequest["transactions"][number];
@@ -41,7 +42,7 @@ function transactionsOf(
   }];
 }
 
-/** One result for every partition that is named, as often as it is. */
+/** Returns one result per requested partition, including duplicates. */
 function results(
   topics: Transaction["topics"],
   codeFor: (topic: string, partition: number) => number,
@@ -55,8 +56,8 @@ function results(
   }));
 }
 
-/** One result for each partition. */
-function resultsOnce(
+/** Returns one result per distinct partition. */
+function distinctResults(
   partitions: TopicPartitions,
   codeFor: (topic: string, partition: number) => number,
 ): TopicResults {
@@ -72,8 +73,15 @@ function partitionsOf({ topics }: Transaction): TopicPartitions {
   );
 }
 
-/** Why a partition cannot be in a transaction. Clients have nothing to write to internal topics. */
-function refusalOf(topic: string, index: number, { services, version }: RequestContext): number {
+/**
+ * Returns the error code if a partition cannot be added, or NONE. Clients must not write to
+ * internal topics.
+ */
+function partitionError(
+  topic: string,
+  index: number,
+  { services, version }: RequestContext,
+): number {
   if (version < BATCH_VERSION && isInternalTopic(topic)) {
     return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
   }
@@ -89,24 +97,24 @@ async function handleOne(
   const { transactionalId, verifyOnly } = transaction;
   const { services: { transactions }, version } = context;
   const partitions = partitionsOf(transaction);
-  const refused = (topic: string, index: number) => refusalOf(topic, index, context);
-  const isWhole = Array.from(partitions).every(([topic, indexes]) =>
-    [...indexes].every((index) => refused(topic, index) === ErrorCode.NONE)
+  const errorOf = (topic: string, index: number) => partitionError(topic, index, context);
+  const areAllValid = Array.from(partitions).every(([topic, indexes]) =>
+    [...indexes].every((index) => errorOf(topic, index) === ErrorCode.NONE)
   );
-  if (!isWhole) {
-    return resultsOnce(
+  if (!areAllValid) {
+    return distinctResults(
       partitions,
-      (topic, index) => refused(topic, index) || ErrorCode.OPERATION_NOT_ATTEMPTED,
+      (topic, index) => errorOf(topic, index) || ErrorCode.OPERATION_NOT_ATTEMPTED,
     );
   }
   try {
     if (transactionalId === "") throw new KafkaError("INVALID_REQUEST");
     if (verifyOnly) {
-      const known = await transactions.verifyPartitions(transactionalId, transaction);
-      return resultsOnce(
+      const added = await transactions.verifyPartitions(transactionalId, transaction);
+      return distinctResults(
         partitions,
         (topic, index) =>
-          known.get(topic)?.has(index) ? ErrorCode.NONE : ErrorCode.TRANSACTION_ABORTABLE,
+          added.get(topic)?.has(index) ? ErrorCode.NONE : ErrorCode.TRANSACTION_ABORTABLE,
       );
     }
     const clientVersion = version >= BATCH_VERSION ? EPOCH_BUMP_VERSION : 0;
@@ -114,10 +122,10 @@ async function handleOne(
     return results(transaction.topics, () => ErrorCode.NONE);
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
-    const isOld = version < PRODUCER_FENCED_VERSION && error.errorName === "PRODUCER_FENCED";
-    const code = isOld ? ErrorCode.INVALID_PRODUCER_EPOCH : codeOf(error);
+    const isOldClient = version < PRODUCER_FENCED_VERSION && error.errorName === "PRODUCER_FENCED";
+    const code = isOldClient ? ErrorCode.INVALID_PRODUCER_EPOCH : codeOf(error);
     return verifyOnly
-      ? resultsOnce(partitions, () => code)
+      ? distinctResults(partitions, () => code)
       : results(transaction.topics, () => code);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * API 25, AddOffsetsToTxn (KIP-98): the offsets of a group become part of a producer's transaction.
- * Clients of transaction version 2 need not ask (KIP-890).
+ * API 25, AddOffsetsToTxn (KIP-98): adds a group's offsets partition to a producer's transaction.
+ * Clients that use transaction version 2 skip this request (KIP-890).
  */
 import { GROUP_METADATA_TOPIC } from "../../coordinator/group/group_coordinator.ts";
 import { hashOf } from "../../lib/crypto/java_hash.ts";
@@ -8,7 +8,7 @@ import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { AddOffsetsToTxn } from "../../protocol/messages/25_add_offsets_to_txn.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 
-/** From it on clients know PRODUCER_FENCED. */
+/** The first version whose clients understand PRODUCER_FENCED. */
 const PRODUCER_FENCED_VERSION = 2;
 
 export const addOffsetsToTxn = apiHandler({
@@ -17,7 +17,7 @@ export const addOffsetsToTxn = apiHandler({
     const { transactionalId, groupId } = request;
     if (transactionalId === "") throw new KafkaError("INVALID_REQUEST");
     const { groups, transactions, config } = services;
-    // As Kafka, which counts the partitions that the topic will have before it is there.
+    // As in Kafka, use the configured partition count if the offsets topic does not exist yet.
     const partition = groups.partitionOf(groupId) ??
       hashOf(groupId) % config.number("offsets.topic.num.partitions");
     const offsets = new Map([[GROUP_METADATA_TOPIC, new Set([partition])]]);
@@ -25,7 +25,7 @@ export const addOffsetsToTxn = apiHandler({
     return { errorCode: ErrorCode.NONE };
   },
   failed({ code }, _, { version }) {
-    const isOld = version < PRODUCER_FENCED_VERSION && code === ErrorCode.PRODUCER_FENCED;
-    return { errorCode: isOld ? ErrorCode.INVALID_PRODUCER_EPOCH : code };
+    const isOldClient = version < PRODUCER_FENCED_VERSION && code === ErrorCode.PRODUCER_FENCED;
+    return { errorCode: isOldClient ? ErrorCode.INVALID_PRODUCER_EPOCH : code };
   },
 });

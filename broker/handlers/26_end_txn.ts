@@ -1,6 +1,6 @@
 /**
- * API 26, EndTxn (KIP-98): commits or aborts a transaction. From version 5 on the producer goes on in
- * the epoch that the answer names (KIP-890).
+ * API 26, EndTxn (KIP-98): commits or aborts a transaction. From version 5 on, the producer
+ * continues with the epoch in the response (KIP-890).
  */
 import { EPOCH_BUMP_VERSION } from "../../coordinator/transaction/transaction_metadata.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -8,9 +8,9 @@ import { EndTxn } from "../../protocol/messages/26_end_txn.ts";
 import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID } from "../../protocol/records/batch.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 
-/** From it on clients know PRODUCER_FENCED. */
+/** The first version whose clients understand PRODUCER_FENCED. */
 const PRODUCER_FENCED_VERSION = 2;
-/** From it on clients speak transaction version 2. */
+/** The first version whose clients use transaction version 2. */
 const CLIENT_EPOCH_BUMP_VERSION = 5;
 
 export const endTxn = apiHandler({
@@ -26,9 +26,9 @@ export const endTxn = apiHandler({
     return { errorCode: ErrorCode.NONE, producerId, producerEpoch };
   },
   failed({ code }, _, { version }) {
-    const isOld = version < PRODUCER_FENCED_VERSION && code === ErrorCode.PRODUCER_FENCED;
+    const isOldClient = version < PRODUCER_FENCED_VERSION && code === ErrorCode.PRODUCER_FENCED;
     return {
-      errorCode: isOld ? ErrorCode.INVALID_PRODUCER_EPOCH : code,
+      errorCode: isOldClient ? ErrorCode.INVALID_PRODUCER_EPOCH : code,
       producerId: NO_PRODUCER_ID,
       producerEpoch: NO_PRODUCER_EPOCH,
     };

@@ -1,6 +1,6 @@
 /**
- * API 27, WriteTxnMarkers (KIP-98): ends transactions in partitions, for their coordinator, and for
- * tools that abort a transaction which nobody ends (KIP-664).
+ * API 27, WriteTxnMarkers (KIP-98): writes commit or abort markers to partitions. Sent by
+ * transaction coordinators, and by tools that abort a hanging transaction (KIP-664).
  */
 import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type { AddressedMarker } from "../../coordinator/transaction/transaction_markers.ts";
@@ -13,7 +13,7 @@ import { apiHandler } from "../dispatch/api_handler.ts";
 import { askInSteps, inSteps } from "../dispatch/incremental.ts";
 
 type Marker = WriteTxnMarkersRequest["markers"][number];
-type MarkerAnswer = NonNullable<WriteTxnMarkersResponse["markers"]>[number];
+type MarkerResult = NonNullable<WriteTxnMarkersResponse["markers"]>[number];
 
 interface PartitionCode {
   readonly topic: string;
@@ -32,7 +32,7 @@ function* partitionsOf({ topics }: Marker): Steps<Map<string, Set<number>>> {
   return byTopic;
 }
 
-function* address(markers: readonly Marker[]): Steps<AddressedMarker[]> {
+function* toAddressedMarkers(markers: readonly Marker[]): Steps<AddressedMarker[]> {
   const addressed: AddressedMarker[] = [];
   for (const marker of markers) {
     const {
@@ -56,23 +56,23 @@ function* address(markers: readonly Marker[]): Steps<AddressedMarker[]> {
   return addressed;
 }
 
-/** The answers by producer, each partition once. */
-function* answers(
+/** Groups the results by producer, with one result per partition. */
+function* groupResults(
   written: readonly { readonly producerId: number; readonly codes: readonly PartitionCode[] }[],
-): Steps<MarkerAnswer[]> {
+): Steps<MarkerResult[]> {
   const byProducer = new Map<number, Map<string, Map<number, number>>>();
   for (const { producerId, codes } of written) {
     if (codes.length === 0) continue;
     const topics = byProducer.get(producerId) ?? new Map<string, Map<number, number>>();
     byProducer.set(producerId, topics);
     for (const { topic, partition, errorCode } of codes) {
-      const known = topics.get(topic);
-      if (known === undefined) topics.set(topic, new Map([[partition, errorCode]]));
-      else known.set(partition, errorCode);
+      const existing = topics.get(topic);
+      if (existing === undefined) topics.set(topic, new Map([[partition, errorCode]]));
+      else existing.set(partition, errorCode);
       yield;
     }
   }
-  const markers: MarkerAnswer[] = [];
+  const markers: MarkerResult[] = [];
   for (const [producerId, byTopic] of byProducer) {
     const topics = yield* mapInSteps(byTopic, ([name, partitions]) => ({
       name,
@@ -89,14 +89,14 @@ function* answers(
 export const writeTxnMarkers = apiHandler({
   api: WriteTxnMarkers,
   async handle({ markers }, context) {
-    const addressed = await inSteps(context, address(markers));
+    const addressed = await inSteps(context, toAddressedMarkers(markers));
     const written = await askInSteps(context, addressed, async (marker) => ({
       producerId: marker.producerId,
       codes: await context.services.writeMarker(marker),
     }));
-    return { markers: await inSteps(context, answers(written)) };
+    return { markers: await inSteps(context, groupResults(written)) };
   },
-  /** Brokers end transactions, and must not wait for it. */
+  /** Never throttled, because that would delay the completion of transactions. */
   throttleMs: () => 0,
   *failedInSteps({ code: errorCode }, { markers }) {
     const failed = yield* mapInSteps(markers, ({ producerId, topics }) => ({
@@ -105,6 +105,6 @@ export const writeTxnMarkers = apiHandler({
         partitionIndexes.map((partition) => ({ topic, partition, errorCode }))
       ),
     }));
-    return { markers: yield* answers(failed) };
+    return { markers: yield* groupResults(failed) };
   },
 });

@@ -1,4 +1,7 @@
-/** API 28, TxnOffsetCommit (KIP-98, KIP-447): offsets that count once a transaction is committed. */
+/**
+ * API 28, TxnOffsetCommit (KIP-98, KIP-447): writes offsets that take effect when the transaction
+ * commits.
+ */
 import { GROUP_METADATA_TOPIC } from "../../coordinator/group/group_coordinator.ts";
 import { transactionalCommitFailure } from "../../coordinator/group/offsets/answers.ts";
 import { resolveTransactionalCommit } from "../../coordinator/group/offsets/topics.ts";
@@ -20,7 +23,10 @@ import {
 import { verifyInRounds } from "../transactions/verification_rounds.ts";
 import { requireBounded } from "./shared/atomic_change_limits.ts";
 
-/** From these versions on clients know more of transactions. */
+/**
+ * The first versions that support COORDINATOR_LOAD_IN_PROGRESS, TRANSACTION_ABORTABLE and implicit
+ * partition adds.
+ */
 const LOADING_VERSION = 2;
 const ABORTABLE_VERSION = 4;
 const ADD_VERSION = 5;
@@ -30,7 +36,10 @@ function supportOf(version: number): TransactionSupport {
   return version >= ABORTABLE_VERSION ? "verifyAbortable" : "verify";
 }
 
-/** The coordinator of the transaction has to know of it before offsets are recorded in it. */
+/**
+ * Adds the offsets partition to the transaction, or verifies that it was added, before offsets are
+ * written to it.
+ */
 async function verify(
   request: TxnOffsetCommitRequest,
   { services, version }: RequestContext,
@@ -76,18 +85,18 @@ async function commit(
     );
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
-    const isEarly = context.version < LOADING_VERSION &&
+    const isOldClient = context.version < LOADING_VERSION &&
       error.errorName === "COORDINATOR_LOAD_IN_PROGRESS";
-    const code = isEarly ? ErrorCode.COORDINATOR_NOT_AVAILABLE : error.code;
+    const code = isOldClient ? ErrorCode.COORDINATOR_NOT_AVAILABLE : error.code;
     return transactionalCommitFailure(request, code);
   }
 }
 
 export const txnOffsetCommit = apiHandler({
   api: TxnOffsetCommit,
-  async handle(given, context) {
-    requireBounded(given.topics, context);
-    const { request, complete } = resolveTransactionalCommit(context.services.image, given);
+  async handle(original, context) {
+    requireBounded(original.topics, context);
+    const { request, complete } = resolveTransactionalCommit(context.services.image, original);
     return complete(await commit(request, context));
   },
   failed({ code }, request) {

@@ -1,4 +1,4 @@
-/** API 29, DescribeAcls: by a filter, those of one resource together. */
+/** API 29, DescribeAcls: returns the ACLs that match a filter, grouped by resource. */
 import { KafkaError } from "../../protocol/errors.ts";
 import {
   DescribeAcls,

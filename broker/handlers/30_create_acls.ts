@@ -1,4 +1,4 @@
-/** API 30, CreateAcls: decided by the controller. */
+/** API 30, CreateAcls: handled by the controller. */
 import { createAcls as decide } from "../../cluster/controller/acls.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";

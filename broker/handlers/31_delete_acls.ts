@@ -1,4 +1,4 @@
-/** API 31, DeleteAcls: decided by the controller. */
+/** API 31, DeleteAcls: handled by the controller. */
 import { deleteAcls as decide } from "../../cluster/controller/acls.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { DeleteAcls } from "../../protocol/messages/31_delete_acls.ts";

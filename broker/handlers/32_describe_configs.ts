@@ -1,4 +1,4 @@
-/** API 32, DescribeConfigs: values, where they come from, what they mean. */
+/** API 32, DescribeConfigs: returns config values with their sources and documentation. */
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
@@ -29,19 +29,19 @@ function describe(
 ) {
   try {
     const entries = describeResource(resourceType, resourceName, services, options);
-    const wanted = new Set(configurationKeys);
-    const configs = wanted.size === 0 ? entries : entries.filter(({ name }) => wanted.has(name!));
+    const keys = new Set(configurationKeys);
+    const configs = keys.size === 0 ? entries : entries.filter(({ name }) => keys.has(name!));
     return { errorCode: ErrorCode.NONE, errorMessage: "", resourceType, resourceName, configs };
   } catch (error) {
     if (!(error instanceof KafkaError)) {
-      services.logger.error("configs cannot be described", { error: String(error) });
+      services.logger.error("failed to describe configs", { error: String(error) });
     }
     const code = codeOf(error);
-    const silent = code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+    const omitsMessage = code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
     const detail = error instanceof KafkaError ? error.detail : null;
     return {
       errorCode: code,
-      errorMessage: silent ? "" : detail,
+      errorMessage: omitsMessage ? "" : detail,
       resourceType,
       resourceName,
       configs: [],

@@ -31,8 +31,8 @@ export const alterConfigs = apiHandler({
       {
         decide: (changes) =>
           controller.decide(function* (controllerContext) {
-            const decision = yield* legacyAlterConfigs(changes, controllerContext);
-            return validateOnly ? { ...decision, records: [] } : decision;
+            const result = yield* legacyAlterConfigs(changes, controllerContext);
+            return validateOnly ? { ...result, records: [] } : result;
           }),
         replacesAll: true,
         forward: (rest) => forward(AlterConfigs, { resources: rest, validateOnly }, context),

@@ -1,4 +1,6 @@
-/** API 34, AlterReplicaLogDirs: moves replicas between the log directories of this node (KIP-113). */
+/**
+ * API 34, AlterReplicaLogDirs: moves replicas between the log directories of this broker (KIP-113).
+ */
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -9,8 +11,11 @@ import {
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 
-/** Which partition is to lie in which directory. Of several wishes for one the last counts. */
-function* wishes(
+/**
+ * Returns the target directory of each partition. If a partition is listed several times, the last
+ * entry applies.
+ */
+function* targetDirectories(
   { dirs }: AlterReplicaLogDirsRequest,
 ): Steps<Map<string, Map<number, string>>> {
   const byTopic = new Map<string, Map<number, string>>();
@@ -34,8 +39,13 @@ function alter(topic: string, index: number, path: string, { services }: Request
     return ErrorCode.NONE;
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    services.logger.warn("replica cannot be moved", { topic, partition: index, path, reason });
-    // What else the disk throws when a future log is made.
+    services.logger.warn("failed to move replica to another log directory", {
+      topic,
+      partition: index,
+      path,
+      reason,
+    });
+    // Any other error is an I/O error from creating the future log.
     return error instanceof KafkaError ? codeOf(error) : ErrorCode.KAFKA_STORAGE_ERROR;
   }
 }
@@ -45,7 +55,7 @@ function* alterAll(
   context: RequestContext,
 ): Steps<AlterReplicaLogDirsResponse> {
   const results = [];
-  for (const [topicName, paths] of yield* wishes(request)) {
+  for (const [topicName, paths] of yield* targetDirectories(request)) {
     const partitions = yield* mapInSteps(paths, ([partitionIndex, path]) => ({
       partitionIndex,
       errorCode: alter(topicName, partitionIndex, path, context),

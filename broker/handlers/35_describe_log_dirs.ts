@@ -1,4 +1,7 @@
-/** API 35, DescribeLogDirs: the folders of a node, what room they have, and how large each replica is. */
+/**
+ * API 35, DescribeLogDirs: returns the broker's log directories, their disk space, and the size of
+ * each replica.
+ */
 import { isCordoningSupported } from "../../cluster/features.ts";
 import { atMost } from "../../lib/async/clock.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
@@ -14,35 +17,35 @@ import type { LogManager } from "../../storage/manager/log_manager.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 
-/** How long logs that are being made are waited for, in milliseconds. */
+/** How long to wait for logs that are being created, in milliseconds. */
 const NEW_LOGS_MS_MAX = 5000;
 
-type DirectoryAnswer = NonNullable<DescribeLogDirsResponse["results"]>[number];
-type PartitionAnswer = NonNullable<
-  NonNullable<DirectoryAnswer["topics"]>[number]["partitions"]
+type DirectoryResult = NonNullable<DescribeLogDirsResponse["results"]>[number];
+type PartitionResult = NonNullable<
+  NonNullable<DirectoryResult["topics"]>[number]["partitions"]
 >[number];
 
-/** Which replicas are asked for: all of them, or those named. */
+/** Returns a filter for the requested replicas. A null topic list selects all of them. */
 function* selection(
   { topics }: DescribeLogDirsRequest,
 ): Steps<(log: PartitionLog) => boolean> {
   if (topics === null) return () => true;
-  const wanted = new Map<string, Set<number>>();
+  const requested = new Map<string, Set<number>>();
   for (const { topic, partitions } of topics) {
-    const indexes = wanted.get(topic) ?? new Set();
-    wanted.set(topic, indexes);
+    const indexes = requested.get(topic) ?? new Set();
+    requested.set(topic, indexes);
     for (const partition of partitions) {
       indexes.add(partition);
       yield;
     }
   }
-  return ({ partition: { topic, partition } }) => wanted.get(topic)?.has(partition) === true;
+  return ({ partition: { topic, partition } }) => requested.get(topic)?.has(partition) === true;
 }
 
-/** The log that a copy is made of is in an offline directory. */
+/** The lag of a future log whose current log is in an offline directory. */
 const UNKNOWN_LAG = -1;
 
-/** Whether a log is a copy that is being made of another, and how far it is behind. */
+/** Returns the offset lag of a log, and whether it is a future log. */
 function progress(log: PartitionLog, logs: LogManager) {
   if (logs.futures.of(log.partition)?.log === log) {
     const current = logs.get(log.partition);
@@ -54,17 +57,17 @@ function progress(log: PartitionLog, logs: LogManager) {
 
 function* describe(
   directory: LogDirectory,
-  isWanted: (log: PartitionLog) => boolean,
+  isRequested: (log: PartitionLog) => boolean,
   { services }: RequestContext,
-): Steps<DirectoryAnswer> {
+): Steps<DirectoryResult> {
   const { logger } = services;
   const logDir = directory.absolutePath;
   if (directory.isOffline) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir };
   try {
-    const found = new Map<string, PartitionAnswer[]>();
+    const found = new Map<string, PartitionResult[]>();
     for (const log of [...directory.logs]) {
       yield;
-      if (!isWanted(log)) continue;
+      if (!isRequested(log)) continue;
       const { topic, partition: partitionIndex } = log.partition;
       const replica = {
         partitionIndex,
@@ -79,7 +82,7 @@ function* describe(
     const isCordoned = directory.isCordoned && isCordoningSupported(services.image);
     return { errorCode: ErrorCode.NONE, logDir, topics, isCordoned, ...directory.space() };
   } catch (error) {
-    logger.error("log directory cannot be described", { logDir, error: String(error) });
+    logger.error("failed to describe log directory", { logDir, error: String(error) });
     return { errorCode: codeOf(error), logDir };
   }
 }
@@ -88,16 +91,19 @@ function* describeAll(
   request: DescribeLogDirsRequest,
   context: RequestContext,
 ): Steps<DescribeLogDirsResponse> {
-  const isWanted = yield* selection(request);
-  const results: DirectoryAnswer[] = [];
+  const isRequested = yield* selection(request);
+  const results: DirectoryResult[] = [];
   for (const directory of context.services.logs.directories) {
-    results.push(yield* describe(directory, isWanted, context));
+    results.push(yield* describe(directory, isRequested, context));
   }
   return { results };
 }
 
-/** Whoever has just created topics is to find their logs, unless these are thousands. */
-async function newLogsMade({ services: { replicas, clock } }: RequestContext): Promise<void> {
+/**
+ * Waits for pending log creation, so that a client sees the topics that it just created, unless
+ * there are thousands.
+ */
+async function waitForNewLogs({ services: { replicas, clock } }: RequestContext): Promise<void> {
   const { allMade } = replicas;
   if (allMade === undefined) return;
   await atMost(clock, NEW_LOGS_MS_MAX, allMade);
@@ -106,7 +112,7 @@ async function newLogsMade({ services: { replicas, clock } }: RequestContext): P
 export const describeLogDirs = apiHandler({
   api: DescribeLogDirs,
   async handle(request, context) {
-    await newLogsMade(context);
+    await waitForNewLogs(context);
     return await inSteps(context, describeAll(request, context));
   },
   failed({ code: errorCode }) {

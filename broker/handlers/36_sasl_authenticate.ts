@@ -1,4 +1,7 @@
-/** API 36, SaslAuthenticate, where no login is under way: see `login/login_gate.ts` for the others. */
+/**
+ * API 36, SaslAuthenticate, when no authentication is in progress. See `login/login_gate.ts` for
+ * the SASL exchange.
+ */
 import { errorMessage, KafkaError } from "../../protocol/errors.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";

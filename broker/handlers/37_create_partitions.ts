@@ -1,10 +1,10 @@
-/** API 37, CreatePartitions: decided by the controller (KIP-195). */
+/** API 37, CreatePartitions: handled by the controller (KIP-195). */
 import { createPartitions as decide } from "../../cluster/controller/topics.ts";
 import { CreatePartitions } from "../../protocol/messages/37_create_partitions.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 import { mutationQuota } from "../quotas/mutation_quota.ts";
 
-/** From it on clients know THROTTLING_QUOTA_EXCEEDED (KIP-599). */
+/** The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599). */
 const STRICT_QUOTA_VERSION = 3;
 
 export const createPartitions = apiHandler({

@@ -1,4 +1,4 @@
-/** API 40, ExpireDelegationToken: decided by the controller (KIP-48). */
+/** API 40, ExpireDelegationToken: handled by the controller (KIP-48). */
 import { expireToken } from "../../cluster/controller/delegation_tokens.ts";
 import { ExpireDelegationToken } from "../../protocol/messages/40_expire_delegation_token.ts";
 import { tokenChange } from "../authentication/token_requests.ts";

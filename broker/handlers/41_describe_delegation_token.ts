@@ -1,4 +1,7 @@
-/** API 41, DescribeDelegationToken: one's own tokens, and those that one may see (KIP-48, KIP-373). */
+/**
+ * API 41, DescribeDelegationToken: returns the tokens that the caller owns, renews or may describe
+ * (KIP-48, KIP-373).
+ */
 import { filterInSteps, mapInSteps, setInSteps } from "../../lib/async/pacer.ts";
 import type { DelegationToken } from "../../cluster/image/access.ts";
 import { tokenHmac } from "../../cluster/controller/delegation_tokens.ts";
@@ -15,7 +18,7 @@ const nameOf = (text: string) => {
   return { principalType: type, principalName: name };
 };
 
-function described(token: DelegationToken, secret: string) {
+function describeToken(token: DelegationToken, secret: string) {
   const requester = nameOf(token.requester);
   return {
     ...nameOf(token.owner),
@@ -34,11 +37,11 @@ export const describeDelegationToken = apiHandler({
   api: DescribeDelegationToken,
   async handle({ owners }, context) {
     const { services: { image, config }, client: { principal } } = context;
-    const refused = tokensRefused(context);
-    if (refused !== null) return { errorCode: refused, tokens: [] };
+    const errorCode = tokensRefused(context);
+    if (errorCode !== null) return { errorCode, tokens: [] };
     const secret = config.text("delegation.token.secret.key");
     if (secret === null) return { errorCode: ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED, tokens: [] };
-    const asked = owners === null ? null : await inSteps(
+    const requestedOwners = owners === null ? null : await inSteps(
       context,
       setInSteps(
         owners.values().map(({ principalType: type, principalName: name }) =>
@@ -47,20 +50,23 @@ export const describeDelegationToken = apiHandler({
       ),
     );
     const access = Access.of(DescribeDelegationToken.name, context);
-    const isOf = ({ owner, renewers }: DelegationToken, user: string) =>
+    const isOwnerOrRenewer = ({ owner, renewers }: DelegationToken, user: string) =>
       owner === user || renewers.includes(user);
     const isListed = (token: DelegationToken) => {
-      if (asked !== null && ![token.owner, ...token.renewers].some((user) => asked.has(user))) {
+      if (
+        requestedOwners !== null &&
+        ![token.owner, ...token.renewers].some((user) => requestedOwners.has(user))
+      ) {
         return false;
       }
-      return isOf(token, principalText(principal)) || access === null ||
+      return isOwnerOrRenewer(token, principalText(principal)) || access === null ||
         access.sees("DESCRIBE", "DELEGATION_TOKEN", token.tokenId) ||
         access.sees("DESCRIBE_TOKENS", "USER", token.owner);
     };
     const tokens = await inSteps(context, filterInSteps(image.delegationTokens.values(), isListed));
     return {
       errorCode: ErrorCode.NONE,
-      tokens: await inSteps(context, mapInSteps(tokens, (token) => described(token, secret))),
+      tokens: await inSteps(context, mapInSteps(tokens, (token) => describeToken(token, secret))),
     };
   },
   failed: ({ code }) => ({ errorCode: code, tokens: [] }),

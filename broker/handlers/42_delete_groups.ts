@@ -1,4 +1,4 @@
-/** API 42, DeleteGroups: groups without members go, with their offsets (KIP-229). */
+/** API 42, DeleteGroups: deletes empty groups and their offsets (KIP-229). */
 import { setInSteps } from "../../lib/async/pacer.ts";
 import { codeOf } from "../../protocol/errors.ts";
 import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
@@ -17,8 +17,8 @@ async function deleteGroup(groupId: string, { services }: RequestContext) {
 export const deleteGroups = apiHandler({
   api: DeleteGroups,
   async handle({ groupsNames }, context) {
-    const named = [...await inSteps(context, setInSteps(groupsNames))];
-    return { results: await askInSteps(context, named, (id) => deleteGroup(id, context)) };
+    const groupIds = [...await inSteps(context, setInSteps(groupsNames))];
+    return { results: await askInSteps(context, groupIds, (id) => deleteGroup(id, context)) };
   },
   failed({ code: errorCode }, { groupsNames }) {
     return { results: groupsNames.map((groupId) => ({ groupId, errorCode })) };

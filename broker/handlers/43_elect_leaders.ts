@@ -1,9 +1,9 @@
-/** API 43, ElectLeaders: decided by the controller (KIP-183, KIP-460). */
+/** API 43, ElectLeaders: handled by the controller (KIP-183, KIP-460). */
 import { electLeaders as decide } from "../../cluster/controller/partitions.ts";
 import { ElectLeaders } from "../../protocol/messages/43_elect_leaders.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 
-/** Before it, errors are told by partition only. */
+/** Before this version, errors are reported only per partition. */
 const TOP_LEVEL_ERROR_VERSION = 1;
 
 export const electLeaders = apiHandler({

@@ -1,4 +1,7 @@
-/** API 44, IncrementalAlterConfigs: sets, deletes, extends single configs (KIP-339, KIP-412). */
+/**
+ * API 44, IncrementalAlterConfigs: sets, deletes, appends to or subtracts from individual configs
+ * (KIP-339, KIP-412).
+ */
 import { incrementalAlterConfigs as decideChanges } from "../../cluster/controller/configs.ts";
 import { ConfigResourceType, configsOf } from "../../cluster/image/metadata_image.ts";
 import {
@@ -48,8 +51,8 @@ export const incrementalAlterConfigs = apiHandler({
       {
         decide: (changes) =>
           services.controller.decide(function* (controllerContext) {
-            const decision = yield* decideChanges(changes, controllerContext);
-            return validateOnly ? { ...decision, records: [] } : decision;
+            const result = yield* decideChanges(changes, controllerContext);
+            return validateOnly ? { ...result, records: [] } : result;
           }),
         forward: (rest) =>
           forward(IncrementalAlterConfigs, { resources: rest, validateOnly }, context),

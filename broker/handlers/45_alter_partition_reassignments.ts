@@ -1,4 +1,4 @@
-/** API 45, AlterPartitionReassignments: decided by the controller (KIP-455, KIP-860). */
+/** API 45, AlterPartitionReassignments: handled by the controller (KIP-455, KIP-860). */
 import { alterPartitionReassignments as decide } from "../../cluster/controller/partitions.ts";
 import {
   AlterPartitionReassignments,

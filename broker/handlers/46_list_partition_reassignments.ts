@@ -1,4 +1,4 @@
-/** API 46, ListPartitionReassignments: what the controller is moving (KIP-455). */
+/** API 46, ListPartitionReassignments: lists the reassignments in progress (KIP-455). */
 import { listPartitionReassignments as list } from "../../cluster/controller/partitions.ts";
 import {
   ListPartitionReassignments,

@@ -1,4 +1,7 @@
-/** API 47, OffsetDelete: single committed offsets go, of topics that the group does not read (KIP-496). */
+/**
+ * API 47, OffsetDelete: deletes committed offsets of topics that the group is not subscribed to
+ * (KIP-496).
+ */
 import { resolveDelete } from "../../coordinator/group/offsets/topics.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetDelete } from "../../protocol/messages/47_offset_delete.ts";
@@ -7,16 +10,16 @@ import { requireBounded } from "./shared/atomic_change_limits.ts";
 
 export const offsetDelete = apiHandler({
   api: OffsetDelete,
-  async handle(given, context) {
+  async handle(original, context) {
     const { services } = context;
-    if (given.groupId === "") return { errorCode: ErrorCode.INVALID_GROUP_ID };
-    requireBounded(given.topics, context);
-    const { request, complete } = resolveDelete(services.image, given);
-    const answer = await services.groups.write(
+    if (original.groupId === "") return { errorCode: ErrorCode.INVALID_GROUP_ID };
+    requireBounded(original.topics, context);
+    const { request, complete } = resolveDelete(services.image, original);
+    const response = await services.groups.write(
       request.groupId,
       (shard) => shard.offsets.deleteOffsets(request),
     );
-    return complete(answer);
+    return complete(response);
   },
   failed({ code: errorCode }) {
     return { errorCode };

@@ -1,4 +1,6 @@
-/** API 48, DescribeClientQuotas: by a filter of entities (KIP-546). */
+/**
+ * API 48, DescribeClientQuotas: returns the quotas of the entities that match a filter (KIP-546).
+ */
 import { describeClientQuotas as describe } from "../../cluster/image/describe_client_quotas.ts";
 import { errorMessage } from "../../protocol/errors.ts";
 import { DescribeClientQuotas } from "../../protocol/messages/48_describe_client_quotas.ts";

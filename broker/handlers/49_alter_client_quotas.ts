@@ -1,4 +1,4 @@
-/** API 49, AlterClientQuotas: decided by the controller (KIP-546). */
+/** API 49, AlterClientQuotas: handled by the controller (KIP-546). */
 import { alterClientQuotas as decide } from "../../cluster/controller/client_quotas.ts";
 import { errorMessage } from "../../protocol/errors.ts";
 import { AlterClientQuotas } from "../../protocol/messages/49_alter_client_quotas.ts";

@@ -1,4 +1,7 @@
-/** API 50, DescribeUserScramCredentials: mechanisms and iterations, never the secrets (KIP-554). */
+/**
+ * API 50, DescribeUserScramCredentials: returns mechanisms and iteration counts, never the secrets
+ * (KIP-554).
+ */
 import { describeScramCredentials } from "../../cluster/image/describe_scram_credentials.ts";
 import { errorMessage } from "../../protocol/errors.ts";
 import {
@@ -12,7 +15,7 @@ export const describeUserScramCredentials = apiHandler({
   handle: (request, context) =>
     inSteps(context, describeScramCredentials(request, context.services.image)),
   failed({ code, message }, { users }) {
-    const told = { errorCode: code, errorMessage: message ?? errorMessage(code) };
-    return { ...told, results: (users ?? []).map(() => ({ user: "", ...told })) };
+    const error = { errorCode: code, errorMessage: message ?? errorMessage(code) };
+    return { ...error, results: (users ?? []).map(() => ({ user: "", ...error })) };
   },
 });

@@ -1,4 +1,4 @@
-/** API 51, AlterUserScramCredentials: decided by the controller (KIP-554). */
+/** API 51, AlterUserScramCredentials: handled by the controller (KIP-554). */
 import { mapInSteps, setInSteps } from "../../lib/async/pacer.ts";
 import { alterScramCredentials } from "../../cluster/controller/scram_credentials.ts";
 import { errorMessage } from "../../protocol/errors.ts";

@@ -1,4 +1,4 @@
-/** API 52, Vote: a voter of the metadata quorum stands for election (KIP-595, KIP-996). */
+/** API 52, Vote: a candidate requests votes from the metadata quorum (KIP-595, KIP-996). */
 import { DIALECTS } from "../../raft/transport/peer_messages.ts";
 import { quorumHandler } from "./shared/quorum_handler.ts";
 

@@ -1,4 +1,7 @@
-/** API 53, BeginQuorumEpoch: a new leader of the metadata quorum tells the other voters (KIP-595). */
+/**
+ * API 53, BeginQuorumEpoch: a new leader of the metadata quorum announces its epoch to the voters
+ * (KIP-595).
+ */
 import { DIALECTS } from "../../raft/transport/peer_messages.ts";
 import { quorumHandler } from "./shared/quorum_handler.ts";
 

@@ -1,4 +1,7 @@
-/** API 55, DescribeQuorum: how far the replicas of the metadata log are (KIP-595, KIP-836, KIP-853). */
+/**
+ * API 55, DescribeQuorum: returns the replication progress of the metadata log (KIP-595, KIP-836,
+ * KIP-853).
+ */
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, errorMessage } from "../../protocol/errors.ts";
 import {
@@ -11,7 +14,7 @@ import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 import type { Services } from "../dispatch/services.ts";
 
-/** From it on voters are told with their directories and listeners (KIP-853). */
+/** The first version that includes the voters' directory IDs and listeners (KIP-853). */
 const DYNAMIC_VOTERS_VERSION = 2;
 
 function isAboutMetadataLog({ topics }: DescribeQuorumRequest): boolean {
@@ -20,26 +23,29 @@ function isAboutMetadataLog({ topics }: DescribeQuorumRequest): boolean {
     topic.partitions.length === 1 && topic.partitions[0].partitionIndex === 0;
 }
 
-/** The same error for all that was asked for. */
-function refused({ topics }: DescribeQuorumRequest, errorCode: number): DescribeQuorumResponse {
-  const why = { errorCode, errorMessage: errorMessage(errorCode) };
+/** Returns the same error for every requested partition. */
+function errorResponse(
+  { topics }: DescribeQuorumRequest,
+  errorCode: number,
+): DescribeQuorumResponse {
+  const error = { errorCode, errorMessage: errorMessage(errorCode) };
   return {
     topics: topics.map(({ topicName, partitions }) => ({
       topicName,
-      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...why })),
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...error })),
     })),
   };
 }
 
-/** What only the leader of the quorum knows. */
+/** Only the quorum leader can describe the quorum. */
 function describe(request: DescribeQuorumRequest, services: Services): DescribeQuorumResponse {
   const { raft, image } = services;
-  const known = raft.describe();
-  if (known === null) return refused(request, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  const quorum = raft.describe();
+  if (quorum === null) return errorResponse(request, ErrorCode.NOT_LEADER_OR_FOLLOWER);
   const { leaderId, epoch } = raft.leaderAndEpoch;
   const replica = (each: ReplicaProgress) => ({
     replicaId: each.replicaId,
-    // Static voters (kraft.version 0) are known by their id alone.
+    // Static voters (kraft.version 0) have no directory ID.
     replicaDirectoryId: raft.kraftVersionLevel > 0 ? each.directoryId || ZERO_UUID : ZERO_UUID,
     logEndOffset: each.logEndOffset,
     lastFetchTimestamp: each.lastFetchMs,
@@ -50,10 +56,10 @@ function describe(request: DescribeQuorumRequest, services: Services): DescribeQ
     leaderId,
     leaderEpoch: epoch,
     highWatermark: raft.highWatermark,
-    currentVoters: known.voters.map(replica),
-    observers: known.observers.map(replica),
+    currentVoters: quorum.voters.map(replica),
+    observers: quorum.observers.map(replica),
   };
-  const nodes = known.voters.map(({ replicaId }) => ({
+  const nodes = quorum.voters.map(({ replicaId }) => ({
     nodeId: replicaId,
     listeners: (image.controllers.get(replicaId)?.endpoints ?? [])
       .map(({ name, host, port }) => ({ name, host, port })),
@@ -61,13 +67,13 @@ function describe(request: DescribeQuorumRequest, services: Services): DescribeQ
   return { topics: [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [partition] }], nodes };
 }
 
-/** Without what clients of earlier versions do not know. */
-function reduced(answer: DescribeQuorumResponse): DescribeQuorumResponse {
+/** Removes the fields that older versions do not have. */
+function withoutDynamicVoterFields(response: DescribeQuorumResponse): DescribeQuorumResponse {
   const withoutDirectory = <R>(replica: R): R => ({ ...replica, replicaDirectoryId: ZERO_UUID });
   return {
-    ...answer,
+    ...response,
     nodes: [],
-    topics: answer.topics?.map(({ topicName, partitions }) => ({
+    topics: response.topics?.map(({ topicName, partitions }) => ({
       topicName,
       partitions: partitions?.map((partition) => ({
         ...partition,
@@ -83,10 +89,10 @@ export const describeQuorum = apiHandler({
   forwards: "all",
   handle(request, { services, version }) {
     if (!isAboutMetadataLog(request)) {
-      return refused(request, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+      return errorResponse(request, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     }
-    const answer = describe(request, services);
-    return version < DYNAMIC_VOTERS_VERSION ? reduced(answer) : answer;
+    const response = describe(request, services);
+    return version < DYNAMIC_VOTERS_VERSION ? withoutDynamicVoterFields(response) : response;
   },
   failed: ({ code, message }) => ({ errorCode: code, errorMessage: message }),
 });

@@ -1,4 +1,4 @@
-/** API 57, UpdateFeatures: sets finalised feature levels, all or none (KIP-584, KIP-1022). */
+/** API 57, UpdateFeatures: updates finalized feature levels atomically (KIP-584, KIP-1022). */
 import {
   type FeatureUpdate,
   updateFeatures as decide,
@@ -10,32 +10,33 @@ import { UpdateFeatures } from "../../protocol/messages/57_update_features.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 
-/** Up to it the answer has a result for each feature. */
+/** The last version whose response has a result per feature. */
 const RESULTS_VERSION_MAX = 1;
 
 /** Far more than there are features. The controller checks all updates without yielding. */
 const UPDATES_MAX = 100;
 
-/** With this kraft.version the log says who votes (KIP-853). */
+/** The kraft.version at which the voter set is stored in the metadata log (KIP-853). */
 const DYNAMIC_VOTERS = 1;
 
-/** How long the quorum may take to name its voters in the log, in milliseconds. */
-const VOTERS_MS_MAX = 5_000;
+/** How long the quorum may take to write the voter set to the log, in milliseconds. */
+const UPGRADE_TIMEOUT_MS = 5_000;
 
 /**
- * The level of kraft.version that the quorum has, once it was raised where that is asked for. The other levels are
- * records of the metadata; this one is kept by the quorum itself. One that nobody can join keeps its level.
+ * Upgrades kraft.version if requested, and returns the resulting level. Other feature levels are
+ * metadata records, but the quorum stores this one itself. A quorum that no controller can join
+ * keeps its level.
  */
-async function raisedKraftVersion(
+async function upgradeKraftVersion(
   { kraftVersionLevel, voterChanges }: RaftNode,
   updates: readonly FeatureUpdate[],
   validateOnly: boolean,
 ): Promise<number> {
-  const isWanted = updates.some(({ feature, level, upgradeType }) =>
+  const isRequested = updates.some(({ feature, level, upgradeType }) =>
     feature === KRAFT_VERSION && level === DYNAMIC_VOTERS && upgradeType === UpgradeType.UPGRADE
   );
-  if (!isWanted || kraftVersionLevel > 0 || voterChanges === null) return kraftVersionLevel;
-  if (!validateOnly) await voterChanges.makeDynamic({ timeoutMs: VOTERS_MS_MAX });
+  if (!isRequested || kraftVersionLevel > 0 || voterChanges === null) return kraftVersionLevel;
+  if (!validateOnly) await voterChanges.makeDynamic({ timeoutMs: UPGRADE_TIMEOUT_MS });
   return DYNAMIC_VOTERS;
 }
 
@@ -54,7 +55,7 @@ export const updateFeatures = apiHandler({
       level: maxVersionLevel,
       upgradeType,
     }));
-    const kraftVersion = await raisedKraftVersion(raft, updates, validateOnly);
+    const kraftVersion = await upgradeKraftVersion(raft, updates, validateOnly);
     await controller.decide((context) => decide(updates, validateOnly, kraftVersion, context));
     const results = version > RESULTS_VERSION_MAX ? [] : updates.map(({ feature }) => ({
       feature,
@@ -64,10 +65,10 @@ export const updateFeatures = apiHandler({
     return { errorCode: ErrorCode.NONE, errorMessage: null, results };
   },
   failed({ code, message }) {
-    const why = message ?? errorMessage(code);
+    const reason = message ?? errorMessage(code);
     const errorText = code === ErrorCode.INVALID_UPDATE_VERSION
-      ? `The update failed for all features since the following feature had an error: ${why}`
-      : why;
+      ? `The update failed for all features since the following feature had an error: ${reason}`
+      : reason;
     return { errorCode: code, errorMessage: errorText, results: [] };
   },
 });

@@ -1,4 +1,4 @@
-/** API 58, Envelope: a request that another broker hands on to the active controller (KIP-590). */
+/** API 58, Envelope: wraps a request that a broker forwards to the active controller (KIP-590). */
 import { addressText } from "../../lib/net/ip_address.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { encode, encodeInSteps } from "../../protocol/codec/codec.ts";
@@ -22,33 +22,35 @@ import { inSteps } from "../dispatch/incremental.ts";
 import { decodeLarge, decodeOrdinary, requestReader } from "../dispatch/request_decoding.ts";
 import { RequestThrottle } from "../quotas/request_throttle.ts";
 
-/** Where to find a forwarded request's API. */
+/** Looks up the API of a forwarded request. */
 export type FindApi = (key: number) => ApiEntry | undefined;
 
 interface Forwarded {
   readonly handler: ApiHandler;
   readonly request: Parameters<ApiHandler["handle"]>[0];
   readonly correlationId: number;
-  /** The client that asked the other broker. */
+  /** The context of the original client. */
   readonly context: RequestContext;
 }
 
-/** Throws INVALID_REQUEST or, where the versions of the nodes do not fit, UNSUPPORTED_VERSION. */
-function* open(
+/** Throws INVALID_REQUEST, or UNSUPPORTED_VERSION if the two nodes have incompatible versions. */
+function* unwrap(
   envelope: EnvelopeRequest,
   outer: RequestContext,
   findApi: FindApi,
 ): Steps<Forwarded> {
   const { services } = outer;
   const host = addressText(envelope.clientHostAddress);
-  if (host === null) throw new KafkaError("INVALID_REQUEST", "the client has no address");
+  if (host === null) {
+    throw new KafkaError("INVALID_REQUEST", "Failed to parse client address from envelope");
+  }
   const reader = requestReader(envelope.requestData, 0, envelope.requestData.length);
   const { view, remaining } = reader;
   const entry = remaining < 4 ? undefined : findApi(view.getInt16(0));
   if (entry === undefined) throw new KafkaError("UNSUPPORTED_VERSION");
   const { api, handler, min, max } = entry;
   if (handler.forwards === undefined) {
-    throw new KafkaError("INVALID_REQUEST", `${api.name} is not for the controller`);
+    throw new KafkaError("INVALID_REQUEST", `API ${api.name} is not eligible for forwarding`);
   }
   const version = view.getInt16(2);
   if (version < min || version > max) throw new KafkaError("UNSUPPORTED_VERSION");
@@ -69,22 +71,22 @@ function* open(
   };
 }
 
-function* openOrRefuse(...envelope: Parameters<typeof open>): Steps<Forwarded> {
+function* unwrapOrReject(...envelope: Parameters<typeof unwrap>): Steps<Forwarded> {
   try {
-    return yield* open(...envelope);
+    return yield* unwrap(...envelope);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     throw new KafkaError("UNSUPPORTED_VERSION", error.message);
   }
 }
 
-async function answer({ handler, request, context }: Forwarded): Promise<Draft<Message>> {
+async function handleForwarded({ handler, request, context }: Forwarded): Promise<Draft<Message>> {
   const { throttle } = context;
   let body: Draft<Message> | null;
   try {
     body = await handler.handle(request, context);
   } catch (error) {
-    // Whoever forwards it asks the next controller.
+    // The forwarding broker retries with the next controller.
     if (isNotController(error)) throw error;
     body = await inSteps(context, failedInSteps(handler, error, request, context));
   }
@@ -95,9 +97,9 @@ export const envelope = (findApi: FindApi) =>
   apiHandler({
     api: Envelope,
     async handle(request, context) {
-      const forwarded = await inSteps(context, openOrRefuse(request, context, findApi));
+      const forwarded = await inSteps(context, unwrapOrReject(request, context, findApi));
       const { handler: { api }, correlationId, context: { version } } = forwarded;
-      const body = await answer(forwarded);
+      const body = await handleForwarded(forwarded);
       const writer = new Writer();
       const headerVersion = isFlexible(api.response, version) ? 1 : 0;
       encode(ResponseHeader, headerVersion, { correlationId }, writer);

@@ -1,4 +1,4 @@
-/** API 59, FetchSnapshot: a part of a snapshot of the metadata (KIP-630). */
+/** API 59, FetchSnapshot: returns a chunk of a metadata snapshot (KIP-630). */
 import { FetchSnapshot } from "../../protocol/messages/59_fetch_snapshot.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 import { requireOwnCluster } from "./shared/quorum_handler.ts";

@@ -1,4 +1,7 @@
-/** API 60, DescribeCluster: the nodes of the cluster (KIP-700, KIP-919, KIP-1073). */
+/**
+ * API 60, DescribeCluster: lists the brokers or controllers of the cluster (KIP-700, KIP-919,
+ * KIP-1073).
+ */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
@@ -27,15 +30,18 @@ function brokers(image: MetadataImage, listener: string, withFenced: boolean): C
 function controllers(image: MetadataImage, listener: string): ClusterNode[] {
   return [...image.controllers.values()].flatMap(({ id, endpoints }) => {
     const endpoint = endpoints.find(({ name }) => name === listener);
-    return endpoint === undefined ? [] : [{ brokerId: id, ...pick(endpoint) }];
+    return endpoint === undefined ? [] : [{ brokerId: id, ...hostAndPort(endpoint) }];
   });
 }
 
-function pick({ host, port }: { host: string; port: number }) {
+function hostAndPort({ host, port }: { host: string; port: number }) {
   return { host, port };
 }
 
-/** The node that requests for the controller may go to: any live broker forwards them. */
+/**
+ * Returns the node that clients should send controller requests to. Any unfenced broker forwards
+ * them.
+ */
 function controllerId({ services, client }: RequestContext): number {
   if (client.role === "controller") return services.raft.leaderAndEpoch.leaderId;
   return [...services.image.brokers.values()].find(({ fenced }) => !fenced)?.id ?? -1;
@@ -48,13 +54,13 @@ export const describeCluster = apiHandler({
     const { endpointType } = request;
     const expected = client.role === "broker" ? EndpointType.BROKER : EndpointType.CONTROLLER;
     if (endpointType !== expected) {
-      const known = endpointType === EndpointType.BROKER ||
+      const isKnownType = endpointType === EndpointType.BROKER ||
         endpointType === EndpointType.CONTROLLER;
-      const named = known
+      const specificError = isKnownType
         ? ErrorCode.MISMATCHED_ENDPOINT_TYPE
         : ErrorCode.UNSUPPORTED_ENDPOINT_TYPE;
       return {
-        errorCode: version === 0 ? ErrorCode.INVALID_REQUEST : named,
+        errorCode: version === 0 ? ErrorCode.INVALID_REQUEST : specificError,
         errorMessage: `Endpoint type ${endpointType} is not served on ${client.listener}`,
       };
     }

@@ -1,4 +1,4 @@
-/** API 61, DescribeProducers (KIP-664): the producers that a partition knows. */
+/** API 61, DescribeProducers (KIP-664): lists the active producers of partitions. */
 import { NO_LEADER_EPOCH } from "../../cluster/replicas/partition.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type { ProducerEntry } from "../../storage/producer/producer_entry.ts";
@@ -15,10 +15,10 @@ import { inSteps } from "../dispatch/incremental.ts";
 import { ResourceCounter } from "./shared/repeated_resources.ts";
 import { isUnknownPartition } from "./shared/unknown_partition.ts";
 
-type PartitionAnswer = NonNullable<
+type PartitionResponse = NonNullable<
   NonNullable<DescribeProducersResponse["topics"]>[number]["partitions"]
 >[number];
-type ActiveProducer = NonNullable<PartitionAnswer["activeProducers"]>[number];
+type ActiveProducer = NonNullable<PartitionResponse["activeProducers"]>[number];
 
 function activeProducer(producerId: number, entry: ProducerEntry): ActiveProducer {
   return {
@@ -35,7 +35,7 @@ function describe(
   topic: string,
   partitionIndex: number,
   services: RequestContext["services"],
-): PartitionAnswer {
+): PartitionResponse {
   const { image, replicas, logger } = services;
   try {
     const problem = topicNameProblem(boundedTopicName(topic));
@@ -44,7 +44,7 @@ function describe(
       return {
         partitionIndex,
         errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-        errorMessage: image.topicsByName.has(topic) ? null : "There is no such topic",
+        errorMessage: image.topicsByName.has(topic) ? null : "Topic not found",
       };
     }
     const partition = replicas.require(topic, partitionIndex);
@@ -57,7 +57,7 @@ function describe(
     };
   } catch (error) {
     if (!(error instanceof KafkaError)) {
-      logger.error("producers cannot be described", { topic, error: String(error) });
+      logger.error("failed to describe producers", { topic, error: String(error) });
     }
     const errorMessage = error instanceof KafkaError ? error.message : null;
     return { partitionIndex, errorCode: codeOf(error), errorMessage };

@@ -1,4 +1,7 @@
-/** API 63, BrokerHeartbeat: a broker lives, wants to be let in, or to leave (KIP-631, KIP-858). */
+/**
+ * API 63, BrokerHeartbeat: a broker renews its session, and requests unfencing or shutdown
+ * (KIP-631, KIP-858).
+ */
 import { BrokerHeartbeat } from "../../protocol/messages/63_broker_heartbeat.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 

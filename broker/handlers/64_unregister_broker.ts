@@ -1,4 +1,4 @@
-/** API 64, UnregisterBroker: forgets a broker that is gone (KIP-500). */
+/** API 64, UnregisterBroker: unregisters a broker that has been permanently removed (KIP-500). */
 import { unregisterBroker as decide } from "../../cluster/controller/brokers.ts";
 import { errorMessage } from "../../protocol/errors.ts";
 import { UnregisterBroker } from "../../protocol/messages/64_unregister_broker.ts";

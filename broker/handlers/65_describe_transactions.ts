@@ -1,4 +1,6 @@
-/** API 65, DescribeTransactions (KIP-664): transactional ids that this node coordinates. */
+/**
+ * API 65, DescribeTransactions (KIP-664): describes transactional IDs that this broker coordinates.
+ */
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DescribeTransactions } from "../../protocol/messages/65_describe_transactions.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";

@@ -1,6 +1,6 @@
 /**
- * API 66, ListTransactions (KIP-664, KIP-994): the transactional ids that this node coordinates, by
- * state, producer, age and pattern (KIP-1152).
+ * API 66, ListTransactions (KIP-664, KIP-994): lists the transactional IDs that this broker
+ * coordinates, filtered by state, producer ID, duration and pattern (KIP-1152).
  */
 import { setInSteps } from "../../lib/async/pacer.ts";
 import { isStatusName } from "../../coordinator/transaction/transaction_metadata.ts";
@@ -14,7 +14,7 @@ import { Access } from "../authorization/access.ts";
 /** Lower than for other patterns, because a client needs no permission to have this one compiled. */
 const PATTERN_INSTRUCTIONS_MAX = 2000;
 
-/** A whole id has to match. Throws INVALID_REGULAR_EXPRESSION. */
+/** The pattern must match the entire ID. Throws INVALID_REGULAR_EXPRESSION. */
 function matcherOf(source: string | null): (transactionalId: string) => boolean {
   if (source === null || source === "") return () => true;
   try {

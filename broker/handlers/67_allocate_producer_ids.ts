@@ -1,4 +1,7 @@
-/** API 67, AllocateProducerIds: the controller hands a broker its next block of producer ids (KIP-730). */
+/**
+ * API 67, AllocateProducerIds: the controller allocates a block of producer IDs to a broker
+ * (KIP-730).
+ */
 import { allocateProducerIds as decide } from "../../cluster/controller/producer_ids.ts";
 import { AllocateProducerIds } from "../../protocol/messages/67_allocate_producer_ids.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";

@@ -1,4 +1,7 @@
-/** API 68, ConsumerGroupHeartbeat: membership and assignment of the new protocol (KIP-848). */
+/**
+ * API 68, ConsumerGroupHeartbeat: membership and assignment in the consumer group protocol
+ * (KIP-848).
+ */
 import { checkConsumerGroupHeartbeat } from "../../coordinator/group/consumer/heartbeat_check.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";

@@ -1,4 +1,7 @@
-/** API 69, ConsumerGroupDescribe: groups of the new protocol with their members (KIP-848). */
+/**
+ * API 69, ConsumerGroupDescribe: describes groups that use the consumer protocol, and their members
+ * (KIP-848).
+ */
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   ConsumerGroupDescribe,

@@ -1,4 +1,7 @@
-/** API 70, ControllerRegistration: a controller tells the active one of its listeners (KIP-919). */
+/**
+ * API 70, ControllerRegistration: a controller registers its listeners with the active controller
+ * (KIP-919).
+ */
 import { registerController } from "../../cluster/controller/brokers.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { ControllerRegistration } from "../../protocol/messages/70_controller_registration.ts";

@@ -1,4 +1,4 @@
-/** API 71, GetTelemetrySubscriptions: what a client is to push about itself (KIP-714). */
+/** API 71, GetTelemetrySubscriptions: returns the metrics that a client should push (KIP-714). */
 import {
   GetTelemetrySubscriptions,
 } from "../../protocol/messages/71_get_telemetry_subscriptions.ts";

@@ -1,4 +1,4 @@
-/** API 72, PushTelemetry: takes a client's own metrics (KIP-714, KIP-1076). */
+/** API 72, PushTelemetry: receives client metrics (KIP-714, KIP-1076). */
 import { PushTelemetry } from "../../protocol/messages/72_push_telemetry.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 

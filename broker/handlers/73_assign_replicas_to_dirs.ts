@@ -1,4 +1,4 @@
-/** API 73, AssignReplicasToDirs: a broker tells in which directories its replicas lie (KIP-858). */
+/** API 73, AssignReplicasToDirs: a broker reports the log directory of its replicas (KIP-858). */
 import { assignReplicasToDirs as decide } from "../../cluster/controller/replica_directories.ts";
 import { AssignReplicasToDirs } from "../../protocol/messages/73_assign_replicas_to_dirs.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";

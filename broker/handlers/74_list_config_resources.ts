@@ -1,4 +1,4 @@
-/** API 74, ListConfigResources: what has configs (KIP-714, KIP-1142). */
+/** API 74, ListConfigResources: lists the resources that have configs (KIP-714, KIP-1142). */
 import { ConfigResourceType, type MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
@@ -6,10 +6,10 @@ import { apiHandler } from "../dispatch/api_handler.ts";
 
 const { TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP } = ConfigResourceType;
 
-/** In the order in which they are listed. */
-const LISTED: readonly number[] = [GROUP, CLIENT_METRICS, BROKER_LOGGER, BROKER, TOPIC];
+/** The supported resource types, in response order. */
+const RESOURCE_TYPES: readonly number[] = [GROUP, CLIENT_METRICS, BROKER_LOGGER, BROKER, TOPIC];
 
-/** Names of the resources of one type. */
+/** Returns the names of all resources of one type. */
 function names(type: number, image: MetadataImage, listener: string): string[] {
   switch (type) {
     case TOPIC:
@@ -31,12 +31,14 @@ function names(type: number, image: MetadataImage, listener: string): string[] {
 export const listConfigResources = apiHandler({
   api: ListConfigResources,
   handle({ resourceTypes }, { services, client, version }) {
-    const supported = version === 0 ? [CLIENT_METRICS] : LISTED;
+    const supported = version === 0 ? [CLIENT_METRICS] : RESOURCE_TYPES;
     if (resourceTypes.some((type) => !supported.includes(type))) {
       return { errorCode: ErrorCode.UNSUPPORTED_VERSION };
     }
-    const wanted = resourceTypes.length === 0 ? supported : resourceTypes;
-    const configResources = LISTED.filter((type) => wanted.includes(type)).flatMap((type) =>
+    const requested = resourceTypes.length === 0 ? supported : resourceTypes;
+    const configResources = RESOURCE_TYPES.filter((type) => requested.includes(type)).flatMap((
+      type,
+    ) =>
       names(type, services.image, client.listener)
         .map((resourceName) => ({ resourceName, resourceType: type }))
     );

@@ -1,4 +1,7 @@
-/** API 75, DescribeTopicPartitions: partitions page by page, with eligible leaders (KIP-966). */
+/**
+ * API 75, DescribeTopicPartitions: describes partitions with pagination and eligible leader
+ * replicas (KIP-966).
+ */
 import {
   type MetadataImage,
   NO_LEADER,
@@ -18,11 +21,14 @@ import { inSteps } from "../dispatch/incremental.ts";
 import { TOPIC_OPERATIONS } from "./shared/authorized_operations.ts";
 import { leaderFor, offlineReplicas } from "./shared/partition_metadata.ts";
 
-type TopicAnswer = NonNullable<DescribeTopicPartitionsResponse["topics"]>[number];
-type PartitionAnswer = NonNullable<TopicAnswer["partitions"]>[number];
+type TopicResponse = NonNullable<DescribeTopicPartitionsResponse["topics"]>[number];
+type PartitionResponse = NonNullable<TopicResponse["partitions"]>[number];
 
-/** The topics asked for, all where none are named, in order, from the cursor on. */
-function* wantedTopics(
+/**
+ * Returns the requested topics, or all topics if the list is empty, sorted and starting at the
+ * cursor.
+ */
+function* requestedTopics(
   { topics, cursor }: DescribeTopicPartitionsRequest,
   existing: Iterable<string>,
 ): Steps<string[]> {
@@ -32,17 +38,21 @@ function* wantedTopics(
     if (name >= from) all.add(name);
     yield;
   }
-  const wanted = yield* sortInSteps(all);
+  const sorted = yield* sortInSteps(all);
   if (topics.length > 0 && cursor !== null && !all.has(cursor.topicName)) {
     throw new KafkaError(
       "INVALID_REQUEST",
-      `The topic list does not contain the cursor's topic ${cursor.topicName}`,
+      "DescribeTopicPartitionsRequest topic list should contain the cursor topic: " +
+        `${cursor.topicName}`,
     );
   }
   if (cursor !== null && cursor.partitionIndex < 0) {
-    throw new KafkaError("INVALID_REQUEST", `Cursor at partition ${cursor.partitionIndex}`);
+    throw new KafkaError(
+      "INVALID_REQUEST",
+      `DescribeTopicPartitionsRequest cursor partition must be valid: ${cursor.partitionIndex}`,
+    );
   }
-  return wanted;
+  return sorted;
 }
 
 function describe(
@@ -51,8 +61,8 @@ function describe(
   from: number,
   to: number,
   { client, services }: RequestContext,
-): TopicAnswer {
-  const partitions = topic.partitions.slice(from, to).map((partition, i): PartitionAnswer => ({
+): TopicResponse {
+  const partitions = topic.partitions.slice(from, to).map((partition, i): PartitionResponse => ({
     partitionIndex: from + i,
     leaderId: services.replicas.leadsInVain(topic.name, from + i)
       ? NO_LEADER
@@ -73,7 +83,7 @@ function describe(
   };
 }
 
-function unknownTopic(name: string): TopicAnswer {
+function unknownTopic(name: string): TopicResponse {
   return {
     errorCode: topicNameProblem(name) === null
       ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -92,23 +102,23 @@ function* describeAll(
   const { image, config } = context.services;
   const { cursor } = request;
   const limit = config.number("max.request.partition.size.limit");
-  let left = Math.max(1, Math.min(limit, request.responsePartitionLimit));
-  const topics: TopicAnswer[] = [];
-  for (const name of yield* wantedTopics(request, image.topicsByName.keys())) {
+  let remaining = Math.max(1, Math.min(limit, request.responsePartitionLimit));
+  const topics: TopicResponse[] = [];
+  for (const name of yield* requestedTopics(request, image.topicsByName.keys())) {
     yield;
-    if (left === 0) return { topics, nextCursor: { topicName: name, partitionIndex: 0 } };
+    if (remaining === 0) return { topics, nextCursor: { topicName: name, partitionIndex: 0 } };
     const topic = image.topicsByName.get(name);
     if (topic === undefined) {
       if (request.topics.length > 0) topics.push(unknownTopic(name));
       continue;
     }
     const from = cursor?.topicName === name ? cursor.partitionIndex : 0;
-    const to = Math.min(topic.partitions.length, from + left);
+    const to = Math.min(topic.partitions.length, from + remaining);
     topics.push(describe(image, topic, from, to, context));
     if (to < topic.partitions.length) {
       return { topics, nextCursor: { topicName: name, partitionIndex: to } };
     }
-    left -= Math.max(0, to - from);
+    remaining -= Math.max(0, to - from);
   }
   return { topics };
 }

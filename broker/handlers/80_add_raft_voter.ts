@@ -1,4 +1,4 @@
-/** API 80, AddRaftVoter: a controller becomes a voter of the metadata quorum (KIP-853). */
+/** API 80, AddRaftVoter: adds a controller to the voters of the metadata quorum (KIP-853). */
 import { AddRaftVoter } from "../../protocol/messages/80_add_raft_voter.ts";
 import { answerAddVoter } from "../../raft/membership/voter_requests.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";

@@ -1,4 +1,6 @@
-/** API 81, RemoveRaftVoter: a controller votes no more in the metadata quorum (KIP-853). */
+/**
+ * API 81, RemoveRaftVoter: removes a controller from the voters of the metadata quorum (KIP-853).
+ */
 import { RemoveRaftVoter } from "../../protocol/messages/81_remove_raft_voter.ts";
 import { answerRemoveVoter } from "../../raft/membership/voter_requests.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";

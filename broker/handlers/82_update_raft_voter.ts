@@ -1,4 +1,4 @@
-/** API 82, UpdateRaftVoter: a voter of the metadata quorum says where it is reached by now (KIP-853). */
+/** API 82, UpdateRaftVoter: a voter of the metadata quorum updates its endpoints (KIP-853). */
 import { UpdateRaftVoter } from "../../protocol/messages/82_update_raft_voter.ts";
 import { answerUpdateVoter } from "../../raft/membership/voter_requests.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";

@@ -7,7 +7,7 @@ import { TestBroker } from "../../tests/support/test_broker.ts";
 
 const USER = [{ entityType: "user", entityName: "ANONYMOUS" }];
 
-Deno.test("client quotas outlive a stop in order and a crash, and act from the start", async () => {
+Deno.test("client quotas: survive a graceful shutdown and a crash, and apply from startup", async () => {
   await using node = await TestBroker.start();
   let client = await node.connect();
   const ops = [{ key: "producer_byte_rate", value: 1, remove: false }];
@@ -19,27 +19,30 @@ Deno.test("client quotas outlive a stop in order and a crash, and act from the s
   for (const crash of [true, false]) {
     await node.restart({ crash });
     client = await node.connect();
-    const answer = await client.request(DescribeClientQuotas, 1, { components: [], strict: false });
-    const told = answer.entries!.map(({ entity, values }) => [
+    const response = await client.request(DescribeClientQuotas, 1, {
+      components: [],
+      strict: false,
+    });
+    const quotas = response.entries!.map(({ entity, values }) => [
       ...entity.map(({ entityType, entityName }) => [entityType, entityName]),
       ...values.map(({ key, value }) => [key, value]),
     ]);
-    assertEquals(told, [[["user", "ANONYMOUS"], ["producer_byte_rate", 1]]]);
+    assertEquals(quotas, [[["user", "ANONYMOUS"], ["producer_byte_rate", 1]]]);
     const { throttleTimeMs } = await client.request(Produce, 9, {
       acks: 1,
       timeoutMs: 1000,
       topicData: [],
     });
-    assert(throttleTimeMs > 0, "it acts from the start");
+    assert(throttleTimeMs > 0, "the quota applies from startup");
   }
 });
 
-Deno.test("client quotas: an error of a filter is told with its text and no entries", async () => {
+Deno.test("client quotas: an invalid filter returns an error message and no entries", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   const components = [{ entityType: "team", matchType: 0, match: "a" }];
-  const answer = await client.request(DescribeClientQuotas, 0, { components, strict: false });
-  assertEquals(answer.errorCode, ErrorCode.UNSUPPORTED_VERSION);
-  assertEquals(answer.errorMessage, "Unsupported entity type team");
-  assertEquals(answer.entries, null);
+  const response = await client.request(DescribeClientQuotas, 0, { components, strict: false });
+  assertEquals(response.errorCode, ErrorCode.UNSUPPORTED_VERSION);
+  assertEquals(response.errorMessage, "Unsupported entity type team");
+  assertEquals(response.entries, null);
 });

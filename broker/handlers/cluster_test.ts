@@ -11,52 +11,52 @@ import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts"
 import { UnregisterBroker } from "../../protocol/messages/64_unregister_broker.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 
-/** Stands for all types, patterns, operations and permissions of ACLs. */
+/** Matches any ACL resource type, pattern type, operation or permission type. */
 const ANY = 1;
 
-Deno.test("ApiVersions: features are told, and a client must have a proper name (KIP-511)", async () => {
+Deno.test("ApiVersions: returns features, and rejects an invalid client software name (KIP-511)", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
-  const ask = (clientSoftwareName: string, version = 4) =>
+  const send = (clientSoftwareName: string, version = 4) =>
     client.request(ApiVersions, version, { clientSoftwareName, clientSoftwareVersion: "1.0" });
-  const answer = await ask("test-client");
-  assertEquals(answer.errorCode, ErrorCode.NONE);
-  const supported = answer.supportedFeatures.map(({ name }) => name);
-  const finalized = answer.finalizedFeatures.map(({ name }) => name);
+  const response = await send("test-client");
+  assertEquals(response.errorCode, ErrorCode.NONE);
+  const supported = response.supportedFeatures.map(({ name }) => name);
+  const finalized = response.finalizedFeatures.map(({ name }) => name);
   assert(supported.includes("metadata.version") && finalized.includes("metadata.version"));
-  assert(answer.finalizedFeaturesEpoch >= 0);
-  const { supportedFeatures } = await ask("test-client", 3);
+  assert(response.finalizedFeaturesEpoch >= 0);
+  const { supportedFeatures } = await send("test-client", 3);
   assert(supportedFeatures.every(({ minVersion }) => minVersion > 0), "KAFKA-17492");
   for (const name of ["", "-dash", "spa ce", "dot."]) {
-    const { errorCode, apiKeys } = await ask(name);
+    const { errorCode, apiKeys } = await send(name);
     assertEquals([errorCode, apiKeys.length], [ErrorCode.INVALID_REQUEST, 0]);
   }
 });
 
-Deno.test("DescribeCluster: id, nodes and controller, on the kind of listener that was meant", async () => {
+Deno.test("DescribeCluster: returns the cluster ID, brokers and controller, and checks the endpoint type", async () => {
   await using node = await TestBroker.start({ "broker.rack": "rack-a" });
   const client = await node.connect();
-  const answer = await client.request(DescribeCluster, 2, {});
-  assertEquals(answer.errorCode, ErrorCode.NONE);
-  assertEquals([answer.clusterId, answer.controllerId], [node.broker.clusterId, 1]);
+  const response = await client.request(DescribeCluster, 2, {});
+  assertEquals(response.errorCode, ErrorCode.NONE);
+  assertEquals([response.clusterId, response.controllerId], [node.broker.clusterId, 1]);
   assertEquals(
-    answer.brokers.map((each) => [each.brokerId, each.host, each.port, each.rack, each.isFenced]),
+    response.brokers.map((each) => [each.brokerId, each.host, each.port, each.rack, each.isFenced]),
     [[1, "127.0.0.1", node.port, "rack-a", false]],
   );
   const controllers = await client.request(DescribeCluster, 2, { endpointType: 2 });
   assertEquals(controllers.errorCode, ErrorCode.MISMATCHED_ENDPOINT_TYPE);
-  const nothing = await client.request(DescribeCluster, 2, { endpointType: 9 });
-  assertEquals(nothing.errorCode, ErrorCode.UNSUPPORTED_ENDPOINT_TYPE);
+  const unknownType = await client.request(DescribeCluster, 2, { endpointType: 9 });
+  assertEquals(unknownType.errorCode, ErrorCode.UNSUPPORTED_ENDPOINT_TYPE);
 });
 
-Deno.test("DescribeQuorum: this node leads the metadata log, of which all is committed", async () => {
+Deno.test("DescribeQuorum: a single node leads the metadata log, which is fully committed", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
-  const ask = async (topicName: string, partitionIndex: number) => {
+  const send = async (topicName: string, partitionIndex: number) => {
     const topics = [{ topicName, partitions: [{ partitionIndex }] }];
     return (await client.request(DescribeQuorum, 2, { topics })).topics[0].partitions[0];
   };
-  const partition = await ask("__cluster_metadata", 0);
+  const partition = await send("__cluster_metadata", 0);
   assertEquals([partition.errorCode, partition.leaderId], [ErrorCode.NONE, 1]);
   assert(partition.leaderEpoch > 0 && partition.highWatermark > 0);
   assertEquals(
@@ -66,11 +66,11 @@ Deno.test("DescribeQuorum: this node leads the metadata log, of which all is com
     ],
   );
   const unknown = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-  assertEquals((await ask("__cluster_metadata", 1)).errorCode, unknown);
-  assertEquals((await ask("other", 0)).errorCode, unknown);
+  assertEquals((await send("__cluster_metadata", 1)).errorCode, unknown);
+  assertEquals((await send("other", 0)).errorCode, unknown);
 });
 
-Deno.test("ElectLeaders: a preferred leader that leads already needs no election", async () => {
+Deno.test("ElectLeaders: returns ELECTION_NOT_NEEDED if the preferred replica is already the leader", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   await createTopic(client, "t");
@@ -84,14 +84,14 @@ Deno.test("ElectLeaders: a preferred leader that leads already needs no election
   assertEquals(await elect("unknown"), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
 });
 
-Deno.test("UnregisterBroker: a broker that is not known cannot be forgotten", async () => {
+Deno.test("UnregisterBroker: rejects an unknown broker", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   const { errorCode } = await client.request(UnregisterBroker, 0, { brokerId: 99 });
   assertEquals(errorCode, ErrorCode.BROKER_ID_NOT_REGISTERED);
 });
 
-Deno.test("DescribeAcls: without an authorizer security is disabled", async () => {
+Deno.test("DescribeAcls: returns SECURITY_DISABLED without an authorizer", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   const { errorCode, resources } = await client.request(DescribeAcls, 3, {
@@ -103,7 +103,7 @@ Deno.test("DescribeAcls: without an authorizer security is disabled", async () =
   assertEquals([errorCode, resources.length], [ErrorCode.SECURITY_DISABLED, 0]);
 });
 
-Deno.test("FindCoordinator: kinds of coordinators that there are not are refused", async () => {
+Deno.test("FindCoordinator: rejects an unknown key type", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   const single = await client.request(FindCoordinator, 3, { key: "g", keyType: 9 });
@@ -118,13 +118,13 @@ Deno.test("FindCoordinator: kinds of coordinators that there are not are refused
   ]);
 });
 
-Deno.test("InitProducerId: an id without an epoch, or an empty transactional id, is refused", async () => {
+Deno.test("InitProducerId: rejects a producer ID without an epoch, and an empty transactional ID", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
-  const ask = async (request: { producerId?: number; transactionalId?: string | null }) =>
+  const send = async (request: { producerId?: number; transactionalId?: string | null }) =>
     (await client.request(InitProducerId, 4, { transactionalId: null, ...request })).errorCode;
-  assertEquals(await ask({ producerId: 5 }), ErrorCode.INVALID_REQUEST);
-  assertEquals(await ask({ transactionalId: "" }), ErrorCode.INVALID_REQUEST);
+  assertEquals(await send({ producerId: 5 }), ErrorCode.INVALID_REQUEST);
+  assertEquals(await send({ transactionalId: "" }), ErrorCode.INVALID_REQUEST);
 });
 
 Deno.test("Fetch: only brokers that have a replica may fetch as followers", async () => {

@@ -1,4 +1,4 @@
-/** Groups over the wire: the whole way from a request to the log and back. */
+/** End-to-end tests of the group APIs, from the request to the log and back. */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { encode } from "../../protocol/codec/codec.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
@@ -26,17 +26,17 @@ import { waitFor, waitUntil } from "../../lib/testing/wait.ts";
 
 const GROUP = "readers";
 
-/** A node whose coordinator is there, with a topic of two partitions. */
+/** Starts a node with a loaded group coordinator and a two-partition topic. */
 async function nodeWithCoordinator(): Promise<TestBroker> {
   const node = await TestBroker.start({ "offsets.topic.num.partitions": "2" });
   const client = await node.connect();
   await createTopic(client, "t", { partitions: 2 });
-  await untilFound(client);
+  await waitForCoordinator(client);
   return node;
 }
 
-/** Asks for the coordinator until it is made and has loaded its partition. */
-async function untilFound(client: WireClient): Promise<void> {
+/** Polls until the offsets topic exists and the coordinator has loaded the group's partition. */
+async function waitForCoordinator(client: WireClient): Promise<void> {
   await waitUntil(async () => {
     const { coordinators } = await client.request(FindCoordinator, 6, { coordinatorKeys: [GROUP] });
     if (coordinators[0].errorCode !== ErrorCode.NONE) return false;
@@ -82,7 +82,7 @@ function sync(
   });
 }
 
-/** The one member of a group that has its assignment. */
+/** Joins and syncs as the only member of the group. */
 async function soleMember(client: WireClient) {
   const { errorCode, memberId } = await join(client);
   assertEquals(errorCode, ErrorCode.MEMBER_ID_REQUIRED);
@@ -119,15 +119,15 @@ async function committed(client: WireClient): Promise<(readonly [string, number,
   );
 }
 
-const commitCode = async (...of: Parameters<typeof commit>) =>
-  (await commit(...of)).topics[0].partitions[0].errorCode;
+const commitCode = async (...args: Parameters<typeof commit>) =>
+  (await commit(...args)).topics[0].partitions[0].errorCode;
 
 async function stateOf(client: WireClient): Promise<string> {
   const { groups } = await client.request(DescribeGroups, 5, { groups: [GROUP] });
   return groups[0].groupState;
 }
 
-Deno.test("groups: the first who asks for a coordinator has its topic made, with Kafka's settings", async () => {
+Deno.test("groups: the first FindCoordinator request creates the offsets topic with Kafka's configs", async () => {
   await using node = await nodeWithCoordinator();
   const client = await node.connect();
   const { coordinators } = await client.request(FindCoordinator, 6, {
@@ -142,27 +142,27 @@ Deno.test("groups: the first who asks for a coordinator has its topic made, with
   const { results } = await client.request(DescribeConfigs, 4, {
     resources: [{ resourceType: 2, resourceName: "__consumer_offsets", configurationKeys: null }],
   });
-  const own = results[0].configs.filter(({ configSource }) => configSource === 1);
-  assertEquals(Object.fromEntries(own.map(({ name, value }) => [name, value])), {
+  const overrides = results[0].configs.filter(({ configSource }) => configSource === 1);
+  assertEquals(Object.fromEntries(overrides.map(({ name, value }) => [name, value])), {
     "cleanup.policy": "compact",
     "compression.type": "producer",
     "segment.bytes": "104857600",
   });
 });
 
-Deno.test("groups: two members share a generation, one after the other leaves", async () => {
+Deno.test("groups: two members join one generation, and a leave triggers a rebalance", async () => {
   await using node = await nodeWithCoordinator();
   const [one, two] = [await node.connect("one"), await node.connect("two")];
   const first = await soleMember(one);
   const { memberId } = await join(two);
   const joining = join(two, memberId);
-  const beat = (client: WireClient, generationId: number, memberId: string) =>
+  const heartbeat = (client: WireClient, generationId: number, memberId: string) =>
     client.request(Heartbeat, 4, { groupId: GROUP, generationId, memberId });
-  const told = await waitFor(async () => {
-    const code = (await beat(one, first.generationId, first.memberId)).errorCode;
+  const heartbeatCode = await waitFor(async () => {
+    const code = (await heartbeat(one, first.generationId, first.memberId)).errorCode;
     return code === ErrorCode.NONE ? null : code;
   }, "a heartbeat to report the rebalance");
-  assertEquals(told, ErrorCode.REBALANCE_IN_PROGRESS);
+  assertEquals(heartbeatCode, ErrorCode.REBALANCE_IN_PROGRESS);
   const [again, joined] = await Promise.all([join(one, first.memberId), joining]);
   assertEquals([again.generationId, joined.generationId], [2, 2]);
   assertEquals(
@@ -184,12 +184,12 @@ Deno.test("groups: two members share a generation, one after the other leaves", 
   });
   assertEquals(left.members.map(({ errorCode }) => errorCode), [ErrorCode.NONE]);
   assertEquals(
-    (await beat(two, 2, memberId)).errorCode,
+    (await heartbeat(two, 2, memberId)).errorCode,
     ErrorCode.REBALANCE_IN_PROGRESS,
   );
 });
 
-Deno.test("groups: members and offsets outlive the node, stopped in order or not", async () => {
+Deno.test("groups: members and offsets survive a graceful shutdown and a crash", async () => {
   for (const crash of [false, true]) {
     await using node = await nodeWithCoordinator();
     const client = await node.connect();
@@ -197,7 +197,7 @@ Deno.test("groups: members and offsets outlive the node, stopped in order or not
     assertEquals(await commitCode(client, 42, member), ErrorCode.NONE);
     await node.restart({ crash });
     const again = await node.connect();
-    await untilFound(again);
+    await waitForCoordinator(again);
     assertEquals(await stateOf(again), "Stable");
     assertEquals(await committed(again), [["t", 1, 42]]);
     const { memberId, generationId } = member;
@@ -212,7 +212,7 @@ Deno.test("groups: members and offsets outlive the node, stopped in order or not
   }
 });
 
-Deno.test("groups: whoever waits in a group when the node stops is sent to look for it again", async () => {
+Deno.test("groups: a pending JoinGroup gets NOT_COORDINATOR when the node shuts down", async () => {
   await using node = await nodeWithCoordinator();
   const [one, two] = [await node.connect(), await node.connect()];
   await soleMember(one);
@@ -223,7 +223,7 @@ Deno.test("groups: whoever waits in a group when the node stops is sent to look 
   assertEquals((await waiting).errorCode, ErrorCode.NOT_COORDINATOR);
 });
 
-Deno.test("groups: commits from outside make a group, which can be listed and deleted", async () => {
+Deno.test("groups: a commit from a non-member creates a group that can be listed and deleted", async () => {
   await using node = await nodeWithCoordinator();
   const client = await node.connect();
   assertEquals(await commitCode(client, 7), ErrorCode.NONE);
@@ -240,7 +240,7 @@ Deno.test("groups: commits from outside make a group, which can be listed and de
   assertEquals([await list(), await committed(client)], [[], []]);
 });
 
-Deno.test("groups: one that has members is not deleted, nor offsets of what it reads", async () => {
+Deno.test("groups: a non-empty group and the offsets of its subscribed topics cannot be deleted", async () => {
   await using node = await nodeWithCoordinator();
   const client = await node.connect();
   const member = await soleMember(client);
@@ -258,7 +258,7 @@ Deno.test("groups: one that has members is not deleted, nor offsets of what it r
   assertEquals(await committed(client), [["t", 1, 7]]);
 });
 
-Deno.test("groups: the offsets of a topic go with the topic", async () => {
+Deno.test("groups: deleting a topic deletes its committed offsets", async () => {
   await using node = await nodeWithCoordinator();
   const client = await node.connect();
   await commit(client, 7);
@@ -268,7 +268,7 @@ Deno.test("groups: the offsets of a topic go with the topic", async () => {
   assertEquals(await committed(client), []);
 });
 
-Deno.test("groups: a member of the new protocol gets its partitions, and keeps them over a crash", async () => {
+Deno.test("groups: a consumer protocol member gets an assignment and keeps it after a crash", async () => {
   await using node = await nodeWithCoordinator();
   const client = await node.connect();
   const heartbeat = (body: Record<string, unknown>) =>
@@ -287,7 +287,7 @@ Deno.test("groups: a member of the new protocol gets its partitions, and keeps t
   assertEquals(joined.assignment!.topicPartitions.map(({ partitions }) => partitions), [[0, 1]]);
   await node.restart({ crash: true });
   const again = await node.connect();
-  await untilFound(again);
+  await waitForCoordinator(again);
   const { groups } = await again.request(ConsumerGroupDescribe, 1, {
     groupIds: [GROUP],
     includeAuthorizedOperations: true,
@@ -300,7 +300,7 @@ Deno.test("groups: a member of the new protocol gets its partitions, and keeps t
   ]);
 });
 
-Deno.test("groups: without group.version 1, or without the protocol, the new one is not spoken", async () => {
+Deno.test("groups: consumer protocol requests get UNSUPPORTED_VERSION if the protocol is disabled", async () => {
   await using node = await TestBroker.start({
     "group.coordinator.rebalance.protocols": "classic",
   });
@@ -315,17 +315,19 @@ Deno.test("groups: without group.version 1, or without the protocol, the new one
   assertEquals(groups[0].errorCode, ErrorCode.UNSUPPORTED_VERSION);
 });
 
-Deno.test("groups: a commit of more partitions than are recorded at once is refused, and the log says why", async () => {
+Deno.test("groups: a commit with too many partitions is rejected and logged", async () => {
   await using node = await nodeWithCoordinator();
   const client = await node.connect();
   const commit = async (count: number) => {
     const partition = { partitionIndex: 0, committedOffset: 5, committedMetadata: "" };
     const partitions = Array.from({ length: count }, () => partition);
     const topics = [{ name: "t", partitions }];
-    const answer = await client.request(OffsetCommit, 8, { groupId: GROUP, topics });
-    return new Set(answer.topics[0].partitions.map(({ errorCode }) => errorCode));
+    const response = await client.request(OffsetCommit, 8, { groupId: GROUP, topics });
+    return new Set(response.topics[0].partitions.map(({ errorCode }) => errorCode));
   };
   assertEquals(await commit(PARTITIONS_PER_CHANGE_MAX + 1), new Set([-1]));
-  assert(node.logger.lines.some(({ message }) => message.includes("too many partitions at once")));
+  assert(
+    node.logger.lines.some(({ message }) => message.includes("too many partitions in one request")),
+  );
   assertEquals(await commit(1000), new Set([0]));
 });

@@ -12,7 +12,7 @@ import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 import { Deadline, waitFor, waitUntil } from "../../lib/testing/wait.ts";
 
-Deno.test("log dirs: each folder with its room, and the size of each replica", async () => {
+Deno.test("DescribeLogDirs: returns each directory's disk space and each replica's size", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   await createTopic(client, "a", { partitions: 2 });
@@ -34,24 +34,24 @@ Deno.test("log dirs: each folder with its room, and the size of each replica", a
   assertEquals(sizes, [["a", [[0, batch.length], [1, 0]]], ["b", [[0, 0]]]]);
 });
 
-Deno.test("log dirs: only what is asked for; what is not here is left out", async () => {
+Deno.test("DescribeLogDirs: returns only requested replicas, and omits unknown ones", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   await createTopic(client, "a", { partitions: 3 });
   await createTopic(client, "b");
-  const ask = async (topics: { topic: string; partitions: number[] }[]) => {
+  const describe = async (topics: { topic: string; partitions: number[] }[]) => {
     const { results } = await client.request(DescribeLogDirs, 4, { topics });
     return results[0].topics.map(({ name, partitions }) => [
       name,
       partitions.map(({ partitionIndex }) => partitionIndex),
     ]);
   };
-  assertEquals(await ask([{ topic: "a", partitions: [2, 7, 0] }]), [["a", [0, 2]]]);
-  assertEquals(await ask([{ topic: "missing", partitions: [0] }]), []);
-  assertEquals(await ask([]), []);
+  assertEquals(await describe([{ topic: "a", partitions: [2, 7, 0] }]), [["a", [0, 2]]]);
+  assertEquals(await describe([{ topic: "missing", partitions: [0] }]), []);
+  assertEquals(await describe([]), []);
 });
 
-Deno.test("log dirs: a folder whose disk does not answer says so", async () => {
+Deno.test("DescribeLogDirs: reports an error for a directory with an I/O failure", async () => {
   const files = new MemoryFiles();
   await using node = await TestBroker.start({}, { files });
   const client = await node.connect();
@@ -64,20 +64,20 @@ Deno.test("log dirs: a folder whose disk does not answer says so", async () => {
   ]);
 });
 
-/** A node with two log directories and a topic of two partitions, one in each. */
-async function nodeWithTwo() {
-  const folder = await Deno.makeTempDir({ prefix: "takhin_" });
-  const paths = [`${folder}/a`, `${folder}/b`];
+/** Starts a node with two log directories. */
+async function nodeWithTwoDirectories() {
+  const directory = await Deno.makeTempDir({ prefix: "takhin_" });
+  const paths = [`${directory}/a`, `${directory}/b`];
   const node = await TestBroker.start({ "log.dirs": paths.join(",") });
   const client = await node.connect();
   const stack = new AsyncDisposableStack();
-  stack.defer(() => Deno.remove(folder, { recursive: true }));
+  stack.defer(() => Deno.remove(directory, { recursive: true }));
   stack.use(node);
   return { node, client, paths, [Symbol.asyncDispose]: () => stack.disposeAsync() };
 }
 
-/** The partitions of a topic in each folder, those of future logs with a `+`. */
-async function placesOf(client: WireClient, topic: string): Promise<string[]> {
+/** Returns a topic's partitions in each log directory. Future logs are marked with `+`. */
+async function partitionsByDirectory(client: WireClient, topic: string): Promise<string[]> {
   const { results } = await client.request(DescribeLogDirs, 4, { topics: null });
   return results.map(({ topics }) =>
     topics.filter(({ name }) => name === topic).flatMap(({ partitions }) =>
@@ -89,7 +89,7 @@ async function placesOf(client: WireClient, topic: string): Promise<string[]> {
 /** Waits until a directory has exactly these partitions of topic `t`, and returns all directories. */
 function waitForReplicas(client: WireClient, index: number, partitions: string): Promise<string[]> {
   return waitFor(async () => {
-    const directories = await placesOf(client, "t");
+    const directories = await partitionsByDirectory(client, "t");
     return directories[index] === partitions ? directories : null;
   }, `directory ${index} to have partitions ${partitions}`);
 }
@@ -102,7 +102,7 @@ function moveTo(
   return client.request(AlterReplicaLogDirs, 2, { dirs: [{ path, topics }] });
 }
 
-/** The answer for each partition, as `TOPIC-N ERROR`. */
+/** Formats each partition's result as `TOPIC-N ERROR`. */
 function errorsIn({ results }: Decoded<typeof AlterReplicaLogDirs.response>): string[] {
   return results.flatMap(({ topicName, partitions }) =>
     partitions.map(({ partitionIndex, errorCode }) =>
@@ -111,30 +111,30 @@ function errorsIn({ results }: Decoded<typeof AlterReplicaLogDirs.response>): st
   );
 }
 
-Deno.test("alter log dirs: a replica goes to another folder while it is read and written", async () => {
-  await using running = await nodeWithTwo();
+Deno.test("AlterReplicaLogDirs: moves a replica to another directory while it stays online", async () => {
+  await using running = await nodeWithTwoDirectories();
   const { client, paths, node } = running;
   await createTopic(client, "t", { partitions: 2 });
   await produceBatch(client, "t", batchOf(["x"]));
-  const [before] = await placesOf(client, "t");
+  const [before] = await partitionsByDirectory(client, "t");
   const [from, to] = before.includes("0") ? paths : paths.toReversed();
-  const answer = await moveTo(client, to, [
+  const response = await moveTo(client, to, [
     { name: "t", partitions: [0, 5] },
     { name: "none", partitions: [1] },
     { name: "empty", partitions: [] },
   ]);
   const unknown = "UNKNOWN_TOPIC_OR_PARTITION";
-  assertEquals(errorsIn(answer), ["t-0 NONE", `t-5 ${unknown}`, `none-1 ${unknown}`]);
-  const places = await waitForReplicas(client, paths.indexOf(to), "0,1");
-  assertEquals(places[paths.indexOf(from)], "");
+  assertEquals(errorsIn(response), ["t-0 NONE", `t-5 ${unknown}`, `none-1 ${unknown}`]);
+  const layout = await waitForReplicas(client, paths.indexOf(to), "0,1");
+  assertEquals(layout[paths.indexOf(from)], "");
   await produceBatch(client, "t", batchOf(["y"]));
   await node.restart();
   const again = await node.connect();
-  assertEquals((await placesOf(again, "t"))[paths.indexOf(to)], "0,1");
+  assertEquals((await partitionsByDirectory(again, "t"))[paths.indexOf(to)], "0,1");
 });
 
-Deno.test("alter log dirs: a coordinator goes on with its partition in another folder", async () => {
-  await using running = await nodeWithTwo();
+Deno.test("AlterReplicaLogDirs: the group coordinator stays available while its partitions move", async () => {
+  await using running = await nodeWithTwoDirectories();
   const { client, paths } = running;
   await createTopic(client, "t");
   const commit = async (committedOffset: number) => {
@@ -153,33 +153,33 @@ Deno.test("alter log dirs: a coordinator goes on with its partition in another f
   const partitions = Array.from({ length: 50 }, (_, i) => i);
   for (const [to, path] of paths.entries()) {
     await moveTo(client, path, [{ name: offsets, partitions }]);
-    let places = await placesOf(client, offsets);
+    let layout = await partitionsByDirectory(client, offsets);
     const deadline = new Deadline("the offsets topic to move");
-    while (places[to].split(",").length < 50 || places[1 - to] !== "") {
+    while (layout[to].split(",").length < 50 || layout[1 - to] !== "") {
       deadline.check();
       assertEquals(await commit(to + 2), ErrorCode.NONE);
-      places = await placesOf(client, offsets);
+      layout = await partitionsByDirectory(client, offsets);
     }
     assertEquals(await commit(to + 3), ErrorCode.NONE);
   }
 });
 
-Deno.test("alter log dirs: of several wishes for one replica the last counts", async () => {
-  await using running = await nodeWithTwo();
+Deno.test("AlterReplicaLogDirs: the last entry applies if a replica is listed twice", async () => {
+  await using running = await nodeWithTwoDirectories();
   const { client } = running;
   await createTopic(client, "t");
   const topics = [{ name: "t", partitions: [0] }];
-  const answer = await client.request(AlterReplicaLogDirs, 1, {
+  const response = await client.request(AlterReplicaLogDirs, 1, {
     dirs: [{ path: running.paths[0], topics }, { path: "/nowhere", topics }],
   });
-  assertEquals(errorsIn(answer), ["t-0 LOG_DIR_NOT_FOUND"]);
+  assertEquals(errorsIn(response), ["t-0 LOG_DIR_NOT_FOUND"]);
 });
 
-Deno.test("alter log dirs: a copy is shown as one, with what it lacks", async () => {
-  await using running = await nodeWithTwo();
+Deno.test("AlterReplicaLogDirs: a future replica is described with its offset lag", async () => {
+  await using running = await nodeWithTwoDirectories();
   const { client, node, paths } = running;
   await createTopic(client, "t");
-  // More than one step copies, so slow that it never ends.
+  // The log takes more than one step to copy, and the throttle keeps the move from finishing.
   await client.request(IncrementalAlterConfigs, 1, {
     resources: [{
       resourceType: 4,
@@ -194,7 +194,7 @@ Deno.test("alter log dirs: a copy is shown as one, with what it lacks", async ()
   });
   const batch = batchOf(["x".repeat(900_000)]);
   for (let i = 0; i < 2; i++) await produceBatch(client, "t", batch);
-  const [before] = await placesOf(client, "t");
+  const [before] = await partitionsByDirectory(client, "t");
   const to = before === "0" ? paths[1] : paths[0];
   await moveTo(client, to, [{ name: "t", partitions: [0] }]);
   const future = async () => {
@@ -209,7 +209,7 @@ Deno.test("alter log dirs: a copy is shown as one, with what it lacks", async ()
   );
   await node.restart({ crash: true });
   const again = await node.connect();
-  // The rate of another run does not count: the move ends with the one piece that is left.
-  const places = await waitForReplicas(again, paths.indexOf(to), "0");
-  assertEquals(places.join(""), "0");
+  // The measured rate resets on restart, so the move finishes by copying the last chunk.
+  const layout = await waitForReplicas(again, paths.indexOf(to), "0");
+  assertEquals(layout.join(""), "0");
 });

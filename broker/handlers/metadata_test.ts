@@ -10,7 +10,7 @@ import { waitFor, waitUntil } from "../../lib/testing/wait.ts";
 const VERSION = 12;
 const UNKNOWN_ID = "AAAAAAAAAAAAAAAAAAAAQA";
 
-/** A node with topics `a` (1 partition) and `b` (3). */
+/** Starts a node with topics `a` (1 partition) and `b` (3 partitions). */
 async function nodeWithTopics(configs: Configs = {}) {
   const node = await TestBroker.start(configs);
   const client = await node.connect();
@@ -19,7 +19,7 @@ async function nodeWithTopics(configs: Configs = {}) {
   return { node, client, ids, [Symbol.asyncDispose]: () => node[Symbol.asyncDispose]() };
 }
 
-/** Asks by name until a topic is there. */
+/** Polls Metadata until the topic exists. */
 async function untilCreated(client: WireClient, name: string) {
   return await waitFor(async () => {
     const { topics: [topic] } = await client.request(Metadata, VERSION, { topics: [{ name }] });
@@ -27,16 +27,16 @@ async function untilCreated(client: WireClient, name: string) {
   }, `topic ${name} to be created`);
 }
 
-Deno.test("Metadata: it tells the brokers, the cluster's id, and the topics with their partitions", async () => {
-  await using made = await nodeWithTopics();
-  const answer = await made.client.request(Metadata, VERSION, { topics: [{ name: "b" }] });
-  assertEquals(answer.clusterId, made.node.broker.clusterId);
-  assertEquals(answer.controllerId, 1);
-  assertEquals(answer.brokers.map(({ nodeId, host, port }) => [nodeId, host, port]), [
-    [1, "127.0.0.1", made.node.port],
+Deno.test("Metadata: returns the brokers, the cluster ID, and topics with their partitions", async () => {
+  await using fixture = await nodeWithTopics();
+  const response = await fixture.client.request(Metadata, VERSION, { topics: [{ name: "b" }] });
+  assertEquals(response.clusterId, fixture.node.broker.clusterId);
+  assertEquals(response.controllerId, 1);
+  assertEquals(response.brokers.map(({ nodeId, host, port }) => [nodeId, host, port]), [
+    [1, "127.0.0.1", fixture.node.port],
   ]);
-  const [{ errorCode, topicId, isInternal, partitions }] = answer.topics;
-  assertEquals([errorCode, topicId, isInternal], [ErrorCode.NONE, made.ids.b, false]);
+  const [{ errorCode, topicId, isInternal, partitions }] = response.topics;
+  assertEquals([errorCode, topicId, isInternal], [ErrorCode.NONE, fixture.ids.b, false]);
   assertEquals(
     partitions.map((
       each,
@@ -48,11 +48,11 @@ Deno.test("Metadata: it tells the brokers, the cluster's id, and the topics with
   );
 });
 
-Deno.test("Metadata: null stands for all topics, an empty list for none, in version 0 for all", async () => {
-  await using made = await nodeWithTopics();
+Deno.test("Metadata: null selects all topics, and an empty list selects none except in version 0", async () => {
+  await using fixture = await nodeWithTopics();
   const names = async (version: number, topics: [] | null) => {
-    const answer = await made.client.request(Metadata, version, { topics });
-    return answer.topics.map(({ name }) => name).toSorted();
+    const response = await fixture.client.request(Metadata, version, { topics });
+    return response.topics.map(({ name }) => name).toSorted();
   };
   assertEquals(await names(VERSION, null), ["a", "b"]);
   assertEquals(await names(1, null), ["a", "b"]);
@@ -61,10 +61,10 @@ Deno.test("Metadata: null stands for all topics, an empty list for none, in vers
   assertEquals(await names(0, []), ["a", "b"]);
 });
 
-Deno.test("Metadata: topics that are unknown or have invalid names are told as such", async () => {
-  await using made = await nodeWithTopics();
+Deno.test("Metadata: returns errors for unknown topics and invalid names", async () => {
+  await using fixture = await nodeWithTopics();
   const names = ["a", "unknown", "in valid", ""];
-  const { topics } = await made.client.request(Metadata, VERSION, {
+  const { topics } = await fixture.client.request(Metadata, VERSION, {
     topics: names.map((name) => ({ name })),
     allowAutoTopicCreation: false,
   });
@@ -77,42 +77,46 @@ Deno.test("Metadata: topics that are unknown or have invalid names are told as s
   ]);
 });
 
-Deno.test("Metadata: from version 12 on topics are found by id", async () => {
-  await using made = await nodeWithTopics();
-  const { topics } = await made.client.request(Metadata, VERSION, {
-    topics: [made.ids.a, UNKNOWN_ID].map((topicId) => ({ name: null, topicId })),
+Deno.test("Metadata: looks up topics by ID from version 12 on", async () => {
+  await using fixture = await nodeWithTopics();
+  const { topics } = await fixture.client.request(Metadata, VERSION, {
+    topics: [fixture.ids.a, UNKNOWN_ID].map((topicId) => ({ name: null, topicId })),
   });
-  const told = topics.map(({ topicId, name, errorCode }) => [topicId, name, errorCode]);
+  const results = topics.map(({ topicId, name, errorCode }) => [topicId, name, errorCode]);
   assertEquals(
-    told.toSorted(),
+    results.toSorted(),
     [
-      [made.ids.a, "a", ErrorCode.NONE],
+      [fixture.ids.a, "a", ErrorCode.NONE],
       [UNKNOWN_ID, null, ErrorCode.UNKNOWN_TOPIC_ID],
     ].toSorted(),
   );
 });
 
-Deno.test("Metadata: an unknown topic is made where both sides allow it", async () => {
-  await using made = await nodeWithTopics({ "num.partitions": "2" });
-  const { client } = made;
-  const ask = async (name: string, allowAutoTopicCreation: boolean) => {
+Deno.test("Metadata: auto-creates an unknown topic if both client and broker allow it", async () => {
+  await using fixture = await nodeWithTopics({ "num.partitions": "2" });
+  const { client } = fixture;
+  const errorCodeOf = async (name: string, allowAutoTopicCreation: boolean) => {
     const request = { topics: [{ name }], allowAutoTopicCreation };
     return (await client.request(Metadata, VERSION, request)).topics[0].errorCode;
   };
-  assertEquals(await ask("unwanted", false), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  assertEquals(await ask("wanted", true), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "not yet there");
+  assertEquals(await errorCodeOf("unwanted", false), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  assertEquals(
+    await errorCodeOf("wanted", true),
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    "not created yet",
+  );
   assertEquals((await untilCreated(client, "wanted")).partitions.length, 2);
-  assertEquals(await ask("unwanted", false), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  assertEquals(await errorCodeOf("unwanted", false), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
 
-  await made.node.restart({ configs: { "auto.create.topics.enable": "false" } });
-  const later = await made.node.connect();
+  await fixture.node.restart({ configs: { "auto.create.topics.enable": "false" } });
+  const later = await fixture.node.connect();
   for (let i = 0; i < 3; i++) {
     const { topics } = await later.request(Metadata, VERSION, { topics: [{ name: "refused" }] });
     assertEquals(topics[0].errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   }
 });
 
-Deno.test("Metadata: internal topics are made with their own settings and marked", async () => {
+Deno.test("Metadata: internal topics are created with their dedicated configs and marked as internal", async () => {
   await using node = await TestBroker.start({
     "offsets.topic.num.partitions": "3",
     "transaction.state.log.num.partitions": "2",
@@ -124,48 +128,49 @@ Deno.test("Metadata: internal topics are made with their own settings and marked
   }
 });
 
-Deno.test("Metadata: a topic that cannot be made is a warning in the log", async () => {
+Deno.test("Metadata: logs a warning if auto-creation fails", async () => {
   await using node = await TestBroker.start({ "default.replication.factor": "3" });
   const client = await node.connect();
   const request = { topics: [{ name: "wanted" }], allowAutoTopicCreation: true };
   await waitUntil(async () => {
     const { topics } = await client.request(Metadata, VERSION, request);
     assertEquals(topics[0].errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-    return node.logger.of("topic was not made").length > 0;
+    return node.logger.of("failed to auto-create topic").length > 0;
   }, "the warning");
-  const [{ level, fields }] = node.logger.of("topic was not made");
+  const [{ level, fields }] = node.logger.of("failed to auto-create topic");
   assertEquals([level, fields.topic], ["warn", "wanted"]);
 });
 
-Deno.test("Metadata: authorised operations are told to those who ask (KIP-430)", async () => {
-  await using made = await nodeWithTopics();
-  const operations = async (asked: boolean) => {
-    const answer = await made.client.request(Metadata, 8, {
+Deno.test("Metadata: returns authorized operations if requested (KIP-430)", async () => {
+  await using fixture = await nodeWithTopics();
+  const operations = async (include: boolean) => {
+    const response = await fixture.client.request(Metadata, 8, {
       topics: [{ name: "a" }],
-      includeTopicAuthorizedOperations: asked,
-      includeClusterAuthorizedOperations: asked,
+      includeTopicAuthorizedOperations: include,
+      includeClusterAuthorizedOperations: include,
     });
-    return [answer.topics[0].topicAuthorizedOperations, answer.clusterAuthorizedOperations];
+    return [response.topics[0].topicAuthorizedOperations, response.clusterAuthorizedOperations];
   };
   assertEquals(await operations(false), [-0x80000000, -0x80000000]);
-  // READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS; and of the cluster
-  // CREATE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE.
+  // Topic: READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS.
+  // Cluster: CREATE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS,
+  // IDEMPOTENT_WRITE.
   assertEquals(await operations(true), [0b0_1101_1111_1000, 0b1_1111_1010_0000]);
 });
 
-Deno.test("DescribeTopicPartitions: topics come in order, page by page", async () => {
-  await using made = await nodeWithTopics();
-  const { client } = made;
+Deno.test("DescribeTopicPartitions: returns topics in sorted pages", async () => {
+  await using fixture = await nodeWithTopics();
+  const { client } = fixture;
   const pages: string[][] = [];
   let cursor: { topicName: string; partitionIndex: number } | null = null;
   do {
-    const answer: Awaited<ReturnType<typeof page>> = await page(cursor);
+    const response: Awaited<ReturnType<typeof page>> = await page(cursor);
     pages.push(
-      answer.topics.flatMap(({ name, partitions }) =>
+      response.topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex }) => `${name}/${partitionIndex}`)
       ),
     );
-    cursor = answer.nextCursor;
+    cursor = response.nextCursor;
   } while (cursor !== null);
   assertEquals(pages, [["a/0", "b/0"], ["b/1", "b/2"]]);
 
@@ -178,14 +183,14 @@ Deno.test("DescribeTopicPartitions: topics come in order, page by page", async (
   }
 });
 
-Deno.test("DescribeTopicPartitions: named topics that do not exist are told", async () => {
-  await using made = await nodeWithTopics();
-  const { topics } = await made.client.request(DescribeTopicPartitions, 0, {
+Deno.test("DescribeTopicPartitions: returns an error for an unknown topic", async () => {
+  await using fixture = await nodeWithTopics();
+  const { topics } = await fixture.client.request(DescribeTopicPartitions, 0, {
     topics: [{ name: "unknown" }, { name: "a" }],
     responsePartitionLimit: 100,
   });
   assertEquals(topics.map(({ name, errorCode, topicId }) => [name, errorCode, topicId]), [
-    ["a", ErrorCode.NONE, made.ids.a],
+    ["a", ErrorCode.NONE, fixture.ids.a],
     ["unknown", ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ZERO_UUID],
   ]);
   const [{ leaderId, replicaNodes, isrNodes, eligibleLeaderReplicas }] = topics[0].partitions;
@@ -193,17 +198,17 @@ Deno.test("DescribeTopicPartitions: named topics that do not exist are told", as
   assertEquals(eligibleLeaderReplicas ?? [], []);
 });
 
-Deno.test("DescribeTopicPartitions: a cursor that is none is refused", async () => {
-  await using made = await nodeWithTopics();
-  const refused = async (cursor: { topicName: string; partitionIndex: number }) => {
-    const answer = await made.client.request(DescribeTopicPartitions, 0, {
+Deno.test("DescribeTopicPartitions: rejects an invalid cursor", async () => {
+  await using fixture = await nodeWithTopics();
+  const errorCodesOf = async (cursor: { topicName: string; partitionIndex: number }) => {
+    const response = await fixture.client.request(DescribeTopicPartitions, 0, {
       topics: [{ name: "a" }],
       cursor,
     });
-    return answer.topics.map(({ errorCode }) => errorCode);
+    return response.topics.map(({ errorCode }) => errorCode);
   };
-  const elsewhere = await refused({ topicName: "b", partitionIndex: 0 });
+  const elsewhere = await errorCodesOf({ topicName: "b", partitionIndex: 0 });
   assertEquals(elsewhere, [ErrorCode.INVALID_REQUEST]);
-  const negative = await refused({ topicName: "a", partitionIndex: -1 });
+  const negative = await errorCodesOf({ topicName: "a", partitionIndex: -1 });
   assertEquals(negative, [ErrorCode.INVALID_REQUEST]);
 });

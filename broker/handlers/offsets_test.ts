@@ -19,7 +19,7 @@ import { waitUntil } from "../../lib/testing/wait.ts";
 
 const [LATEST, EARLIEST, MAX_TIMESTAMP] = [-1, -2, -3];
 
-/** A node with a topic `t`, and a client of it. */
+/** Starts a node with a topic `t`, and connects a client. */
 async function nodeWithTopic(configs: Configs = {}) {
   const node = await TestBroker.start();
   const client = await node.connect();
@@ -27,12 +27,12 @@ async function nodeWithTopic(configs: Configs = {}) {
   return { node, client, [Symbol.asyncDispose]: () => node[Symbol.asyncDispose]() };
 }
 
-/** A batch whose records have these times, in milliseconds after `RECORD_TIME_MS`. */
+/** Builds a batch with these record timestamps, in milliseconds after `RECORD_TIME_MS`. */
 function batchAt(...times: number[]): Uint8Array {
   return buildBatch(times.map((ms) => ({ timestamp: RECORD_TIME_MS + ms, key: Uint8Array.of(1) })));
 }
 
-interface Asked {
+interface ListOptions {
   readonly topic?: string;
   readonly partition?: number;
   readonly epoch?: number;
@@ -42,16 +42,16 @@ interface Asked {
 async function listOffset(
   client: WireClient,
   timestamp: number,
-  { topic = "t", partition = 0, epoch = -1, version = 7 }: Asked = {},
+  { topic = "t", partition = 0, epoch = -1, version = 7 }: ListOptions = {},
 ) {
   const partitions = [{ partitionIndex: partition, timestamp, currentLeaderEpoch: epoch }];
   const request = { replicaId: -1, topics: [{ name: topic, partitions }] };
-  const { topics: [{ partitions: [answer] }] } = await client.request(
+  const { topics: [{ partitions: [result] }] } = await client.request(
     ListOffsets,
     version,
     request,
   );
-  return answer;
+  return result;
 }
 
 async function deleteRecords(client: WireClient, offset: number, topic = "t", partition = 0) {
@@ -64,9 +64,9 @@ async function deleteRecords(client: WireClient, offset: number, topic = "t", pa
   return [errorCode, lowWatermark];
 }
 
-Deno.test("ListOffsets: where the log begins and ends", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("ListOffsets: returns the earliest and latest offsets", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   const ends = async () => [
     (await listOffset(client, EARLIEST)).offset,
     (await listOffset(client, LATEST)).offset,
@@ -76,14 +76,14 @@ Deno.test("ListOffsets: where the log begins and ends", async () => {
   assertEquals(await ends(), [0, 3]);
   assertEquals(await deleteRecords(client, 2), [ErrorCode.NONE, 2]);
   assertEquals(await ends(), [2, 3]);
-  await made.node.restart();
-  const later = await made.node.connect();
+  await fixture.node.restart();
+  const later = await fixture.node.connect();
   assertEquals((await listOffset(later, EARLIEST)).offset, 2);
 });
 
-Deno.test("ListOffsets: the first record at or after a time", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("ListOffsets: returns the first record at or after a timestamp", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   await produceBatch(client, "t", batchAt(100, 200, 300));
   await produceBatch(client, "t", batchAt(400));
   await produceBatch(client, "t", batchAt(250, 500));
@@ -97,12 +97,12 @@ Deno.test("ListOffsets: the first record at or after a time", async () => {
   assertEquals(await found(401), [5, 500]);
   assertEquals(await found(501), [-1, -1]);
   await deleteRecords(client, 2);
-  assertEquals(await found(0), [2, 300], "what is deleted is not found");
+  assertEquals(await found(0), [2, 300], "deleted records are skipped");
 });
 
-Deno.test("ListOffsets: the record with the largest time (KIP-734)", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("ListOffsets: returns the record with the largest timestamp (KIP-734)", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   assertEquals((await listOffset(client, MAX_TIMESTAMP)).offset, -1);
   await produceBatch(client, "t", batchAt(100, 900));
   await produceBatch(client, "t", batchAt(300));
@@ -110,11 +110,11 @@ Deno.test("ListOffsets: the record with the largest time (KIP-734)", async () =>
   assertEquals([offset, timestamp], [1, RECORD_TIME_MS + 900]);
 });
 
-Deno.test("ListOffsets: errors are told by partition", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
-  const code = async (timestamp: number, asked: Asked) =>
-    (await listOffset(client, timestamp, asked)).errorCode;
+Deno.test("ListOffsets: reports errors per partition", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
+  const code = async (timestamp: number, options: ListOptions) =>
+    (await listOffset(client, timestamp, options)).errorCode;
   const unknown = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   assertEquals(await code(LATEST, { topic: "unknown" }), unknown);
   assertEquals(await code(LATEST, { partition: 5 }), unknown);
@@ -123,30 +123,30 @@ Deno.test("ListOffsets: errors are told by partition", async () => {
   assertEquals(await code(-99, {}), ErrorCode.UNSUPPORTED_VERSION);
 });
 
-Deno.test("ListOffsets: a partition that is named twice is refused, others are answered", async () => {
-  await using made = await nodeWithTopic();
-  await createTopic(made.client, "u");
+Deno.test("ListOffsets: rejects a duplicate partition and serves the others", async () => {
+  await using fixture = await nodeWithTopic();
+  await createTopic(fixture.client, "u");
   const partitions = [{ partitionIndex: 0, timestamp: LATEST }];
-  const { topics } = await made.client.request(ListOffsets, 7, {
+  const { topics } = await fixture.client.request(ListOffsets, 7, {
     replicaId: -1,
     topics: [{ name: "t", partitions: [...partitions, ...partitions] }, { name: "u", partitions }],
   });
-  const told = topics.flatMap(({ name, partitions }) =>
+  const results = topics.flatMap(({ name, partitions }) =>
     partitions.map(({ errorCode }) => [name, errorCode])
   );
-  assertEquals(told.toSorted(), [["t", ErrorCode.INVALID_REQUEST], ["u", ErrorCode.NONE]]);
+  assertEquals(results.toSorted(), [["t", ErrorCode.INVALID_REQUEST], ["u", ErrorCode.NONE]]);
 });
 
-Deno.test("DeleteRecords: the log begins later, up to the high watermark", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("DeleteRecords: advances the log start offset, up to the high watermark", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   await produceBatch(client, "t", batchOf(["a", "b"]));
   await produceBatch(client, "t", batchOf(["c"]));
   assertEquals(await deleteRecords(client, 2), [ErrorCode.NONE, 2]);
   assertEquals(
     await deleteRecords(client, 1),
     [ErrorCode.NONE, 2],
-    "it never begins earlier again",
+    "the log start offset never decreases",
   );
   const [before] = await fetchPartitions(client, [{ topic: "t", offset: 1 }]);
   assertEquals(before.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
@@ -162,8 +162,8 @@ Deno.test("DeleteRecords: the log begins later, up to the high watermark", async
 });
 
 Deno.test("DeleteRecords: compacted and internal topics keep their records", async () => {
-  await using made = await nodeWithTopic({ "cleanup.policy": "compact" });
-  const { client } = made;
+  await using fixture = await nodeWithTopic({ "cleanup.policy": "compact" });
+  const { client } = fixture;
   await produceBatch(client, "t", batchAt(0));
   assertEquals(await deleteRecords(client, 1), [ErrorCode.POLICY_VIOLATION, -1]);
   assertEquals((await readValues(client, "t").catch(() => [])).length <= 1, true);
@@ -180,12 +180,12 @@ Deno.test("DeleteRecords: compacted and internal topics keep their records", asy
   assertEquals(await deleteRecords(client, 0, name), [ErrorCode.INVALID_TOPIC_EXCEPTION, -1]);
 });
 
-Deno.test("OffsetForLeaderEpoch: an epoch ends where the next one began", async () => {
-  await using made = await nodeWithTopic();
-  await produceBatch(made.client, "t", batchOf(["a", "b"]));
-  const first = (await listOffset(made.client, LATEST)).leaderEpoch;
-  await made.node.restart();
-  const client = await made.node.connect();
+Deno.test("OffsetForLeaderEpoch: an epoch ends at the start offset of the next one", async () => {
+  await using fixture = await nodeWithTopic();
+  await produceBatch(fixture.client, "t", batchOf(["a", "b"]));
+  const first = (await listOffset(fixture.client, LATEST)).leaderEpoch;
+  await fixture.node.restart();
+  const client = await fixture.node.connect();
   await produceBatch(client, "t", batchOf(["c"]));
   const second = (await listOffset(client, LATEST)).leaderEpoch;
   const endOf = async (leaderEpoch: number, currentLeaderEpoch = -1, partition = 0) => {
@@ -193,27 +193,27 @@ Deno.test("OffsetForLeaderEpoch: an epoch ends where the next one began", async 
       replicaId: -1,
       topics: [{ topic: "t", partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
     });
-    const [answer] = topics[0].partitions;
-    return [answer.errorCode, answer.leaderEpoch, answer.endOffset];
+    const [result] = topics[0].partitions;
+    return [result.errorCode, result.leaderEpoch, result.endOffset];
   };
   assertEquals(await endOf(first), [ErrorCode.NONE, first, 2]);
   assertEquals(await endOf(second), [ErrorCode.NONE, second, 3]);
-  assertEquals(await endOf(second + 1), [ErrorCode.NONE, -1, -1], "an epoch that is not known");
+  assertEquals(await endOf(second + 1), [ErrorCode.NONE, -1, -1], "unknown epoch");
   assertEquals(await endOf(first, first), [ErrorCode.FENCED_LEADER_EPOCH, -1, -1]);
   assertEquals(await endOf(first, second + 1), [ErrorCode.UNKNOWN_LEADER_EPOCH, -1, -1]);
   assertEquals(await endOf(first, -1, 9), [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1, -1]);
 });
 
-Deno.test("describe producers: of an unknown topic it is said in words, of an unknown partition not", async () => {
+Deno.test("DescribeProducers: returns an error message for an unknown topic, but not for an unknown partition", async () => {
   await using node = await nodeWithTopic();
   const { topics } = await node.client.request(DescribeProducers, 0, {
     topics: [{ name: "t", partitionIndexes: [9] }, { name: "none", partitionIndexes: [0] }],
   });
-  const answers = topics.flatMap(({ partitions }) => partitions);
+  const results = topics.flatMap(({ partitions }) => partitions);
   const { UNKNOWN_TOPIC_OR_PARTITION } = ErrorCode;
-  assertEquals(answers.map(({ errorCode }) => errorCode), [
+  assertEquals(results.map(({ errorCode }) => errorCode), [
     UNKNOWN_TOPIC_OR_PARTITION,
     UNKNOWN_TOPIC_OR_PARTITION,
   ]);
-  assertEquals(answers.map(({ errorMessage }) => errorMessage !== null), [false, true]);
+  assertEquals(results.map(({ errorMessage }) => errorMessage !== null), [false, true]);
 });

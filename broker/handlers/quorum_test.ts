@@ -20,20 +20,20 @@ async function startWithController() {
   return { node, client: await WireClient.connect(port) };
 }
 
-/** A request for a vote from somebody who is far ahead, as it seems. */
+/** Builds a Vote request from a candidate that claims a much higher epoch and offset. */
 function voteOf(replicaId: number, clusterId: string) {
-  const place = { replicaEpoch: 1000, lastOffsetEpoch: 999, lastOffset: 1_000_000 };
-  const partitions = [{ partitionIndex: 0, replicaId, ...place, preVote: false }];
+  const position = { replicaEpoch: 1000, lastOffsetEpoch: 999, lastOffset: 1_000_000 };
+  const partitions = [{ partitionIndex: 0, replicaId, ...position, preVote: false }];
   return { clusterId, voterId: 1, topics: [{ topicName, partitions }] };
 }
 
-Deno.test("the quorum: another cluster's requests are refused, and a stranger deposes nobody", async () => {
+Deno.test("quorum: rejects requests from another cluster, and a non-voter cannot depose the leader", async () => {
   const { node, client } = await startWithController();
   await using _node = node;
   using _client = client;
   const { clusterId } = node.broker;
-  const foreign = await client.request(Vote, 2, voteOf(1, "another"));
-  assertEquals(foreign.errorCode, ErrorCode.INCONSISTENT_CLUSTER_ID);
+  const otherCluster = await client.request(Vote, 2, voteOf(1, "another"));
+  assertEquals(otherCluster.errorCode, ErrorCode.INCONSISTENT_CLUSTER_ID);
 
   const { topics: [{ partitions: [vote] }] } = await client.request(Vote, 2, voteOf(99, clusterId));
   assertEquals([vote.voteGranted, vote.leaderId, vote.leaderEpoch], [false, 1, 1]);
@@ -43,18 +43,18 @@ Deno.test("the quorum: another cluster's requests are refused, and a stranger de
     topics: [{ topicName, partitions: [claim] }],
     leaderEndpoints: [],
   });
-  const asked = { topics: [{ topicName, partitions: [{ partitionIndex: 0 }] }] };
-  const { topics: [{ partitions: [quorum] }] } = await client.request(DescribeQuorum, 2, asked);
+  const request = { topics: [{ topicName, partitions: [{ partitionIndex: 0 }] }] };
+  const { topics: [{ partitions: [quorum] }] } = await client.request(DescribeQuorum, 2, request);
   assertEquals([quorum.leaderId, quorum.leaderEpoch], [1, 1]);
 });
 
-Deno.test("the quorum: whoever fetches the metadata log from its leader gets it", async () => {
+Deno.test("quorum: an observer can fetch the metadata log from the leader", async () => {
   const { node, client } = await startWithController();
   await using _node = node;
   using _client = client;
   const fetchFrom = async (currentLeaderEpoch: number) => {
-    const place = { fetchOffset: 0, lastFetchedEpoch: 0, partitionMaxBytes: 1 << 20 };
-    const partitions = [{ partition: 0, currentLeaderEpoch, ...place }];
+    const position = { fetchOffset: 0, lastFetchedEpoch: 0, partitionMaxBytes: 1 << 20 };
+    const partitions = [{ partition: 0, currentLeaderEpoch, ...position }];
     const { responses } = await client.request(Fetch, 18, {
       replicaState: { replicaId: 7 },
       maxWaitMs: 0,
@@ -67,7 +67,11 @@ Deno.test("the quorum: whoever fetches the metadata log from its leader gets it"
   const { records, highWatermark } = await fetchFrom(1);
   assertEquals([...batchesOf(records!)].at(-1)!.nextOffset, highWatermark);
   assert(highWatermark > 0);
-  const early = await fetchFrom(5);
-  const { leaderId, leaderEpoch } = early.currentLeader;
-  assertEquals([early.errorCode, leaderId, leaderEpoch], [ErrorCode.NOT_LEADER_OR_FOLLOWER, 1, 1]);
+  const futureEpoch = await fetchFrom(5);
+  const { leaderId, leaderEpoch } = futureEpoch.currentLeader;
+  assertEquals([futureEpoch.errorCode, leaderId, leaderEpoch], [
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+    1,
+    1,
+  ]);
 });

@@ -10,7 +10,7 @@ import type { WireClient } from "../../tests/support/wire_client.ts";
 
 const TIMEOUT_MS = 10_000;
 
-interface Wanted {
+interface TopicSpec {
   readonly name: string;
   readonly numPartitions?: number;
   readonly replicationFactor?: number;
@@ -18,8 +18,8 @@ interface Wanted {
   readonly configs?: readonly { name: string; value: string | null }[];
 }
 
-async function create(client: WireClient, wanted: readonly Wanted[], validateOnly = false) {
-  const topics = wanted.map((each) => ({ numPartitions: 1, replicationFactor: 1, ...each }));
+async function create(client: WireClient, requested: readonly TopicSpec[], validateOnly = false) {
+  const topics = requested.map((each) => ({ numPartitions: 1, replicationFactor: 1, ...each }));
   const request = { topics, timeoutMs: TIMEOUT_MS, validateOnly };
   return (await client.request(CreateTopics, 7, request)).topics;
 }
@@ -29,25 +29,25 @@ async function names(client: WireClient): Promise<(string | null)[]> {
   return topics.map(({ name }) => name).toSorted();
 }
 
-Deno.test("CreateTopics: a topic is there when it is answered, as it was asked for", async () => {
+Deno.test("CreateTopics: the topic exists as requested when the response arrives", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   const configs = [{ name: "retention.ms", value: "7000" }];
-  const [made] = await create(client, [{ name: "t", numPartitions: 4, configs }]);
-  assertEquals([made.errorCode, made.numPartitions, made.replicationFactor], [0, 4, 1]);
-  const retention = made.configs!.find(({ name }) => name === "retention.ms")!;
+  const [created] = await create(client, [{ name: "t", numPartitions: 4, configs }]);
+  assertEquals([created.errorCode, created.numPartitions, created.replicationFactor], [0, 4, 1]);
+  const retention = created.configs!.find(({ name }) => name === "retention.ms")!;
   assertEquals(retention.value, "7000");
   const [{ topicId, partitions }] = await describeTopics(client, "t");
-  assertEquals([topicId, partitions.length], [made.topicId, 4]);
+  assertEquals([topicId, partitions.length], [created.topicId, 4]);
   assertEquals((await produceBatch(client, "t", batchOf(["a"]), { partition: 3 })).errorCode, 0);
 });
 
-Deno.test("CreateTopics: -1 leaves partitions and replicas to the broker's defaults", async () => {
+Deno.test("CreateTopics: -1 selects the default partition count and replication factor", async () => {
   await using node = await TestBroker.start({ "num.partitions": "5" });
   const client = await node.connect();
-  const wanted = { name: "t", numPartitions: -1, replicationFactor: -1 };
-  const [made] = await create(client, [wanted]);
-  assertEquals([made.errorCode, made.numPartitions, made.replicationFactor], [0, 5, 1]);
+  const requested = { name: "t", numPartitions: -1, replicationFactor: -1 };
+  const [created] = await create(client, [requested]);
+  assertEquals([created.errorCode, created.numPartitions, created.replicationFactor], [0, 5, 1]);
 });
 
 Deno.test("CreateTopics: each topic has its own result", async () => {
@@ -85,7 +85,7 @@ Deno.test("CreateTopics: each topic has its own result", async () => {
   assertEquals(await names(client), ["exists", "good"]);
 });
 
-Deno.test("CreateTopics: names that collide in metrics, with a dot for a low line, are refused", async () => {
+Deno.test("CreateTopics: rejects names that collide in metrics because of a period or underscore", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   await createTopic(client, "a.b");
@@ -93,7 +93,7 @@ Deno.test("CreateTopics: names that collide in metrics, with a dot for a low lin
   assertEquals(errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
 });
 
-Deno.test("CreateTopics: what is only to be checked is not made", async () => {
+Deno.test("CreateTopics: validateOnly creates nothing", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   const [good, bad] = await create(client, [{ name: "t" }, { name: "u", numPartitions: 0 }], true);
@@ -101,7 +101,7 @@ Deno.test("CreateTopics: what is only to be checked is not made", async () => {
   assertEquals(await names(client), []);
 });
 
-Deno.test("DeleteTopics: by name and by id; the records are gone, a new topic of the name is another", async () => {
+Deno.test("DeleteTopics: deletes by name and by ID, and a recreated topic starts empty", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   const id = await createTopic(client, "by-id");
@@ -119,7 +119,11 @@ Deno.test("DeleteTopics: by name and by id; the records are gone, a new topic of
   });
   const codes = new Map(responses.map((each) => [each.name ?? each.topicId, each.errorCode]));
   assertEquals(codes.get("by-name"), ErrorCode.NONE);
-  assertEquals(codes.get("by-id"), ErrorCode.NONE, "the name of a topic id is told");
+  assertEquals(
+    codes.get("by-id"),
+    ErrorCode.NONE,
+    "the response names a topic that was deleted by ID",
+  );
   assertEquals(codes.get("unknown"), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assertEquals(codes.get(unknownId), ErrorCode.UNKNOWN_TOPIC_ID);
   assertEquals(await names(client), []);
@@ -130,7 +134,7 @@ Deno.test("DeleteTopics: by name and by id; the records are gone, a new topic of
   assertEquals(await names(await node.connect()), ["by-name"]);
 });
 
-Deno.test("DeleteTopics: old versions name topics in a plain list", async () => {
+Deno.test("DeleteTopics: old versions take a list of topic names", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   await createTopic(client, "t");
@@ -138,8 +142,8 @@ Deno.test("DeleteTopics: old versions name topics in a plain list", async () => 
     topicNames: ["t", "unknown"],
     timeoutMs: TIMEOUT_MS,
   });
-  const told = responses.map(({ name, errorCode }) => [name, errorCode]);
-  assertEquals(told.toSorted(), [["t", 0], ["unknown", ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]]);
+  const results = responses.map(({ name, errorCode }) => [name, errorCode]);
+  assertEquals(results.toSorted(), [["t", 0], ["unknown", ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]]);
 });
 
 Deno.test("DeleteTopics: with delete.topic.enable=false nothing is deleted", async () => {
@@ -156,7 +160,7 @@ Deno.test("DeleteTopics: with delete.topic.enable=false nothing is deleted", asy
   assertEquals(await names(client), ["t"]);
 });
 
-Deno.test("CreatePartitions: a topic may only grow", async () => {
+Deno.test("CreatePartitions: the partition count can only increase", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   await createTopic(client, "t", { partitions: 2 });
@@ -173,7 +177,9 @@ Deno.test("CreatePartitions: a topic may only grow", async () => {
   assertEquals(await count(), 4);
   assertEquals(await readValues(client, "t", 1), ["kept"]);
   assertEquals((await produceBatch(client, "t", batchOf(["new"]), { partition: 3 })).errorCode, 0);
-  for (const wrong of [4, 3, 0]) assertEquals(await grow("t", wrong), ErrorCode.INVALID_PARTITIONS);
+  for (const invalid of [4, 3, 0]) {
+    assertEquals(await grow("t", invalid), ErrorCode.INVALID_PARTITIONS);
+  }
   assertEquals(await grow("unknown", 3), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assert(await count() === 4);
 });

@@ -1,6 +1,6 @@
 /**
- * The life of this broker as the controller sees it: registered, let in, heard by its heartbeats, and handed
- * over before it stops (`BrokerLifecycleManager`). The heartbeats also tell of directories that failed.
+ * Manages this broker's state with the controller: registration, unfencing, heartbeats and
+ * controlled shutdown (`BrokerLifecycleManager`). Heartbeats also report failed log directories.
  */
 import { SUPPORTED_FEATURES } from "../../cluster/features.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
@@ -22,16 +22,16 @@ import type { LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import type { ControllerChannel } from "../dispatch/controller_channel.ts";
 
-/** The pause after a heartbeat whose answer is not the one that is waited for, in milliseconds. */
-const AGAIN_MS = 10;
+/** The backoff while polling the controller for a state change, in milliseconds. */
+const RETRY_BACKOFF_MS = 10;
 
-/** A broker that stops waits no longer for the controller to let it go, in milliseconds. */
-const FAREWELL_MS_MAX = 20_000;
+/** How long a broker waits for the controller to approve a controlled shutdown, in milliseconds. */
+const CONTROLLED_SHUTDOWN_MS_MAX = 20_000;
 /**
  * The timeout of one shutdown heartbeat, in milliseconds. It is retried only while the metadata quorum
  * responds, because otherwise the whole cluster may be stopping.
  */
-const SILENCE_MS_MAX = 2_000;
+const SHUTDOWN_HEARTBEAT_TIMEOUT_MS = 2_000;
 
 const FEATURES = SUPPORTED_FEATURES.map(({ name, min, max }) => ({
   name,
@@ -49,22 +49,25 @@ function registrationLost(nodeId: number): Error {
 export interface LifecycleOptions {
   readonly config: BrokerConfig;
   readonly controller: Pick<ControllerChannel, "ask">;
-  /** The id of the active controller, or -1 where none is known. */
+  /** Returns the ID of the active controller, or -1 if it is unknown. */
   readonly activeController: () => number;
-  /** Whether there are enough controllers for a decision, as far as is known. */
+  /** Whether a majority of the controllers appears to be available. */
   readonly hasQuorum: () => boolean;
   readonly nodeId: number;
   readonly clusterId: string;
-  /** New with every start. */
+  /** Generated at every startup. */
   readonly incarnationId: string;
   readonly directories: readonly LogDirectory[];
-  /** Up to where the metadata log is known here. */
+  /** Returns the end offset of the metadata that this node has applied. */
   readonly metadataEnd: () => number;
-  /** Up to when this node certainly knew all that was decided, on the monotonic clock. */
+  /**
+   * Returns the last time at which this node's metadata was known to be current, on the monotonic
+   * clock.
+   */
   readonly informedMs: () => number;
   readonly clock: Clock;
   readonly logger: LogOutput;
-  /** Called where the controller has not heard in time of directories that failed. */
+  /** Called if a failed log directory could not be reported to the controller in time. */
   readonly onUnreported: (timeoutMs: number) => void;
   /** Called if the controller no longer knows this incarnation, which then can never serve again. */
   readonly onFatal: (error: Error) => void;
@@ -77,9 +80,9 @@ export interface RegisteredEndpoint {
   readonly securityProtocol: number;
 }
 
-type HeartbeatAnswer = Decoded<typeof BrokerHeartbeatResponse>;
+type HeartbeatResponse = Decoded<typeof BrokerHeartbeatResponse>;
 
-interface HeartbeatWishes {
+interface HeartbeatOptions {
   readonly wantFence?: boolean;
   readonly wantShutDown?: boolean;
   readonly timeoutMs?: number;
@@ -87,44 +90,46 @@ interface HeartbeatWishes {
 
 export class BrokerLifecycle implements RaftListener {
   private epoch = -1;
-  /** Let in by the controller, and not on the way out. */
+  /** Set from unfencing until shutdown starts. */
   private isRunning = false;
-  /** What regular heartbeats ask for until the broker is ready to serve. */
+  /** Periodic heartbeats request fencing until the broker is ready to serve. */
   private wantsFence = true;
   /** The endpoints of this incarnation's registration. */
   private listeners: RegisteredEndpoint[] = [];
   private heartbeats: Timer | null = null;
   private isBeating = false;
-  /** Whether another heartbeat is to follow the one that is under way. */
+  /** Whether to send another heartbeat right after the one in flight. */
   private beatsAgain = false;
-  /** Whether the last regular heartbeat failed: that is told once. */
+  /**
+   * Whether the last periodic heartbeat failed. Only the first of consecutive failures is logged.
+   */
   private isUnheard = false;
-  /** The offline directories that the controller was last told of. */
+  /** The offline directories that were last reported to the controller. */
   private toldOffline: readonly string[] = [];
-  /** The cordoned directories that the controller was last told of. */
+  /** The cordoned directories that were last reported to the controller. */
   private toldCordoned: readonly string[] = [];
 
   constructor(private readonly options: LifecycleOptions) {}
 
-  /** The epoch that the registration gave, or -1. */
+  /** The broker epoch, or -1 before registration. */
   get brokerEpoch(): number {
     return this.epoch;
   }
 
   /**
-   * Whether the controller must still take this broker for alive. If not, it may have given its partitions
-   * to others, and this node does not know yet. Only the metadata log tells it: a controller may well answer
-   * a broker that it has fenced.
+   * Whether this broker's session is certainly still valid. If not, the controller may have moved
+   * its leaderships without its knowledge. This relies on the metadata log, because a controller
+   * also responds to a fenced broker.
    */
   get isInSession(): boolean {
-    const { clock, config, informedMs } = this.options;
+    const { clock, config, informedMs: caughtUpMs } = this.options;
     const sessionMs = config.number("broker.session.timeout.ms");
-    return clock.monotonic() - informedMs() < silenceMsMax(sessionMs);
+    return clock.monotonic() - caughtUpMs() < silenceMsMax(sessionMs);
   }
 
   async registerController(listeners: RegisteredEndpoint[]): Promise<void> {
     const { controller, nodeId: controllerId, incarnationId } = this.options;
-    requireNone(
+    throwIfError(
       await controller.ask(ControllerRegistration, {
         controllerId,
         incarnationId,
@@ -136,21 +141,21 @@ export class BrokerLifecycle implements RaftListener {
   }
 
   /**
-   * While an earlier incarnation counts as alive, it waits, for the time of
-   * `initial.broker.registration.timeout.ms`.
+   * Registers the broker. Retries for up to `initial.broker.registration.timeout.ms` while the
+   * session of an earlier incarnation is still active.
    */
   async registerBroker(listeners: RegisteredEndpoint[]): Promise<void> {
     const { config, controller, nodeId } = this.options;
     this.listeners = listeners;
     this.epoch = await this.until(this.registrationMs, async () => {
-      const answer = await controller.ask(BrokerRegistration, {
+      const response = await controller.ask(BrokerRegistration, {
         ...this.description,
         listeners,
         features: FEATURES,
       });
-      if (answer.errorCode === ErrorCode.DUPLICATE_BROKER_REGISTRATION) return null;
-      requireNone(answer);
-      return answer.brokerEpoch;
+      if (response.errorCode === ErrorCode.DUPLICATE_BROKER_REGISTRATION) return null;
+      throwIfError(response);
+      return response.brokerEpoch;
     }, `another broker with node.id=${nodeId} is running`);
     const intervalMs = config.number("broker.heartbeat.interval.ms");
     this.heartbeats = every(this.options.clock, intervalMs, () => void this.beat(intervalMs));
@@ -165,10 +170,10 @@ export class BrokerLifecycle implements RaftListener {
     const { description, listeners, options: { controller } } = this;
     if (description.previousBrokerEpoch < 0) return;
     const request = { ...description, listeners, features: FEATURES, previousBrokerEpoch: -1 };
-    requireNone(await controller.ask(BrokerRegistration, request, this.registrationMs));
+    throwIfError(await controller.ask(BrokerRegistration, request, this.registrationMs));
   }
 
-  /** What a registration says besides addresses and features. */
+  /** The fields of a registration request, except listeners and features. */
   private get description() {
     const { config, nodeId, clusterId, incarnationId, directories } = this.options;
     const clean = directories.every(({ state }) => state.clean);
@@ -187,26 +192,30 @@ export class BrokerLifecycle implements RaftListener {
     return this.options.config.number("initial.broker.registration.timeout.ms");
   }
 
-  /** Asks until there is an answer that is not null. Throws `problem` where there is none in time. */
-  private async until<T>(msMax: number, ask: () => Promise<T | null>, problem: string): Promise<T> {
+  /** Calls `attempt` until it returns a non-null result. Throws `timeoutMessage` after `msMax`. */
+  private async until<T>(
+    msMax: number,
+    attempt: () => Promise<T | null>,
+    timeoutMessage: string,
+  ): Promise<T> {
     const { clock } = this.options;
     const endMs = clock.monotonic() + msMax;
-    // The second answer is often the right one: there is no pause before it.
-    const first = await ask() ?? await ask();
+    // The second attempt often succeeds, so it has no backoff.
+    const first = await attempt() ?? await attempt();
     if (first !== null) return first;
     while (clock.monotonic() < endMs) {
-      await pause(clock, AGAIN_MS);
-      const answer = await ask();
-      if (answer !== null) return answer;
+      await pause(clock, RETRY_BACKOFF_MS);
+      const response = await attempt();
+      if (response !== null) return response;
     }
-    throw new Error(problem);
+    throw new Error(timeoutMessage);
   }
 
   private async heartbeat(
-    { wantFence = false, wantShutDown = false, timeoutMs }: HeartbeatWishes = {},
-  ): Promise<HeartbeatAnswer> {
+    { wantFence = false, wantShutDown = false, timeoutMs }: HeartbeatOptions = {},
+  ): Promise<HeartbeatResponse> {
     const { offline, cordoned, options: { controller, nodeId, metadataEnd } } = this;
-    const answer = await controller.ask(BrokerHeartbeat, {
+    const response = await controller.ask(BrokerHeartbeat, {
       brokerId: nodeId,
       brokerEpoch: this.epoch,
       currentMetadataOffset: metadataEnd() - 1,
@@ -215,10 +224,10 @@ export class BrokerLifecycle implements RaftListener {
       offlineLogDirs: offline,
       cordonedLogDirs: cordoned,
     }, timeoutMs);
-    requireNone(answer);
+    throwIfError(response);
     this.toldOffline = offline;
     this.toldCordoned = cordoned;
-    return answer;
+    return response;
   }
 
   /** Throws if `image` has a later registration: the leaderships in it are another process's. */
@@ -231,29 +240,32 @@ export class BrokerLifecycle implements RaftListener {
     if (leaderId >= 0) this.beatNow();
   }
 
-  /** Something has changed about which the controller and this broker are to agree soon. */
+  /**
+   * Sends a heartbeat immediately, after a change that the controller and this broker must agree on
+   * soon.
+   */
   beatNow(): void {
     if (this.heartbeats === null || !this.isRunning) return;
     this.beatsAgain = this.isBeating;
     void this.beat(this.options.config.number("broker.heartbeat.interval.ms"));
   }
 
-  /** One of the regular heartbeats. Who was fenced by mistake is let in again by it. */
+  /** Sends a periodic heartbeat. This also unfences a broker that was fenced by mistake. */
   private async beat(timeoutMs: number): Promise<void> {
     if (this.isBeating) return;
     this.isBeating = true;
     const { logger, clock } = this.options;
     try {
       const { isFenced } = await this.heartbeat({ wantFence: this.wantsFence, timeoutMs });
-      if (isFenced && this.isRunning) clock.schedule(AGAIN_MS, () => this.beatNow());
-      if (this.isUnheard) logger.info("the controller hears this broker again");
+      if (isFenced && this.isRunning) clock.schedule(RETRY_BACKOFF_MS, () => this.beatNow());
+      if (this.isUnheard) logger.info("heartbeats to the controller have resumed");
       this.isUnheard = false;
     } catch (error) {
       if (hasCode(error, ErrorCode.STALE_BROKER_EPOCH) && this.heartbeats !== null) {
         return this.options.onFatal(registrationLost(this.options.nodeId));
       }
       if (!this.isUnheard && this.heartbeats !== null) {
-        logger.warn("the controller does not hear this broker", { error: String(error) });
+        logger.warn("heartbeat to the controller failed", { error: String(error) });
       }
       this.isUnheard = true;
     } finally {
@@ -262,7 +274,7 @@ export class BrokerLifecycle implements RaftListener {
     if (this.beatsAgain) this.beatNow();
   }
 
-  /** The ids of directories whose disks have failed, as far as they are known. */
+  /** The IDs of the offline log directories, except those whose ID is unknown. */
   private get offline(): string[] {
     return this.options.directories
       .filter(({ isOffline, id }) => isOffline && id !== "")
@@ -273,50 +285,54 @@ export class BrokerLifecycle implements RaftListener {
     return this.offline.every((id) => this.toldOffline.includes(id));
   }
 
-  /** Tells the controller which directories are offline, where that has changed (KIP-858). */
+  /** Reports newly offline log directories to the controller (KIP-858). */
   reportOffline(): void {
     const { config, clock, logger, onUnreported } = this.options;
-    // Before it runs, the heartbeats tell it that ask for being let in.
+    // Before the broker is running, the heartbeats that request unfencing report them.
     if (!this.isRunning || this.isOfflineTold) return;
     const timeoutMs = config.number("log.dir.failure.timeout.ms");
-    // If this heartbeat fails, a regular one may get through.
+    // If this heartbeat fails, a periodic one may still succeed in time.
     clock.schedule(timeoutMs, () => {
       if (this.isRunning && !this.isOfflineTold) onUnreported(timeoutMs);
     });
     this.heartbeat({ timeoutMs }).catch((error) => {
-      logger.error("the controller cannot be told of a failed log directory", {
+      logger.error("failed to report offline log directory to the controller", {
         error: String(error),
       });
     });
   }
 
-  /** The ids of directories that get no new replicas. */
+  /** The IDs of the cordoned log directories, which get no new replicas. */
   private get cordoned(): string[] {
     return this.options.directories
       .filter(({ isCordoned, id }) => isCordoned && id !== "")
       .map(({ id }) => id);
   }
 
-  /** Tells the controller which directories are cordoned, where that has changed (KIP-1066). */
+  /** Reports the cordoned log directories to the controller if they have changed (KIP-1066). */
   reportCordoned(): void {
     if (!this.isRunning || this.cordoned.join() === this.toldCordoned.join()) return;
     this.heartbeat().catch((error) => {
-      this.options.logger.error("the controller cannot be told of cordoned log directories", {
+      this.options.logger.error("failed to report cordoned log directories to the controller", {
         error: String(error),
       });
     });
   }
 
-  /** Asks to be let in until the controller does: once this node knows of its registration. */
+  /**
+   * Sends heartbeats until the controller unfences the broker, which requires that it has applied
+   * its own registration record.
+   */
   async unfence(): Promise<void> {
-    // What failed meanwhile must not be led when the broker is let in.
+    // Report failed directories first, so that their replicas are not elected when the broker is
+    // unfenced.
     if (this.offline.length > 0) await this.heartbeat({ wantFence: true });
-    // A regular heartbeat beside the one that lets it in would have it fenced again.
+    // Otherwise a concurrent periodic heartbeat would fence the broker again.
     this.wantsFence = false;
     await this.until(
       this.registrationMs,
       async () => (await this.heartbeat()).isFenced ? null : true,
-      "the controller does not let this broker in",
+      "timed out waiting for the controller to unfence this broker",
     ).catch((error) => {
       const isStale = hasCode(error, ErrorCode.STALE_BROKER_EPOCH);
       throw isStale ? registrationLost(this.options.nodeId) : error;
@@ -327,8 +343,9 @@ export class BrokerLifecycle implements RaftListener {
   }
 
   /**
-   * Hands leaderships over; with nobody to take them, partitions are left without a leader. The last broker of
-   * a cluster does not wait for controllers that have stopped before it.
+   * Performs a controlled shutdown, which moves leaderships to other brokers. A partition without
+   * another eligible replica becomes leaderless. The last broker of a cluster does not wait for
+   * controllers that have already stopped.
    */
   async shutDown(isLast = false): Promise<void> {
     this.isRunning = false;
@@ -338,12 +355,12 @@ export class BrokerLifecycle implements RaftListener {
     if (isLast && (activeController() < 0 || !hasQuorum())) return;
     try {
       await this.until(
-        FAREWELL_MS_MAX,
+        CONTROLLED_SHUTDOWN_MS_MAX,
         () => this.requestShutdown(),
-        `it still leads partitions after ${FAREWELL_MS_MAX} ms`,
+        `the broker still leads partitions after ${CONTROLLED_SHUTDOWN_MS_MAX} ms`,
       );
     } catch (error) {
-      this.options.logger.warn("the controller does not let this broker go; it stops without", {
+      this.options.logger.warn("controlled shutdown failed; shutting down anyway", {
         error: String(error),
       });
     }
@@ -352,8 +369,8 @@ export class BrokerLifecycle implements RaftListener {
   /** Resolves to true once the controller allows the shutdown, or to null if it is still working on it. */
   private async requestShutdown(): Promise<true | null> {
     try {
-      const wishes = { wantShutDown: true, timeoutMs: SILENCE_MS_MAX };
-      return (await this.heartbeat(wishes)).shouldShutDown || null;
+      const options = { wantShutDown: true, timeoutMs: SHUTDOWN_HEARTBEAT_TIMEOUT_MS };
+      return (await this.heartbeat(options)).shouldShutDown || null;
     } catch (error) {
       // Moving thousands of leaderships can take a healthy controller longer than one timeout.
       const isTimeout = hasCode(error, ErrorCode.REQUEST_TIMED_OUT);
@@ -362,13 +379,13 @@ export class BrokerLifecycle implements RaftListener {
     }
   }
 
-  /** Sends no more regular heartbeats. */
+  /** Stops the periodic heartbeats. */
   stop(): void {
     this.heartbeats?.cancel();
     this.heartbeats = null;
   }
 
-  /** Tells the controller in which directories replicas lie. */
+  /** Reports the log directory of replicas to the controller. */
   async assign(assignments: readonly DirectoryAssignment[]): Promise<void> {
     const directories = [...Map.groupBy(assignments, ({ directoryId }) => directoryId)];
     const request = {
@@ -376,13 +393,13 @@ export class BrokerLifecycle implements RaftListener {
       brokerEpoch: this.epoch,
       directories: directories.map(([id, replicas]) => ({
         id,
-        topics: [...Map.groupBy(replicas, ({ topicId }) => topicId)].map(([topicId, of]) => ({
+        topics: [...Map.groupBy(replicas, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
           topicId,
-          partitions: of.map(({ partition }) => ({ partitionIndex: partition })),
+          partitions: ofTopic.map(({ partition }) => ({ partitionIndex: partition })),
         })),
       })),
     };
-    requireNone(await this.options.controller.ask(AssignReplicasToDirs, request));
+    throwIfError(await this.options.controller.ask(AssignReplicasToDirs, request));
   }
 }
 
@@ -390,7 +407,7 @@ function hasCode(error: unknown, code: number): boolean {
   return error instanceof KafkaError && error.code === code;
 }
 
-/** Throws what the controller has answered, where it is an error. */
-function requireNone({ errorCode }: { readonly errorCode: number }): void {
+/** Throws if the controller's response has an error code. */
+function throwIfError({ errorCode }: { readonly errorCode: number }): void {
   if (errorCode !== ErrorCode.NONE) throw new KafkaError(errorName(errorCode));
 }

@@ -11,34 +11,34 @@ import {
   turn,
 } from "../testing/test_lifecycle.ts";
 
-Deno.test("lifecycle: after orderly stops of all folders the earlier epoch is told, else none", async () => {
+Deno.test("BrokerLifecycle: registers with the previous epoch only if all directories were shut down cleanly", async () => {
   const cases: [folders: Folder[], previous: number][] = [
     [[{ clean: true, brokerEpoch: 9 }], 9],
     [[{ clean: true, brokerEpoch: 9 }, { clean: true, brokerEpoch: 7 }], 7],
     [[{ clean: true, brokerEpoch: 9 }, { clean: false, brokerEpoch: -1 }], -1],
   ];
-  for (const [folders, previous] of cases) {
+  for (const [directoryStates, previous] of cases) {
     const controller = new NotingController(1);
-    const broker = lifecycle(controller, folders);
+    const broker = lifecycle(controller, directoryStates);
     assertEquals(broker.brokerEpoch, -1);
     await broker.registerBroker([]);
     assertEquals(broker.brokerEpoch, 42);
     const [{ brokerId, clusterId, rack, previousBrokerEpoch, logDirs }] = controller.registrations;
     assertEquals([brokerId, clusterId, rack], [3, "cluster", "rack-a"]);
     assertEquals(previousBrokerEpoch, previous);
-    assertEquals(logDirs, folders.map((_, i) => `directory${i}`));
+    assertEquals(logDirs, directoryStates.map((_, i) => `directory${i}`));
   }
 });
 
-Deno.test("lifecycle: it asks to be let in until it is, telling how much of the metadata it knows", async () => {
+Deno.test("BrokerLifecycle: sends heartbeats with its metadata offset until it is unfenced", async () => {
   const controller = new NotingController(3);
   const node = new Node(controller, []);
   await node.lifecycle.registerBroker([]);
   node.metadataEnd = 10;
-  const letIn = node.lifecycle.unfence();
+  const unfencing = node.lifecycle.unfence();
   await turn();
   node.metadataEnd = 11;
-  await node.within(letIn);
+  await node.within(unfencing);
   assertEquals(
     controller.heartbeats.map((each) => [each.currentMetadataOffset, each.wantShutDown]),
     [[9, false], [9, false], [10, false]],
@@ -46,7 +46,7 @@ Deno.test("lifecycle: it asks to be let in until it is, telling how much of the 
   assertEquals(controller.heartbeats[0].brokerEpoch, 42);
 });
 
-Deno.test("lifecycle: a regular heartbeat while it is being let in does not have it fenced again", async () => {
+Deno.test("BrokerLifecycle: a periodic heartbeat during unfencing does not request fencing", async () => {
   const controller = new NotingController(1);
   const node = new Node(controller, []);
   await node.lifecycle.registerBroker([]);
@@ -58,19 +58,19 @@ Deno.test("lifecycle: a regular heartbeat while it is being let in does not have
   assertEquals(controller.heartbeats.map(({ wantFence }) => wantFence), [false, false]);
 });
 
-Deno.test("lifecycle: a controller that never lets it in is an error, not an endless loop", async () => {
+Deno.test("BrokerLifecycle: unfencing times out if the controller never allows it", async () => {
   const node = new Node(new NotingController(Infinity), []);
   await node.lifecycle.registerBroker([]);
-  const letIn = node.within(node.lifecycle.unfence(), 10_000);
-  await assertRejects(() => letIn, Error, "does not let this broker in");
+  const unfencing = node.within(node.lifecycle.unfence(), 10_000);
+  await assertRejects(() => unfencing, Error, "timed out waiting for the controller to unfence");
 });
 
-Deno.test("lifecycle: which directories are cordoned is told at first, and when it changes", async () => {
+Deno.test("BrokerLifecycle: reports cordoned directories at startup and on every change", async () => {
   const controller = new NotingController(2);
   const clean = { clean: true, brokerEpoch: 1 };
   const node = new Node(controller, [clean, clean]);
   const { lifecycle: broker, directories } = node;
-  const told = () => controller.heartbeats.map(({ cordonedLogDirs }) => cordonedLogDirs);
+  const reported = () => controller.heartbeats.map(({ cordonedLogDirs }) => cordonedLogDirs);
   const report = async () => {
     broker.reportCordoned();
     await turn();
@@ -78,47 +78,47 @@ Deno.test("lifecycle: which directories are cordoned is told at first, and when 
   directories[0].isCordoned = true;
   await broker.registerBroker([]);
   await report();
-  assertEquals(told(), [], "it was not let in yet");
+  assertEquals(reported(), [], "the broker is still fenced");
   await node.within(broker.unfence());
-  assertEquals(told(), [["directory0"], ["directory0"]]);
+  assertEquals(reported(), [["directory0"], ["directory0"]]);
   await report();
-  assertEquals(told().length, 2, "nothing has changed");
+  assertEquals(reported().length, 2, "nothing has changed");
   directories[1].isCordoned = true;
   node.metadataEnd = 7;
   await report();
-  assertEquals(told().at(-1), ["directory0", "directory1"]);
+  assertEquals(reported().at(-1), ["directory0", "directory1"]);
   const { wantFence, wantShutDown, currentMetadataOffset } = controller.heartbeats.at(-1)!;
   assertEquals([wantFence, wantShutDown, currentMetadataOffset], [false, false, 6]);
   directories[0].isCordoned = directories[1].isCordoned = false;
   await report();
-  assertEquals(told().at(-1), []);
+  assertEquals(reported().at(-1), []);
 });
 
-Deno.test("lifecycle: it asks to leave until it may, and only where there is somebody to ask", async () => {
+Deno.test("BrokerLifecycle: retries a controlled shutdown until it is approved, unless there is no controller", async () => {
   const controller = new NotingController(2);
   const node = new Node(controller, []);
   const { lifecycle: broker } = node;
   await broker.shutDown();
-  assertEquals(controller.heartbeats.length, 0, "it is not registered yet");
+  assertEquals(controller.heartbeats.length, 0, "the broker is not registered yet");
   await broker.registerBroker([]);
   await node.within(broker.shutDown());
   assertEquals(controller.heartbeats.map(({ wantShutDown }) => wantShutDown), [true, true]);
   controller.isActive = false;
   await broker.shutDown();
-  assertEquals(controller.heartbeats.length, 2, "it leaves without");
+  assertEquals(controller.heartbeats.length, 2, "the broker shuts down without approval");
   const warnings = () => node.logger.lines.length;
   assertEquals(warnings(), 1);
   await broker.shutDown(true);
-  assertEquals(warnings(), 1, "that the last one finds no controller is no news");
+  assertEquals(warnings(), 1, "the last broker does not warn about a missing controller");
   controller.isActive = true;
   node.hasQuorum = false;
   await broker.shutDown(true);
-  assertEquals(controller.heartbeats.length, 2, "one that cannot decide is not asked");
+  assertEquals(controller.heartbeats.length, 2, "no heartbeat is sent without a quorum");
 });
 
 const CLEAN: Folder = { clean: true, brokerEpoch: 1 };
 
-/** A broker with two directories that was let in. */
+/** Returns an unfenced broker with two log directories. */
 async function runningNode() {
   const controller = new NotingController(1);
   const node = new Node(controller, [CLEAN, CLEAN]);
@@ -128,7 +128,7 @@ async function runningNode() {
   return { controller, node };
 }
 
-Deno.test("lifecycle: directories that are offline at the start are not registered", async () => {
+Deno.test("BrokerLifecycle: does not register directories that are offline at startup", async () => {
   const controller = new NotingController(1);
   const node = new Node(controller, [CLEAN, CLEAN]);
   Object.assign(node.directories[0], { isOffline: true, id: "" });
@@ -138,7 +138,7 @@ Deno.test("lifecycle: directories that are offline at the start are not register
   assertEquals(controller.heartbeats.map(({ offlineLogDirs }) => offlineLogDirs), [[]]);
 });
 
-Deno.test("lifecycle: a directory that fails is reported at once, and once", async () => {
+Deno.test("BrokerLifecycle: reports a failed directory immediately, and only once", async () => {
   const { controller, node } = await runningNode();
   node.directories[1].isOffline = true;
   node.metadataEnd = 8;
@@ -146,48 +146,48 @@ Deno.test("lifecycle: a directory that fails is reported at once, and once", asy
   await turn();
   node.lifecycle.reportOffline();
   node.clock.advance(TIMEOUT_MS);
-  const told = controller.heartbeats.map((each) => [
+  const reported = controller.heartbeats.map((each) => [
     each.offlineLogDirs,
     each.currentMetadataOffset,
     each.wantFence,
     each.wantShutDown,
   ]);
-  assertEquals(told, [[["directory1"], 7, false, false]]);
+  assertEquals(reported, [[["directory1"], 7, false, false]]);
   node.directories[0].isOffline = true;
   node.lifecycle.reportOffline();
   assertEquals(controller.heartbeats.at(-1)!.offlineLogDirs, ["directory0", "directory1"]);
   assertEquals(node.unreported, []);
 });
 
-Deno.test("lifecycle: one that fails while the broker is being let in is reported then", async () => {
+Deno.test("BrokerLifecycle: reports a directory that fails during unfencing right afterward", async () => {
   const controller = new NotingController(1);
   const node = new Node(controller, [CLEAN, CLEAN]);
   await node.lifecycle.registerBroker([]);
-  const letIn = node.lifecycle.unfence();
+  const unfencing = node.lifecycle.unfence();
   node.directories[1].isOffline = true;
   node.lifecycle.reportOffline();
   assertEquals(controller.heartbeats.length, 1);
-  await letIn;
+  await unfencing;
   assertEquals(controller.heartbeats.map(({ offlineLogDirs }) => offlineLogDirs), [
     [],
     ["directory1"],
   ]);
 });
 
-Deno.test("lifecycle: one that fails before is reported before the broker is let in", async () => {
+Deno.test("BrokerLifecycle: reports a directory that has already failed before unfencing", async () => {
   const controller = new NotingController(2);
   const node = new Node(controller, [CLEAN, CLEAN]);
   await node.lifecycle.registerBroker([]);
   node.directories[1].isOffline = true;
   await node.within(node.lifecycle.unfence());
-  const told = controller.heartbeats.map((each) => [each.wantFence, each.offlineLogDirs]);
-  assertEquals(told, [[true, ["directory1"]], [false, ["directory1"]]]);
+  const reported = controller.heartbeats.map((each) => [each.wantFence, each.offlineLogDirs]);
+  assertEquals(reported, [[true, ["directory1"]], [false, ["directory1"]]]);
 });
 
-Deno.test("lifecycle: a failure that the controller does not hear of in time ends the broker", async () => {
-  for (const cause of ["silence", "refusal"]) {
+Deno.test("BrokerLifecycle: the broker exits if it cannot report a failed directory in time", async () => {
+  for (const cause of ["timeout", "error"]) {
     const { controller, node } = await runningNode();
-    controller.isSilent = cause === "silence";
+    controller.isSilent = cause === "timeout";
     controller.failure = new Error("no controller");
     node.directories[1].isOffline = true;
     node.lifecycle.reportOffline();
@@ -199,7 +199,7 @@ Deno.test("lifecycle: a failure that the controller does not hear of in time end
   }
 });
 
-Deno.test("lifecycle: on its way out the broker reports nothing more", async () => {
+Deno.test("BrokerLifecycle: reports no directory failures during shutdown", async () => {
   const { controller, node } = await runningNode();
   controller.isSilent = true;
   node.directories[1].isOffline = true;
@@ -213,7 +213,7 @@ Deno.test("lifecycle: on its way out the broker reports nothing more", async () 
   assertEquals([controller.heartbeats.length, node.unreported], [before, []]);
 });
 
-Deno.test("lifecycle: a restarted broker waits until its earlier incarnation does not count any more", async () => {
+Deno.test("BrokerLifecycle: a restarted broker waits for the session of its earlier incarnation to expire", async () => {
   const controller = new NotingController(1);
   const node = new Node(controller, []);
   controller.registrationErrors.push(ErrorCode.DUPLICATE_BROKER_REGISTRATION);
@@ -224,7 +224,7 @@ Deno.test("lifecycle: a restarted broker waits until its earlier incarnation doe
   await assertRejects(() => node.lifecycle.registerBroker([]), KafkaError);
 });
 
-Deno.test("lifecycle: what it misses for too long may be that it was fenced", async () => {
+Deno.test("BrokerLifecycle: assumes that it may be fenced if its metadata is stale for too long", async () => {
   const { node: { lifecycle }, node } = await runningNode();
   assertEquals(lifecycle.isInSession, false);
   node.informedMs = node.clock.monotonic();
@@ -234,27 +234,27 @@ Deno.test("lifecycle: what it misses for too long may be that it was fenced", as
   assertEquals(lifecycle.isInSession, false);
 });
 
-Deno.test("lifecycle: a controller that does not hear it is told of once, and so is one that does again", async () => {
+Deno.test("BrokerLifecycle: logs heartbeat failures once, and their recovery once", async () => {
   const { controller, node } = await runningNode();
   const { lifecycle: broker, clock, logger } = node;
-  const beat = async () => {
+  const nextHeartbeat = async () => {
     clock.advance(HEARTBEAT_MS);
     await turn();
   };
-  await beat();
+  await nextHeartbeat();
   assertEquals(controller.heartbeats.map(({ wantFence }) => wantFence), [false]);
   controller.isActive = false;
-  for (const _ of [1, 2]) await beat();
-  assertEquals(logger.of("the controller does not hear this broker").length, 1);
+  for (const _ of [1, 2]) await nextHeartbeat();
+  assertEquals(logger.of("heartbeat to the controller failed").length, 1);
   controller.isActive = true;
-  await beat();
-  assertEquals(logger.of("the controller hears this broker again").length, 1);
+  await nextHeartbeat();
+  assertEquals(logger.of("heartbeats to the controller have resumed").length, 1);
   broker.stop();
-  await beat();
+  await nextHeartbeat();
   assertEquals(controller.heartbeats.length, 2);
 });
 
-Deno.test("lifecycle: a broker whose registration is gone exits", async () => {
+Deno.test("BrokerLifecycle: the broker exits if it loses its registration", async () => {
   const { controller, node } = await runningNode();
   controller.failure = new KafkaError("STALE_BROKER_EPOCH");
   node.clock.advance(HEARTBEAT_MS);
@@ -265,7 +265,7 @@ Deno.test("lifecycle: a broker whose registration is gone exits", async () => {
   );
 });
 
-Deno.test("lifecycle: a slow handover is awaited while the metadata quorum responds", async () => {
+Deno.test("BrokerLifecycle: waits for a slow controlled shutdown while the metadata quorum responds", async () => {
   const { controller, node } = await runningNode();
   node.informedMs = Infinity;
   controller.failure = new KafkaError("REQUEST_TIMED_OUT");
@@ -276,7 +276,7 @@ Deno.test("lifecycle: a slow handover is awaited while the metadata quorum respo
   assertEquals([controller.heartbeats.length, node.logger.lines], [3, []]);
 });
 
-Deno.test("lifecycle: withdrawing a clean shutdown registers again without the previous epoch", async () => {
+Deno.test("BrokerLifecycle: withdrawing a clean shutdown registers again without the previous epoch", async () => {
   for (const [clean, expected] of [[true, [1, -1]], [false, [-1]]] as const) {
     const controller = new NotingController(1);
     const broker = lifecycle(controller, [{ clean, brokerEpoch: 1 }]);

@@ -1,2 +1,2 @@
-/** The client id with which a node asks others, and itself. */
+/** The client ID of a node's internal requests, to other nodes and to itself. */
 export const nodeClientId = (nodeId: number) => `node-${nodeId}`;

@@ -1,4 +1,4 @@
-/** How far a node is in its life (`BrokerState` in Kafka), with Kafka's numbers. */
+/** The lifecycle states of a node, numbered as in Kafka's `BrokerState`. */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { RecoveryLeft } from "../../storage/recovery/recover_logs.ts";
 
@@ -8,9 +8,9 @@ export type NodeStateName = keyof typeof STATES;
 
 export class NodeState {
   private current: NodeStateName = "starting";
-  /** When it came to be, in milliseconds since 1970. */
+  /** When the node entered this state, as Unix time in milliseconds. */
   sinceMs: number;
-  /** What is left of the recovery of logs, by directory. */
+  /** The remaining log recovery work, by log directory. */
   readonly toRecover = new Map<string, RecoveryLeft>();
 
   constructor(private readonly clock: Clock) {

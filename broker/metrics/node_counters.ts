@@ -1,4 +1,4 @@
-/** What a node counts while it works; everything else is looked at when it is asked for. */
+/** The counters that a node updates as it runs. All other metrics are computed on demand. */
 import { Numbers } from "../../metrics/numbers.ts";
 import { TopicTraffics } from "../../metrics/topic_traffic.ts";
 import { RequestMetrics } from "./request_metrics.ts";
@@ -7,6 +7,6 @@ export class NodeCounts {
   private readonly numbers = new Numbers();
   readonly topics = new TopicTraffics(this.numbers);
   readonly requests = new RequestMetrics(this.numbers);
-  /** Produce requests whose acknowledgements are due. */
+  /** The number of Produce requests that are waiting for acknowledgment. */
   unacknowledged = 0;
 }

@@ -1,4 +1,4 @@
-/** What is counted of requests: how many, their errors, how long they take (`RequestMetrics` in Kafka). */
+/** Request counts, errors and latencies (Kafka's `RequestMetrics`). */
 import { Durations } from "../../metrics/durations.ts";
 import type { Numbers } from "../../metrics/numbers.ts";
 import { ERROR_CODE_MAX } from "../../protocol/errors.ts";
@@ -8,11 +8,11 @@ import type { Api, Decoded, Draft, Message } from "../../protocol/schema/schema.
 import { parseVersions } from "../../protocol/schema/versions.ts";
 import { codesOf, type CountCodes } from "./response_errors.ts";
 
-/** The lowest code, UNKNOWN_SERVER_ERROR, has the first place. */
+/** The lowest error code, UNKNOWN_SERVER_ERROR, is at index 0. */
 const ERROR_CODE_MIN = -1;
 const CODES = ERROR_CODE_MAX - ERROR_CODE_MIN + 1;
 
-/** The numbers of one API's requests. */
+/** The metrics of one API. */
 export class RequestCounts {
   readonly durations: Durations;
   private readonly versions: number;
@@ -26,7 +26,7 @@ export class RequestCounts {
     private readonly numbers: Numbers,
     readonly name: string,
     private readonly response: Message,
-    /** Those that count these requests, too: a consumer's Fetch is a Fetch. */
+    /** The metrics that also include these requests: FetchConsumer is part of Fetch. */
     readonly also: RequestCounts | null = null,
   ) {
     this.versions = numbers.take(parseVersions(response.versions).max + 1);
@@ -39,7 +39,7 @@ export class RequestCounts {
     this.also?.received(version);
   }
 
-  /** Counts every error code of an answer. */
+  /** Counts every error code in a response. */
   answered(version: number, body: Draft<Message>): void {
     if (this.also !== null) return this.also.answered(version, body);
     const count = this.codes[version] ??= codesOf(this.response, version);
@@ -51,13 +51,13 @@ export class RequestCounts {
     this.also?.took(ms);
   }
 
-  /** How many requests there were of each version. */
+  /** The request count per API version. */
   get byVersion(): Float64Array {
     const { max } = parseVersions(this.response.versions);
     return this.numbers.values.subarray(this.versions, this.versions + max + 1);
   }
 
-  /** How many requests there were, and how many errors in their answers. */
+  /** The total number of requests, and of errors in their responses. */
   get totals(): { readonly requests: number; readonly errors: number } {
     let [requests, errors] = [0, 0];
     for (const count of this.byVersion) requests += count;
@@ -66,7 +66,7 @@ export class RequestCounts {
     return { requests, errors: errors - values[this.errors - ERROR_CODE_MIN] };
   }
 
-  /** The codes that were answered, and how often. */
+  /** The count of each error code that has been returned. */
   get byError(): { readonly code: number; readonly count: number }[] {
     const counts = this.numbers.values.subarray(this.errors, this.errors + CODES);
     return Array.from(counts, (count, i) => ({ code: i + ERROR_CODE_MIN, count }))
@@ -75,11 +75,11 @@ export class RequestCounts {
 }
 
 export class RequestMetrics {
-  /** By API key, as far as there were requests. */
+  /** Indexed by API key, and created on first use. */
   private readonly apis: (RequestCounts | undefined)[] = [];
   private readonly fromConsumers: RequestCounts;
   private readonly fromFollowers: RequestCounts;
-  /** Produce alone has requests that are not answered. */
+  /** Exposed because only Produce has requests without a response. */
   readonly produce: RequestCounts;
 
   constructor(private readonly numbers: Numbers) {
@@ -94,7 +94,7 @@ export class RequestMetrics {
     return this.apis[key] ??= new RequestCounts(this.numbers, name, response as Message);
   }
 
-  /** Where a request is counted: by its API, and those of Fetch by who asks, too. */
+  /** Returns the metrics of a request's API. Fetch is split into consumers and followers. */
   of(api: Api, request?: Decoded<Message>): RequestCounts {
     if (api.key !== Fetch.key) return this.ofApi(api);
     const { replicaId, replicaState } = request as unknown as FetchRequest;

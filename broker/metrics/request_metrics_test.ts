@@ -16,7 +16,7 @@ function errorsOf(counts: RequestCounts): Record<number, number> {
   return Object.fromEntries(counts.byError.map(({ code, count }) => [code, count]));
 }
 
-Deno.test("error codes are found in topics and partitions, as far as a version has them", () => {
+Deno.test("response errors: finds the top-level, topic and partition error codes that a version has", () => {
   const body = {
     errorCode: 5,
     topics: [
@@ -35,7 +35,7 @@ Deno.test("error codes are found in topics and partitions, as far as a version h
   assertEquals(found(13), [5, ...inTopics]);
 });
 
-Deno.test("every API answers an error code somewhere", () => {
+Deno.test("response errors: every API's response has an error code field", () => {
   const without = API_TABLE.filter(({ api, max }) => {
     let count = 0;
     // One element in each array.
@@ -48,7 +48,7 @@ Deno.test("every API answers an error code somewhere", () => {
   assertEquals(without.map(({ api }) => api.name), []);
 });
 
-Deno.test("request metrics: a Fetch counts by who asks, and as a Fetch", () => {
+Deno.test("RequestMetrics: a Fetch is counted by caller type and in the Fetch total", () => {
   const requests = new RequestMetrics(new Numbers());
   const fetchFrom = (version: number, body: Draft<typeof Fetch.request>) => {
     const bytes = encodeBytes(Fetch.request, version, body);
@@ -66,13 +66,17 @@ Deno.test("request metrics: a Fetch counts by who asks, and as a Fetch", () => {
   const byName = new Map(requests.all.map((counts) => [counts.name, counts]));
   const total = (name: string) => byName.get(name)!.byVersion.reduce((sum, n) => sum + n, 0);
   assertEquals(["Fetch", "FetchConsumer", "FetchFollower"].map(total), [4, 2, 2]);
-  assertEquals(errorsOf(byName.get("Fetch")!), { [NONE]: 8 }, "one for the answer, one inside");
+  assertEquals(
+    errorsOf(byName.get("Fetch")!),
+    { [NONE]: 8 },
+    "one top-level code and one partition code per response",
+  );
   assertEquals(errorsOf(byName.get("FetchConsumer")!), {});
   assertEquals(byName.get("Fetch")!.durations.count, 4);
   assertEquals(byName.get("FetchFollower")!.durations.sumMs, 6);
 });
 
-Deno.test("request metrics: requests count by version, answers by code", () => {
+Deno.test("RequestMetrics: counts requests by version and responses by error code", () => {
   const requests = new RequestMetrics(new Numbers());
   const counts = requests.of(Heartbeat as unknown as Api);
   counts.received(0);

@@ -1,46 +1,46 @@
 /**
- * Finds the error codes in an answer, wherever its API has them in that version: of the whole answer, of
- * topics, partitions, groups (`AbstractResponse.errorCounts` in Kafka).
+ * Finds all error codes in a response: top-level, and per topic, partition or group, depending on
+ * the API version (Kafka's `AbstractResponse.errorCounts`).
  */
 import type { Draft, Message, Struct } from "../../protocol/schema/schema.ts";
 import { hasVersion, parseVersions } from "../../protocol/schema/versions.ts";
 
-/** The places of error codes in a struct. */
-interface Places {
+/** The locations of the error codes in a struct. */
+interface ErrorLayout {
   readonly hasCode: boolean;
-  /** Fields with arrays of structs that have codes. */
-  readonly arrays: readonly { readonly field: string; readonly places: Places }[];
+  /** The array fields whose elements contain error codes. */
+  readonly arrays: readonly { readonly field: string; readonly places: ErrorLayout }[];
 }
 
 type Body = Readonly<Record<string, unknown>>;
 
-/** Calls `count` for each code in an answer; one that was left out is NONE. */
+/** Calls `count` for each error code in a response. An omitted code counts as NONE. */
 export type CountCodes = (body: Draft<Message>, count: (code: number) => void) => void;
 
-function placesIn({ fields }: Struct, version: number): Places | null {
+function errorLayoutOf({ fields }: Struct, version: number): ErrorLayout | null {
   let hasCode = false;
-  const arrays: Places["arrays"][number][] = [];
+  const arrays: ErrorLayout["arrays"][number][] = [];
   for (const [field, { kind, element, versions }] of Object.entries(fields)) {
     if (!hasVersion(parseVersions(versions), version)) continue;
     if (field === "errorCode") hasCode = true;
     if (kind !== "array" || element?.struct === undefined) continue;
-    const places = placesIn(element.struct, version);
-    if (places !== null) arrays.push({ field, places });
+    const layout = errorLayoutOf(element.struct, version);
+    if (layout !== null) arrays.push({ field, places: layout });
   }
   return hasCode || arrays.length > 0 ? { hasCode, arrays } : null;
 }
 
-function visit(body: Body, { hasCode, arrays }: Places, count: (code: number) => void): void {
+function visit(body: Body, { hasCode, arrays }: ErrorLayout, count: (code: number) => void): void {
   if (hasCode) count((body.errorCode as number | undefined) ?? 0);
-  for (const { field, places } of arrays) {
+  for (const { field, places: layout } of arrays) {
     const elements = body[field] as readonly Body[] | null | undefined;
     if (elements == null) continue;
-    for (const element of elements) visit(element, places, count);
+    for (const element of elements) visit(element, layout, count);
   }
 }
 
-/** How the codes in answers of one version are found. */
+/** Returns a function that visits the error codes of responses in one version. */
 export function codesOf(message: Message, version: number): CountCodes {
-  const places = placesIn(message, version);
-  return places === null ? () => {} : (body, count) => visit(body as Body, places, count);
+  const layout = errorLayoutOf(message, version);
+  return layout === null ? () => {} : (body, count) => visit(body as Body, layout, count);
 }

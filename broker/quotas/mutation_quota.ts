@@ -1,8 +1,11 @@
-/** The quota that changes to topics and partitions are held against (KIP-599). */
+/** The controller mutation quota, which limits topic and partition changes (KIP-599). */
 import { type MutationQuota, UNLIMITED } from "../../cluster/controller/operation.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 
-/** That of whoever asks; up to `strictSince` nothing is refused, and the client waits afterwards. */
+/**
+ * Returns the caller's quota. Before version `strictSince`, changes are never rejected; the client
+ * is throttled afterward.
+ */
 export function mutationQuota(
   { throttle, version }: RequestContext,
   strictSince: number,

@@ -1,6 +1,6 @@
 /**
- * The quotas of this node: as its configuration and the metadata say, from one change of them to the
- * next. Requests and connections ask what is in here.
+ * Keeps this node's request and connection quotas in sync with its configuration and the cluster
+ * metadata.
  */
 import {
   type ClientQuotaEntity,
@@ -27,7 +27,7 @@ import { interBrokerListener, type ListenerSpec } from "../network/listeners.ts"
 const { USER, CLIENT_ID, IP } = ClientQuotaEntityType;
 const MS_PER_SECOND = 1000;
 
-/** How often is looked for sensors that nobody uses, in milliseconds. */
+/** The interval between checks for idle sensors, in milliseconds. */
 const EXPIRY_CHECK_MS = 60_000;
 
 const CREATION_RATE = "max.connection.creation.rate";
@@ -39,14 +39,20 @@ function windowsOf(config: BrokerConfig, prefix: "" | "controller."): RateWindow
   };
 }
 
-/** The largest int32 stands for no limit; what is no number is 0, as in Kafka. */
+/** The largest int32 means unlimited. NaN becomes 0, as in Kafka. */
 const rateOf = (value: number) => value >= MAX_INT ? Infinity : Math.trunc(value) || 0;
 
-/** A part of an entity: its name, null for the default, undefined where there is no such part. */
-const partOf = (entity: ClientQuotaEntity, type: string) =>
+/**
+ * Returns the name of an entity's component: null for the default entity, undefined if the
+ * component is absent.
+ */
+const componentOf = (entity: ClientQuotaEntity, type: string) =>
   entity.find(({ entityType }) => entityType === type)?.entityName;
 
-/** The listener between brokers, which the node's own limit is not for if there is any other. */
+/**
+ * Returns the inter-broker listener, which is exempt from the broker-wide limit unless it is the
+ * only broker listener.
+ */
 function protectedListener(config: BrokerConfig, specs: readonly ListenerSpec[]): string | null {
   const forClients = specs.filter(({ role }) => role === "broker");
   return forClients.length > 1 ? interBrokerListener(config) : null;
@@ -84,7 +90,7 @@ export class NodeQuotas {
     });
   }
 
-  /** Rates are measured in whole milliseconds. */
+  /** Rates are measured with integer milliseconds. */
   get nowMs(): number {
     return Math.trunc(this.options.clock.monotonic());
   }
@@ -94,13 +100,13 @@ export class NodeQuotas {
     const perSecond = config.number(CREATION_RATE);
     this.connections.limitNode(rateOf(perSecond));
     for (const { name } of specs) {
-      const own = config.value(`listener.name.${name.toLowerCase()}.${CREATION_RATE}`);
-      const limit = rateOf(own === null ? perSecond : numberOf(own));
+      const override = config.value(`listener.name.${name.toLowerCase()}.${CREATION_RATE}`);
+      const limit = rateOf(override === null ? perSecond : numberOf(override));
       this.connections.limitListener(name, limit, this.nowMs);
     }
   }
 
-  /** Takes over what an image says of quotas, if that is something else. */
+  /** Applies the quotas of a metadata image if they have changed. */
   applyImage({ clientQuotas }: MetadataImage): void {
     if (clientQuotas === this.applied) return;
     this.applied = clientQuotas;
@@ -110,22 +116,22 @@ export class NodeQuotas {
 
   private limitAddresses(quotas: Iterable<ClientQuotas>): void {
     const byAddress = new Map<string, number>();
-    let others = Infinity;
+    let defaultRate = Infinity;
     for (const { entity, values } of quotas) {
-      const name = partOf(entity, IP);
+      const name = componentOf(entity, IP);
       const perSecond = values.get("connection_creation_rate");
       if (name === undefined || perSecond === undefined) continue;
       const address = name === null ? null : canonicalAddress(name);
-      if (name === null) others = rateOf(perSecond);
+      if (name === null) defaultRate = rateOf(perSecond);
       else if (address !== null) byAddress.set(address, rateOf(perSecond));
       else {
         this.options.logger.warn("quota has no effect", {
           ip: name,
-          reason: "names are not resolved; set it for the address",
+          reason: "hostnames are not resolved; set the quota for the IP address",
         });
       }
     }
-    this.connections.limitAddresses(byAddress, others);
+    this.connections.limitAddresses(byAddress, defaultRate);
   }
 
   close(): void {
@@ -133,7 +139,7 @@ export class NodeQuotas {
   }
 }
 
-/** The quotas of users and client ids, by kind. What is no kind of quota has no effect. */
+/** Groups the user and client ID quotas by key. Unknown keys are ignored. */
 function entityQuotas(quotas: Iterable<ClientQuotas>): Record<ClientQuotaKey, EntityQuota[]> {
   const byKey: Record<ClientQuotaKey, EntityQuota[]> = {
     producer_byte_rate: [],
@@ -142,9 +148,9 @@ function entityQuotas(quotas: Iterable<ClientQuotas>): Record<ClientQuotaKey, En
     controller_mutation_rate: [],
   };
   for (const { entity, values } of quotas) {
-    const user = partOf(entity, USER);
-    const clientId = partOf(entity, CLIENT_ID);
-    if ((user === undefined && clientId === undefined) || partOf(entity, IP) !== undefined) {
+    const user = componentOf(entity, USER);
+    const clientId = componentOf(entity, CLIENT_ID);
+    if ((user === undefined && clientId === undefined) || componentOf(entity, IP) !== undefined) {
       continue;
     }
     for (const key of CLIENT_QUOTA_KEYS) {

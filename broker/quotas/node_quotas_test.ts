@@ -40,17 +40,17 @@ function imageOf(...quotas: Quota[]): MetadataImage {
   return applyRecords(EMPTY_IMAGE, records, records.length, 1).image;
 }
 
-/** How many connections at once are served before one is held back, or refused. */
+/** Returns how many connections of a burst are accepted before one is delayed or rejected. */
 function allowed({ quotas }: ReturnType<typeof nodeQuotas>, listener: string, address: string) {
   for (let served = 0; served < 1000; served++) {
-    const heldMs = quotas.connections.recordAccepted(listener, quotas.nowMs);
-    if (heldMs > 0) return served;
+    const delayMs = quotas.connections.recordAccepted(listener, quotas.nowMs);
+    if (delayMs > 0) return served;
     if (quotas.connections.recordAddress(listener, address, quotas.nowMs) > 0) return served;
   }
   return Infinity;
 }
 
-Deno.test("node quotas: each kind of quota reaches those whom it is for", () => {
+Deno.test("NodeQuotas: each quota type applies to the matching clients", () => {
   const { quotas } = nodeQuotas();
   quotas.applyImage(imageOf(
     [{ user: "u" }, "producer_byte_rate", 1],
@@ -66,7 +66,7 @@ Deno.test("node quotas: each kind of quota reaches those whom it is for", () => 
   );
 });
 
-Deno.test("node quotas: what this program does not know has no effect", () => {
+Deno.test("NodeQuotas: unknown keys and entity types are ignored", () => {
   const { quotas } = nodeQuotas();
   quotas.applyImage(imageOf(
     [{ user: "u" }, "no_such_rate", 1],
@@ -76,16 +76,16 @@ Deno.test("node quotas: what this program does not know has no effect", () => {
   assert(!quotas.managers.areEnabled);
 });
 
-Deno.test("node quotas: an image with the same quotas changes nothing", () => {
+Deno.test("NodeQuotas: an image with the same quotas keeps the sensors", () => {
   const { quotas } = nodeQuotas();
   const image = imageOf([{ user: "u" }, "producer_byte_rate", 1]);
   quotas.applyImage(image);
-  const known = quotas.managers.sensorsOf(null, "u", "c", quotas.nowMs);
+  const sensors = quotas.managers.sensorsOf(null, "u", "c", quotas.nowMs);
   quotas.applyImage({ ...image, offset: image.offset + 1 });
-  assert(quotas.managers.sensorsOf(known, "u", "c", quotas.nowMs) === known);
+  assert(quotas.managers.sensorsOf(sensors, "u", "c", quotas.nowMs) === sensors);
 });
 
-Deno.test("node quotas: addresses are the same however they are written; names are told of", () => {
+Deno.test("NodeQuotas: IP addresses are normalized, and hostnames are logged and ignored", () => {
   const node = nodeQuotas();
   node.quotas.applyImage(imageOf(
     [{ ip: "0:0:0:0:0:0:0:1" }, "connection_creation_rate", 1],
@@ -99,19 +99,19 @@ Deno.test("node quotas: addresses are the same however they are written; names a
   assertEquals(node.logger.of("quota has no effect").map(({ fields }) => fields.ip), ["some.host"]);
 });
 
-Deno.test("node quotas: a listener's own rate goes before that of all, also when it is altered", () => {
-  const own = "listener.name.clients.max.connection.creation.rate";
+Deno.test("NodeQuotas: a listener's rate overrides the broker-wide rate, and is dynamic", () => {
+  const listenerKey = "listener.name.clients.max.connection.creation.rate";
   const node = nodeQuotas({
     ...TWO_LISTENERS,
     "max.connection.creation.rate": "3",
-    [own]: "1",
+    [listenerKey]: "1",
   });
   assertEquals(allowed(node, "CLIENTS", "10.0.0.1"), 10);
-  node.config.setDynamic(new Map([[own, "2"]]), new Map());
-  assertEquals(allowed(node, "CLIENTS", "10.0.0.1"), 20 - 11, "those before count");
+  node.config.setDynamic(new Map([[listenerKey, "2"]]), new Map());
+  assertEquals(allowed(node, "CLIENTS", "10.0.0.1"), 20 - 11, "earlier connections still count");
 });
 
-Deno.test("node quotas: the node's rate is not for the listener between brokers, if there is another", () => {
+Deno.test("NodeQuotas: the inter-broker listener is exempt from the broker-wide rate if there is another listener", () => {
   const node = nodeQuotas({
     ...TWO_LISTENERS,
     "max.connection.creation.rate": "3",
@@ -122,7 +122,7 @@ Deno.test("node quotas: the node's rate is not for the listener between brokers,
   assertEquals(allowed(node, "CLIENTS", "10.0.0.1"), 30);
 });
 
-Deno.test("node quotas: the windows are the node's", () => {
+Deno.test("NodeQuotas: uses the configured quota windows", () => {
   const { quotas } = nodeQuotas({
     "quota.window.num": "3",
     "quota.window.size.seconds": "2",
@@ -134,13 +134,13 @@ Deno.test("node quotas: the windows are the node's", () => {
     [{ user: null }, "controller_mutation_rate", 1],
   ));
   const { produce, controllerMutation } = quotas.managers.sensorsOf(null, "u", "c", quotas.nowMs);
-  // 800 bytes in two windows of two seconds are 200 a second.
+  // 800 bytes in two windows of two seconds are 200 bytes per second.
   assertEquals(produce!.record(800, quotas.nowMs), 4000);
   controllerMutation!.take(21, quotas.nowMs);
-  assertEquals(controllerMutation!.overdrawnMs(quotas.nowMs), 1000, "20 fit in");
+  assertEquals(controllerMutation!.overdrawnMs(quotas.nowMs), 1000, "the bucket holds 20 tokens");
 });
 
-Deno.test("node quotas: who does nothing for an hour is forgotten", () => {
+Deno.test("NodeQuotas: sensors expire after an hour of inactivity", () => {
   const { quotas, clock } = nodeQuotas();
   quotas.applyImage(imageOf([{ user: null }, "producer_byte_rate", 100]));
   quotas.managers.sensorsOf(null, "u", "c", quotas.nowMs);

@@ -1,7 +1,7 @@
 /**
- * One request's way through the quotas of its client: what it took is counted, and its answer tells
- * for how long the client is throttled. The answer leaves at once; then the connection is muted, that
- * is, nothing is read from it, for that time (KIP-219). Made only while there are quotas.
+ * Records one request against its client's quotas and computes the throttle time. The response is
+ * sent immediately; then the connection is muted (not read from) for that time (KIP-219). Created
+ * only if quotas are configured.
  */
 import { type MutationQuota, UNLIMITED } from "../../cluster/controller/operation.ts";
 import type { Clock } from "../../lib/async/clock.ts";
@@ -46,27 +46,29 @@ export class RequestThrottle {
     return Math.trunc(this.clock.monotonic());
   }
 
-  /** The handler has returned: what follows is waiting. */
+  /**
+   * Marks the end of the handler's synchronous work. Time spent waiting after that does not count.
+   */
   handled(): void {
     this.workedMs ??= this.clock.monotonic() - this.beganMs;
   }
 
-  /** Does what a request had to wait for, whose time counts as well. */
+  /** Runs work that follows a wait, and adds its duration to the request time. */
   measure<T>(work: () => T): T {
-    const beganMs = this.clock.monotonic();
+    const startMs = this.clock.monotonic();
     const result = work();
-    this.workedMs = (this.workedMs ?? 0) + this.clock.monotonic() - beganMs;
+    this.workedMs = (this.workedMs ?? 0) + this.clock.monotonic() - startMs;
     return result;
   }
 
-  /** The most bytes that this fetch may have; Infinity where nothing limits it. */
+  /** The maximum size of this fetch response in bytes, or Infinity without a quota. */
   get fetchBytesMax(): number {
     return this.quotas.fetchBytesMax(this.sensors.fetch);
   }
 
   /**
-   * What decides on changes to topics and partitions by this request. Before `strictSince`, clients
-   * do not know THROTTLING_QUOTA_EXCEEDED: they wait afterwards.
+   * Returns the mutation quota for this request. Before version `strictSince`, clients do not
+   * understand THROTTLING_QUOTA_EXCEEDED, so they are throttled afterward instead.
    */
   mutationQuota(version: number, strictSince: number): MutationQuota {
     const { controllerMutation: bucket } = this.sensors;
@@ -83,7 +85,7 @@ export class RequestThrottle {
     };
   }
 
-  /** Counts the time that the request took. Returns for how long the client is throttled. */
+  /** Records the request time, and returns the throttle time. */
   request(): number {
     return Math.max(this.countRequest(), this.mutations.throttleMs(this.nowMs));
   }
@@ -93,15 +95,18 @@ export class RequestThrottle {
     return this.sensors.request?.record(this.workedMs! * PERCENT_PER_MS, this.nowMs) ?? 0;
   }
 
-  /** Counts what was produced, and the time for it if there is an answer. */
-  produced(isAnswered: boolean): number {
+  /**
+   * Records the produced bytes, and the request time if there is a response. Returns the throttle
+   * time.
+   */
+  produced(hasResponse: boolean): number {
     const producedMs = this.sensors.produce?.record(this.requestBytes, this.nowMs) ?? 0;
-    return Math.max(producedMs, isAnswered ? this.countRequest() : 0);
+    return Math.max(producedMs, hasResponse ? this.countRequest() : 0);
   }
 
   /**
-   * Counts what a fetch's answer would take. Returns for how long the client is throttled: if at all,
-   * it gets nothing now, and what it does not get does not count.
+   * Records the size of a fetch response, and returns the throttle time. A throttled client gets an
+   * empty response, so the bytes are then unrecorded.
    */
   fetched(bytes: number): number {
     const { fetch } = this.sensors;
@@ -114,23 +119,29 @@ export class RequestThrottle {
     return throttleMs;
   }
 
-  /** The same for an answer that has come from another node: the client gets it, and waits afterwards. */
+  /**
+   * Like `recordFetch`, for a response from another node: the client receives the data and is
+   * throttled afterward.
+   */
   fetchedElsewhere(bytes: number): void {
     const fetchedMs = this.sensors.fetch?.record(bytes, this.nowMs) ?? 0;
     this.decidedMs = Math.max(this.countRequest(), fetchedMs);
   }
 
-  /** Nothing of this request counts: it is one between brokers. */
+  /** Exempts an inter-broker request from all quotas. */
   exempt(): void {
     this.decidedMs = 0;
   }
 
-  /** For how long the client is throttled, as `fetched` or `exempt` have decided, or by time. */
+  /**
+   * Returns the throttle time that `recordFetch` or `exempt` set, or else that of the request time
+   * quota.
+   */
   decided(): number {
     return this.decidedMs ?? this.request();
   }
 
-  /** Nothing more is read from the client's connection for so long. */
+  /** Stops reading from the client's connection for `throttleMs`. */
   mute(throttleMs: number): void {
     const { client } = this;
     const nowMs = this.clock.monotonic();

@@ -12,52 +12,52 @@ const REQUEST_BYTES = 20_000;
 function setUp(limits: Partial<Record<ClientQuotaKey, number>>) {
   const clock = new ManualClock();
   const quotas = new QuotaManagers({ windows: WINDOWS, controllerWindows: WINDOWS });
-  const of = (key: ClientQuotaKey): EntityQuota[] =>
+  const quotasOf = (key: ClientQuotaKey): EntityQuota[] =>
     limits[key] === undefined ? [] : [{ user: null, clientId: undefined, limit: limits[key] }];
   quotas.update({
-    producer_byte_rate: of("producer_byte_rate"),
-    consumer_byte_rate: of("consumer_byte_rate"),
-    request_percentage: of("request_percentage"),
-    controller_mutation_rate: of("controller_mutation_rate"),
+    producer_byte_rate: quotasOf("producer_byte_rate"),
+    consumer_byte_rate: quotasOf("consumer_byte_rate"),
+    request_percentage: quotasOf("request_percentage"),
+    controller_mutation_rate: quotasOf("controller_mutation_rate"),
   });
   const client = new Client("10.0.0.7", 1234, "PLAINTEXT", "broker");
-  const begin = () => new RequestThrottle(quotas, client, "c", REQUEST_BYTES, clock);
-  /** A request for which the node works so long. */
-  const worked = (ms: number) => {
-    const throttle = begin();
+  const start = () => new RequestThrottle(quotas, client, "c", REQUEST_BYTES, clock);
+  /** Returns the throttle of a request that took `ms` to handle. */
+  const handledIn = (ms: number) => {
+    const throttle = start();
     clock.advance(ms);
     throttle.handled();
     return throttle;
   };
-  return { clock, client, begin, worked };
+  return { clock, client, begin: start, worked: handledIn };
 }
 
-Deno.test("request throttle: time counts in percent of a second (KIP-124)", () => {
-  // 1% of the time: in ten seconds, 100 ms.
-  const { worked } = setUp({ request_percentage: 1 });
-  assertEquals(worked(100).request(), 0);
-  // 11 points in 10.1 s are 1.089 a second: 8.9% of 10.1 s too much.
-  assertEquals(worked(10).request(), Math.round((11 / 10.01 - 1) * 10_010));
-  assertEquals(worked(900).request(), 1000, "one window at most");
+Deno.test("RequestThrottle: request time is recorded as a percentage of a second (KIP-124)", () => {
+  // 1% allows 100 ms in ten seconds.
+  const { worked: handledIn } = setUp({ request_percentage: 1 });
+  assertEquals(handledIn(100).request(), 0);
+  // 11 percentage points in 10.01 s exceed the quota of 1 per second by about 10%.
+  assertEquals(handledIn(10).request(), Math.round((11 / 10.01 - 1) * 10_010));
+  assertEquals(handledIn(900).request(), 1000, "one window at most");
 });
 
-Deno.test("request throttle: what is only waited for does not count", () => {
-  const { worked, clock } = setUp({ request_percentage: 1 });
-  const waiting = worked(1);
+Deno.test("RequestThrottle: waiting time does not count", () => {
+  const { worked: handledIn, clock } = setUp({ request_percentage: 1 });
+  const waiting = handledIn(1);
   clock.advance(60_000);
   assertEquals(waiting.request(), 0);
 });
 
-Deno.test("request throttle: what is done after the wait counts", () => {
-  const { worked, clock } = setUp({ request_percentage: 1 });
-  const waiting = worked(50);
+Deno.test("RequestThrottle: work after a wait counts", () => {
+  const { worked: handledIn, clock } = setUp({ request_percentage: 1 });
+  const waiting = handledIn(50);
   clock.advance(60_000);
   assertEquals(waiting.measure(() => clock.advance(150)), undefined);
-  // 20 points in ten seconds are twice what is allowed.
+  // 20 percentage points in ten seconds are twice the quota.
   assertEquals(waiting.request(), 1000);
 });
 
-Deno.test("request throttle: a Produce is held against bytes and time, without an answer only bytes", () => {
+Deno.test("RequestThrottle: a Produce counts bytes and time, or only bytes if it has no response", () => {
   const both = setUp({ producer_byte_rate: 1000, request_percentage: 0.001 });
   assertEquals(both.begin().produced(true), 10_000);
   const time = setUp({ request_percentage: 0.001 });
@@ -65,42 +65,48 @@ Deno.test("request throttle: a Produce is held against bytes and time, without a
   assertEquals(time.worked(500).produced(true), 1000);
 });
 
-Deno.test("request throttle: a fetch that time throttles does not count its bytes either", () => {
-  const { worked, begin, clock } = setUp({ consumer_byte_rate: 100, request_percentage: 1 });
-  assertEquals(worked(900).fetched(1000), 1000);
+Deno.test("RequestThrottle: a fetch that is throttled for request time does not count its bytes", () => {
+  const { worked: handledIn, begin: start, clock } = setUp({
+    consumer_byte_rate: 100,
+    request_percentage: 1,
+  });
+  assertEquals(handledIn(900).fetched(1000), 1000);
   clock.advance(60_000);
-  assertEquals(begin().fetched(1000), 0);
-  const throttle = begin();
+  assertEquals(start().fetched(1000), 0);
+  const throttle = start();
   const throttleMs = throttle.fetched(500);
   assertEquals(throttleMs, 5000);
-  assertEquals(throttle.decided(), throttleMs, "it is counted once");
+  assertEquals(throttle.decided(), throttleMs, "the fetch is recorded once");
 });
 
-Deno.test("request throttle: what brokers ask each other is exempt", () => {
-  const { worked } = setUp({ request_percentage: 1 });
-  const throttle = worked(900);
+Deno.test("RequestThrottle: inter-broker requests are exempt", () => {
+  const { worked: handledIn } = setUp({ request_percentage: 1 });
+  const throttle = handledIn(900);
   throttle.exempt();
   assertEquals(throttle.decided(), 0);
-  assertEquals(worked(1).request(), 0, "nothing of it was counted");
+  assertEquals(handledIn(1).request(), 0, "the exempt request was not recorded");
 });
 
-Deno.test("request throttle: the longest of time and changes counts", () => {
-  const { worked, clock } = setUp({ request_percentage: 1, controller_mutation_rate: 1 });
-  const first = worked(900);
+Deno.test("RequestThrottle: the longer of the request and mutation throttle times applies", () => {
+  const { worked: handledIn, clock } = setUp({
+    request_percentage: 1,
+    controller_mutation_rate: 1,
+  });
+  const first = handledIn(900);
   first.mutationQuota(6, 6)(20);
   assertEquals(first.request(), 1000);
-  const second = worked(0);
+  const second = handledIn(0);
   const error = assertThrows(() => second.mutationQuota(6, 6)(1), KafkaError);
   assertEquals(error.code, ErrorCode.THROTTLING_QUOTA_EXCEEDED);
   clock.advance(500);
-  assertEquals(second.request(), 8500, "less what has passed since");
+  assertEquals(second.request(), 8500, "elapsed time is subtracted");
 });
 
-Deno.test("request throttle: the connection is muted from now on", () => {
-  const { begin, client, clock } = setUp({ producer_byte_rate: 1 });
+Deno.test("RequestThrottle: muting starts at the current time", () => {
+  const { begin: start, client, clock } = setUp({ producer_byte_rate: 1 });
   clock.advance(123);
-  begin().mute(77);
+  start().mute(77);
   assertEquals(client.mutedUntilMs, clock.monotonic() + 77);
-  begin().mute(7);
-  assertEquals(client.mutedUntilMs, clock.monotonic() + 77, "the longer time counts");
+  start().mute(7);
+  assertEquals(client.mutedUntilMs, clock.monotonic() + 77, "the longer throttle time applies");
 });

@@ -1,4 +1,4 @@
-/** A node with quotas, as its clients see it: over real connections, on the test's clock. */
+/** Tests quotas from a client's perspective, with real connections and a manual clock. */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { encodeBytes } from "../../protocol/codec/codec.ts";
@@ -17,26 +17,29 @@ import type { WireClient } from "../../tests/support/wire_client.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 
 const TOPIC = "t";
-/** The windows but the current one, in milliseconds: over so much time what was just done counts. */
+/**
+ * The length of all quota windows except the current one, in milliseconds. A burst is averaged over
+ * this time.
+ */
 const SPAN_MS = 10_000;
 
-/** A node whose clock is the test's, with a topic, and quotas for one client id. */
-class Throttling implements AsyncDisposable {
+/** A node with a manual clock, a topic, and quotas for one client ID. */
+class ThrottlingFixture implements AsyncDisposable {
   private constructor(
     readonly clock: ManualClock,
     readonly node: TestBroker,
     readonly admin: WireClient,
   ) {}
 
-  static async start(): Promise<Throttling> {
+  static async start(): Promise<ThrottlingFixture> {
     const clock = new ManualClock();
     const node = await TestBroker.start({}, { clock });
     const admin = await node.connect("admin");
     await createTopic(admin, TOPIC);
-    return new Throttling(clock, node, admin);
+    return new ThrottlingFixture(clock, node, admin);
   }
 
-  /** Sets quotas of the client id `loud`, null removes. */
+  /** Sets the quotas of the client ID `loud`. A null value removes the quota. */
   async limit(quotas: Record<string, number | null>): Promise<void> {
     const { entries } = await this.admin.request(AlterClientQuotas, 1, {
       entries: [{
@@ -53,18 +56,18 @@ class Throttling implements AsyncDisposable {
   }
 
   /**
-   * Asserts that a client is muted for so long: what it sends now is answered then. Others are
-   * served meanwhile, and their answers show that the node has had time to look.
+   * Asserts that a request sent now gets its response after exactly `throttleMs`. Requests from
+   * another client in between prove that the node had the chance to respond earlier.
    */
   async assertMuted(client: WireClient, throttleMs: number): Promise<void> {
-    let answered = false;
-    const answer = client.request(Metadata, 12, { topics: [] }).then(() => answered = true);
+    let hasResponse = false;
+    const response = client.request(Metadata, 12, { topics: [] }).then(() => hasResponse = true);
     for (const ms of [throttleMs - 1, 1]) {
       for (let i = 0; i < 3; i++) await this.admin.request(Metadata, 12, { topics: [] });
-      assert(!answered, `answered, though ${ms} ms are to come`);
+      assert(!hasResponse, `responded ${ms} ms too early`);
       this.clock.advance(ms);
     }
-    await answer;
+    await response;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -77,51 +80,54 @@ function produceBody(bytes: number, acks: number) {
   return { acks, timeoutMs: 1000, topicData: [{ name: TOPIC, partitionData }] };
 }
 
-/** A Produce of the client id `loud` with its header: key, version, correlation id, client id, tags. */
+/**
+ * The size of a Produce request from `loud`, including its header: key, version, correlation ID,
+ * client ID, tags.
+ */
 function requestBytes(body: ReturnType<typeof produceBody>): number {
   const headerBytes = 2 + 2 + 4 + (2 + "loud".length) + 1;
   return headerBytes + encodeBytes(Produce.request, NAMED_VERSION, body).length;
 }
 
-/** What a rate leads to where so much was done in one moment (`QuotaUtils.throttleTime`). */
+/** The throttle time for a burst of `amount` (`QuotaUtils.throttleTime`). */
 function throttleMs(amount: number, perSecond: number): number {
   return Math.round((amount / (SPAN_MS / 1000) - perSecond) / perSecond * SPAN_MS);
 }
 
-Deno.test("throttling: who produces too much is answered at once, and muted for the time told", async () => {
-  await using throttling = await Throttling.start();
+Deno.test("throttling: a producer over its quota gets an immediate response, and is muted for the throttle time", async () => {
+  await using throttling = await ThrottlingFixture.start();
   const client = await throttling.node.connect("loud");
   const body = produceBody(20_000, 1);
   assertEquals((await client.request(Produce, NAMED_VERSION, body)).throttleTimeMs, 0);
   await throttling.limit({ producer_byte_rate: 1000 });
-  const answer = await client.request(Produce, NAMED_VERSION, body);
+  const response = await client.request(Produce, NAMED_VERSION, body);
   const expected = throttleMs(requestBytes(body), 1000);
-  assertEquals(answer.throttleTimeMs, expected);
-  assertEquals(answer.responses[0].partitionResponses[0].baseOffset, 1, "it was written");
+  assertEquals(response.throttleTimeMs, expected);
+  assertEquals(response.responses[0].partitionResponses[0].baseOffset, 1, "the batch was appended");
   await throttling.assertMuted(client, expected);
 });
 
-Deno.test("throttling: a Produce that is not answered mutes its connection, too", async () => {
-  await using throttling = await Throttling.start();
+Deno.test("throttling: a Produce with acks=0 also mutes its connection", async () => {
+  await using throttling = await ThrottlingFixture.start();
   const client = await throttling.node.connect("loud");
   await throttling.limit({ producer_byte_rate: 1000 });
   const body = produceBody(20_000, 0);
   await client.send(Produce, NAMED_VERSION, body);
   const expected = throttleMs(requestBytes(body), 1000);
-  let answered = false;
+  let hasResponse = false;
   const sent = await client.send(Metadata, 12, { topics: [] });
-  const answer = client.receive(Metadata, 12).finally(() => answered = true);
-  // It is muted once the records are there.
-  const reader = await throttling.node.connect("quiet");
+  const response = client.receive(Metadata, 12).finally(() => hasResponse = true);
+  // The connection is muted by the time the records are readable.
+  const consumer = await throttling.node.connect("quiet");
   await waitUntil(async () => {
-    const { responses } = await fetchOnce(reader, 0);
+    const { responses } = await fetchOnce(consumer, 0);
     return recordBytes(responses[0].partitions[0]) > 0;
   }, "the records to be readable");
   throttling.clock.advance(expected - 1);
   await throttling.admin.request(Metadata, 12, { topics: [] });
-  assert(!answered);
+  assert(!hasResponse);
   throttling.clock.advance(1);
-  assertEquals((await answer).correlationId, sent);
+  assertEquals((await response).correlationId, sent);
 });
 
 function fetchOnce(client: WireClient, offset: number, replicaId = -1) {
@@ -138,8 +144,8 @@ function fetchOnce(client: WireClient, offset: number, replicaId = -1) {
   });
 }
 
-Deno.test("throttling: a fetch beyond the quota gets nothing, does not count, and goes on later", async () => {
-  await using throttling = await Throttling.start();
+Deno.test("throttling: a fetch over the quota is empty, is not recorded, and succeeds later", async () => {
+  await using throttling = await ThrottlingFixture.start();
   const { admin, clock } = throttling;
   for (let i = 0; i < 2; i++) await admin.request(Produce, NAMED_VERSION, produceBody(6000, 1));
   await throttling.limit({ consumer_byte_rate: 1000 });
@@ -148,17 +154,17 @@ Deno.test("throttling: a fetch beyond the quota gets nothing, does not count, an
   assertEquals([first.throttleTimeMs, recordBytes(first.responses[0].partitions[0])], [0, 6000]);
   const second = await fetchOnce(client, 1);
   assertEquals([second.errorCode, second.responses], [ErrorCode.NONE, []]);
-  assert(second.throttleTimeMs > 2000, "12,000 bytes in 10 s, and what is around them");
+  assert(second.throttleTimeMs > 2000, "12,000 bytes plus overhead in 10 s");
   await throttling.assertMuted(client, second.throttleTimeMs);
   const again = await fetchOnce(client, 1);
-  assertEquals(again.responses, [], "the first answer is still within the windows");
+  assertEquals(again.responses, [], "the first response is still within the quota windows");
   clock.advance(SPAN_MS + 1000);
   const later = await fetchOnce(client, 1);
   assertEquals([later.throttleTimeMs, recordBytes(later.responses[0].partitions[0])], [0, 6000]);
 });
 
-Deno.test("throttling: a session goes on after an answer that was withheld", async () => {
-  await using throttling = await Throttling.start();
+Deno.test("throttling: a fetch session continues after a throttled response", async () => {
+  await using throttling = await ThrottlingFixture.start();
   const { admin, clock } = throttling;
   const client = await throttling.node.connect("loud");
   const fetch = (sessionId: number, sessionEpoch: number, offset: number | null) =>
@@ -183,13 +189,13 @@ Deno.test("throttling: a session goes on after an answer that was withheld", asy
   assertEquals([withheld.errorCode, withheld.sessionId, withheld.responses], [0, sessionId, []]);
   clock.advance(withheld.throttleTimeMs);
   await throttling.limit({ consumer_byte_rate: null });
-  const told = await fetch(sessionId, 2, null);
-  assertEquals([told.errorCode, told.throttleTimeMs], [ErrorCode.NONE, 0]);
-  assertEquals(recordBytes(told.responses[0].partitions[0]), 5000);
+  const resumed = await fetch(sessionId, 2, null);
+  assertEquals([resumed.errorCode, resumed.throttleTimeMs], [ErrorCode.NONE, 0]);
+  assertEquals(recordBytes(resumed.responses[0].partitions[0]), 5000);
 });
 
-Deno.test("throttling: a follower is exempt, whatever its client id", async () => {
-  await using throttling = await Throttling.start();
+Deno.test("throttling: a follower is exempt, regardless of its client ID", async () => {
+  await using throttling = await ThrottlingFixture.start();
   await throttling.limit({ consumer_byte_rate: 1, request_percentage: 1e-9 });
   const follower = await throttling.node.connect("loud");
   for (let i = 0; i < 3; i++) assertEquals((await fetchOnce(follower, 0, 2)).throttleTimeMs, 0);
@@ -197,8 +203,8 @@ Deno.test("throttling: a follower is exempt, whatever its client id", async () =
   assert((await fetchOnce(consumer, 0)).throttleTimeMs > 0);
 });
 
-Deno.test("throttling: two connections of one client id share its rate, others are not concerned", async () => {
-  await using throttling = await Throttling.start();
+Deno.test("throttling: connections with the same client ID share a quota, and other clients are unaffected", async () => {
+  await using throttling = await ThrottlingFixture.start();
   await throttling.limit({ producer_byte_rate: 1000 });
   const throttleOf = async (clientId: string) => {
     const client = await throttling.node.connect(clientId);
@@ -214,16 +220,16 @@ const topicOf = (name: string, numPartitions: number) => ({
   timeoutMs: 1000,
 });
 
-Deno.test("throttling: a client that knows it is refused changes while its bucket is overdrawn (KIP-599)", async () => {
-  await using throttling = await Throttling.start();
-  // Eleven windows of one change a second fit into the bucket.
+Deno.test("throttling: a new client's mutations are rejected while its token bucket is overdrawn (KIP-599)", async () => {
+  await using throttling = await ThrottlingFixture.start();
+  // The bucket holds 11 tokens: 11 windows at one mutation per second.
   await throttling.limit({ controller_mutation_rate: 1 });
   const client = await throttling.node.connect("loud");
-  const made = await client.request(CreateTopics, 7, topicOf("a", 14));
-  assertEquals([made.topics[0].errorCode, made.throttleTimeMs], [ErrorCode.NONE, 0]);
+  const created = await client.request(CreateTopics, 7, topicOf("a", 14));
+  assertEquals([created.topics[0].errorCode, created.throttleTimeMs], [ErrorCode.NONE, 0]);
   const { THROTTLING_QUOTA_EXCEEDED, NONE } = ErrorCode;
-  const refused = await client.request(CreateTopics, 7, topicOf("b", 1));
-  assertEquals([refused.topics[0].errorCode, refused.throttleTimeMs], [
+  const rejected = await client.request(CreateTopics, 7, topicOf("b", 1));
+  assertEquals([rejected.topics[0].errorCode, rejected.throttleTimeMs], [
     THROTTLING_QUOTA_EXCEEDED,
     3000,
   ]);
@@ -233,22 +239,28 @@ Deno.test("throttling: a client that knows it is refused changes while its bucke
     timeoutMs: 1000,
   });
   assertEquals([more.results[0].errorCode, more.throttleTimeMs], [NONE, 0]);
-  const kept = await client.request(DeleteTopics, 6, { topics: [{ name: "a" }], timeoutMs: 1000 });
-  assertEquals([kept.responses[0].errorCode, kept.throttleTimeMs], [
+  const notDeleted = await client.request(DeleteTopics, 6, {
+    topics: [{ name: "a" }],
+    timeoutMs: 1000,
+  });
+  assertEquals([notDeleted.responses[0].errorCode, notDeleted.throttleTimeMs], [
     THROTTLING_QUOTA_EXCEEDED,
     2000,
   ]);
   throttling.clock.advance(2000);
-  const gone = await client.request(DeleteTopics, 6, { topics: [{ name: "a" }], timeoutMs: 1000 });
-  assertEquals([gone.responses[0].errorCode, gone.throttleTimeMs], [NONE, 0]);
+  const deleted = await client.request(DeleteTopics, 6, {
+    topics: [{ name: "a" }],
+    timeoutMs: 1000,
+  });
+  assertEquals([deleted.responses[0].errorCode, deleted.throttleTimeMs], [NONE, 0]);
 });
 
-Deno.test("throttling: a client that does not know it has its changes made, and waits", async () => {
-  await using throttling = await Throttling.start();
+Deno.test("throttling: an old client's mutations are applied, and it is throttled afterward", async () => {
+  await using throttling = await ThrottlingFixture.start();
   await throttling.limit({ controller_mutation_rate: 1 });
   const client = await throttling.node.connect("loud");
-  const made = await client.request(CreateTopics, 5, topicOf("a", 14));
-  assertEquals([made.topics[0].errorCode, made.throttleTimeMs], [ErrorCode.NONE, 3000]);
+  const created = await client.request(CreateTopics, 5, topicOf("a", 14));
+  assertEquals([created.topics[0].errorCode, created.throttleTimeMs], [ErrorCode.NONE, 3000]);
   throttling.clock.advance(3000);
   const more = await client.request(CreatePartitions, 2, {
     topics: [{ name: "a", count: 15, assignments: null }],
@@ -256,29 +268,29 @@ Deno.test("throttling: a client that does not know it has its changes made, and 
   });
   assertEquals([more.results[0].errorCode, more.throttleTimeMs], [ErrorCode.NONE, 1000]);
   throttling.clock.advance(1000);
-  const gone = await client.request(DeleteTopics, 4, { topicNames: ["a"], timeoutMs: 1000 });
-  assertEquals([gone.responses[0].errorCode, gone.throttleTimeMs], [ErrorCode.NONE, 15_000]);
+  const deleted = await client.request(DeleteTopics, 4, { topicNames: ["a"], timeoutMs: 1000 });
+  assertEquals([deleted.responses[0].errorCode, deleted.throttleTimeMs], [ErrorCode.NONE, 15_000]);
 });
 
-Deno.test("throttling: a topic does not come into being by itself for who may make none", async () => {
-  await using throttling = await Throttling.start();
+Deno.test("throttling: a topic is not auto-created for a client over its mutation quota", async () => {
+  await using throttling = await ThrottlingFixture.start();
   await throttling.limit({ controller_mutation_rate: 1 });
   const client = await throttling.node.connect("loud");
   await client.request(CreateTopics, 7, topicOf("a", 14));
   const topics = [{ name: "wanted" }];
-  const asked = await client.request(Metadata, 12, { topics, allowAutoTopicCreation: true });
-  assertEquals(asked.throttleTimeMs, 0);
-  assertEquals(asked.topics[0].errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  const metadata = await client.request(Metadata, 12, { topics, allowAutoTopicCreation: true });
+  assertEquals(metadata.throttleTimeMs, 0);
+  assertEquals(metadata.topics[0].errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   const { topics: [still] } = await throttling.admin.request(Metadata, 12, { topics });
   assertEquals(still.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
 });
 
-Deno.test("throttling: without quotas nothing of it is told", async () => {
-  await using throttling = await Throttling.start();
+Deno.test("throttling: the throttle time is 0 after the quota is removed", async () => {
+  await using throttling = await ThrottlingFixture.start();
   const client = await throttling.node.connect("loud");
   await throttling.limit({ producer_byte_rate: 1 });
   await throttling.limit({ producer_byte_rate: null });
-  const answer = await client.request(Produce, NAMED_VERSION, produceBody(20_000, 1));
-  assertEquals(answer.throttleTimeMs, 0);
+  const response = await client.request(Produce, NAMED_VERSION, produceBody(20_000, 1));
+  assertEquals(response.throttleTimeMs, 0);
   await client.request(Metadata, 12, { topics: [] });
 });

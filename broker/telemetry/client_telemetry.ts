@@ -1,6 +1,6 @@
 /**
- * Client telemetry (KIP-714): tells clients what to push, holds them to their intervals, and keeps a few
- * numbers of each (`ClientMetricsManager` in Kafka, which hands them to a plugin).
+ * Client telemetry (KIP-714): serves subscriptions, enforces push intervals, and retains a few
+ * metrics per client. Kafka's `ClientMetricsManager` passes the metrics to a plugin instead.
  */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Clock } from "../../lib/async/clock.ts";
@@ -23,19 +23,19 @@ import { type KeptName, keptNameOf } from "./kept_numbers.ts";
 import { OtlpError, readMetrics } from "./otlp_metrics.ts";
 import { TelemetrySubscriptions, type Wanted } from "./subscriptions.ts";
 
-/** How many clients are known at one time; those that were quiet the longest make way. */
+/** The maximum number of client instances. The least recently active one is evicted first. */
 const INSTANCES_MAX = 1_000;
 
-/** A client is forgotten after so many intervals without a word, and after this time at least. */
-const INTERVALS_KEPT = 3;
-const KEPT_MS_MIN = 60_000;
+/** An instance expires after this many idle push intervals, but no earlier than `EXPIRY_MS_MIN`. */
+const EXPIRY_INTERVALS = 3;
+const EXPIRY_MS_MIN = 60_000;
 
-/** What a push may come to, decompressed, in bytes. */
+/** The maximum size of a decompressed push, in bytes. */
 const METRICS_BYTES_MAX = 16 * 1024 * 1024;
 
 const { ZSTD, LZ4, GZIP, SNAPPY } = Compression;
 
-/** What is known of one client. */
+/** The telemetry state of one client instance. */
 export interface ClientInstance {
   readonly id: string;
   readonly clientId: string | null;
@@ -44,7 +44,7 @@ export interface ClientInstance {
   /** On the monotonic clock. */
   lastAskedMs: number;
   lastPushedMs: number;
-  /** Its last push said that no more will come. */
+  /** Set if the client's last push had the terminating flag. */
   isTerminating: boolean;
   numbers: ReadonlyMap<KeptName, number>;
 }
@@ -58,14 +58,14 @@ export interface ClientTelemetryOptions {
 }
 
 export class ClientTelemetry {
-  /** Who was heard of last is last. */
+  /** Ordered from least to most recently active. */
   private readonly instances = new Map<string, ClientInstance>();
   private configs: MetadataImage["configs"] | null = null;
   private known = TelemetrySubscriptions.NONE;
 
   constructor(private readonly options: ClientTelemetryOptions) {}
 
-  /** What is wanted at present; looked at anew when any config has changed. */
+  /** The current subscriptions, reloaded after any config change. */
   private get subscriptions(): TelemetrySubscriptions {
     const image = this.options.image();
     if (image.configs !== this.configs) {
@@ -75,14 +75,14 @@ export class ClientTelemetry {
     return this.known;
   }
 
-  /** Whether clients are asked for anything: without, they need not hear of it. */
+  /** Whether any subscription exists. If not, the telemetry APIs are not advertised. */
   get isWanted(): boolean {
     return !this.subscriptions.areNone;
   }
 
   private instanceOf(id: string, clientId: string | null, client: Client): ClientInstance {
     const { subscriptions } = this;
-    const known = this.instances.get(id);
+    const cached = this.instances.get(id);
     this.instances.delete(id);
     const attributes = new Map([
       ["client_instance_id", id],
@@ -92,18 +92,18 @@ export class ClientTelemetry {
       ["client_source_address", client.host],
       ["client_source_port", String(client.port)],
     ]);
-    const wanted = subscriptions.wantedOf(id, attributes);
-    const isSame = known?.client === client &&
-      known.wanted.subscriptionId === wanted.subscriptionId;
-    const instance = isSame ? known : {
+    const subscription = subscriptions.wantedOf(id, attributes);
+    const isSame = cached?.client === client &&
+      cached.wanted.subscriptionId === subscription.subscriptionId;
+    const instance = isSame ? cached : {
       id,
       clientId,
       client,
-      wanted,
+      wanted: subscription,
       lastAskedMs: -Infinity,
       lastPushedMs: -Infinity,
       isTerminating: false,
-      numbers: known?.numbers ?? new Map(),
+      numbers: cached?.numbers ?? new Map(),
     };
     this.instances.set(id, instance);
     if (this.instances.size > INSTANCES_MAX) {
@@ -113,7 +113,10 @@ export class ClientTelemetry {
     return instance;
   }
 
-  /** Tells a client what to push. Throws THROTTLING_QUOTA_EXCEEDED before its interval is over. */
+  /**
+   * Returns a client's subscription. Throws THROTTLING_QUOTA_EXCEEDED if its push interval has not
+   * elapsed.
+   */
   subscribe(
     instanceId: string,
     clientId: string | null,
@@ -122,46 +125,54 @@ export class ClientTelemetry {
     const { clock, random, bytesMax } = this.options;
     const id = instanceId === ZERO_UUID ? randomUuid(random) : instanceId;
     const instance = this.instanceOf(id, clientId, client);
-    const { wanted, lastAskedMs, lastPushedMs } = instance;
+    const { wanted: subscription, lastAskedMs: lastSubscribedMs, lastPushedMs } = instance;
     const nowMs = clock.monotonic();
-    if (nowMs - Math.max(lastAskedMs, lastPushedMs) < wanted.intervalMs) throw tooSoon(id);
+    if (nowMs - Math.max(lastSubscribedMs, lastPushedMs) < subscription.intervalMs) {
+      throw throttledError(id);
+    }
     instance.lastAskedMs = nowMs;
     return {
       clientInstanceId: id,
-      subscriptionId: wanted.subscriptionId,
+      subscriptionId: subscription.subscriptionId,
       acceptedCompressionTypes: [ZSTD, LZ4, GZIP, SNAPPY],
-      pushIntervalMs: wanted.intervalMs,
+      pushIntervalMs: subscription.intervalMs,
       telemetryMaxBytes: bytesMax(),
       deltaTemporality: true,
-      requestedMetrics: wanted.metrics,
+      requestedMetrics: subscription.metrics,
     };
   }
 
-  /** Takes what a client pushes. Throws `KafkaError` as PushTelemetry answers it. */
+  /** Accepts a client's metrics. Throws the `KafkaError` that PushTelemetry returns. */
   push(request: PushTelemetryRequest, clientId: string | null, client: Client): void {
     const { clientInstanceId: id, terminating, metrics } = request;
-    if (id === ZERO_UUID) throw new KafkaError("INVALID_REQUEST", "The instance id is missing");
+    if (id === ZERO_UUID) {
+      throw new KafkaError("INVALID_REQUEST", "The client instance ID is missing");
+    }
     const instance = this.instanceOf(id, clientId, client);
     try {
       this.requireAcceptable(request, instance);
     } finally {
       instance.isTerminating = terminating;
     }
-    if (metrics.length > 0) instance.numbers = numbersIn(request);
+    if (metrics.length > 0) instance.numbers = parseTrackedMetrics(request);
   }
 
   private requireAcceptable(request: PushTelemetryRequest, instance: ClientInstance): void {
     const { subscriptionId, compressionType, metrics, terminating } = request;
     const { clock, bytesMax } = this.options;
     if (instance.isTerminating) {
-      throw new KafkaError("INVALID_REQUEST", `Client ${instance.id} has said that it ends`);
+      throw new KafkaError(
+        "INVALID_REQUEST",
+        `Client ${instance.id} has already sent a terminating push`,
+      );
     }
     const nowMs = clock.monotonic();
-    // Clients push a random while after they have asked: that need not be a whole interval.
+    // Clients add jitter to the first push after a subscription request, so it may arrive before a
+    // full interval.
     const isFirst = instance.lastAskedMs > instance.lastPushedMs;
     const isDue = isFirst || nowMs - instance.lastPushedMs >= instance.wanted.intervalMs;
     if (isDue) instance.lastPushedMs = nowMs;
-    else if (!terminating) throw tooSoon(instance.id);
+    else if (!terminating) throw throttledError(instance.id);
     if (subscriptionId !== instance.wanted.subscriptionId) {
       throw new KafkaError("UNKNOWN_SUBSCRIPTION_ID");
     }
@@ -171,26 +182,34 @@ export class ClientTelemetry {
     if (metrics.length > bytesMax()) throw new KafkaError("TELEMETRY_TOO_LARGE");
   }
 
-  /** The clients that were heard of lately. */
+  /** The recently active client instances. Removes the expired ones. */
   get all(): ClientInstance[] {
     const nowMs = this.options.clock.monotonic();
-    for (const [id, { lastAskedMs, lastPushedMs, wanted }] of this.instances) {
-      const keptMs = Math.max(KEPT_MS_MIN, wanted.intervalMs * INTERVALS_KEPT);
-      if (nowMs - Math.max(lastAskedMs, lastPushedMs) > keptMs) this.instances.delete(id);
+    for (
+      const [id, { lastAskedMs: lastSubscribedMs, lastPushedMs, wanted: subscription }] of this
+        .instances
+    ) {
+      const expiryMs = Math.max(EXPIRY_MS_MIN, subscription.intervalMs * EXPIRY_INTERVALS);
+      if (nowMs - Math.max(lastSubscribedMs, lastPushedMs) > expiryMs) this.instances.delete(id);
     }
     return [...this.instances.values()];
   }
 }
 
-function tooSoon(id: string): KafkaError {
+function throttledError(id: string): KafkaError {
   return new KafkaError(
     "THROTTLING_QUOTA_EXCEEDED",
-    `Client ${id} has asked or pushed before its interval was over`,
+    `Client ${id} sent a request before its push interval elapsed`,
   );
 }
 
-/** Of each kept number the largest. Throws INVALID_RECORD for bytes that are none of theirs. */
-function numbersIn({ metrics, compressionType }: PushTelemetryRequest): Map<KeptName, number> {
+/**
+ * Returns the maximum value of each tracked metric. Throws INVALID_RECORD if the payload is
+ * malformed.
+ */
+function parseTrackedMetrics(
+  { metrics, compressionType }: PushTelemetryRequest,
+): Map<KeptName, number> {
   const numbers = new Map<KeptName, number>();
   try {
     const bytes = decompress(compressionType as CompressionId, metrics, METRICS_BYTES_MAX);
@@ -200,7 +219,7 @@ function numbersIn({ metrics, compressionType }: PushTelemetryRequest): Map<Kept
     });
   } catch (error) {
     if (!(error instanceof DecompressError || error instanceof OtlpError)) throw error;
-    throw new KafkaError("INVALID_RECORD", `The metrics cannot be read: ${error.message}`);
+    throw new KafkaError("INVALID_RECORD", `Failed to parse the metrics: ${error.message}`);
   }
   return numbers;
 }

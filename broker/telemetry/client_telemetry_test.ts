@@ -39,8 +39,8 @@ async function subscribe(client: WireClient, configs: Record<string, string | nu
   assertEquals(responses[0].errorCode, NONE);
 }
 
-/** Says what the client is. Returns which telemetry APIs the node lists. */
-async function introduce(client: WireClient): Promise<number[]> {
+/** Sends the client's software name and version, and returns the advertised telemetry APIs. */
+async function negotiate(client: WireClient): Promise<number[]> {
   const { apiKeys } = await client.request(ApiVersions, 3, {
     clientSoftwareName: "test-client",
     clientSoftwareVersion: "1.2",
@@ -48,14 +48,17 @@ async function introduce(client: WireClient): Promise<number[]> {
   return apiKeys.map(({ apiKey }) => apiKey).filter((key) => TELEMETRY.includes(key));
 }
 
-const askFor = (client: WireClient, clientInstanceId = ZERO_UUID) =>
+const getSubscription = (client: WireClient, clientInstanceId = ZERO_UUID) =>
   client.request(GetTelemetrySubscriptions, 0, { clientInstanceId });
 
-type Asked = Awaited<ReturnType<typeof askFor>>;
+type SubscriptionResponse = Awaited<ReturnType<typeof getSubscription>>;
 
 async function push(
   client: WireClient,
-  { clientInstanceId, subscriptionId }: Pick<Asked, "clientInstanceId" | "subscriptionId">,
+  { clientInstanceId, subscriptionId }: Pick<
+    SubscriptionResponse,
+    "clientInstanceId" | "subscriptionId"
+  >,
   rest: { metrics?: Uint8Array; compressionType?: number; terminating?: boolean } = {},
 ): Promise<number> {
   const { errorCode } = await client.request(PushTelemetry, 0, {
@@ -67,42 +70,45 @@ async function push(
   return errorCode;
 }
 
-Deno.test("telemetry: clients hear of it only while something is wanted of them", async () => {
+Deno.test("telemetry: the APIs are advertised only while a subscription exists", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
-  assertEquals(await introduce(client), []);
+  assertEquals(await negotiate(client), []);
   await subscribe(client, { "metrics": "*" });
-  assertEquals(await introduce(client), TELEMETRY);
+  assertEquals(await negotiate(client), TELEMETRY);
   await subscribe(client, { "metrics": null });
-  assertEquals(await introduce(client), []);
+  assertEquals(await negotiate(client), []);
 });
 
-Deno.test("telemetry: each client is told what the subscriptions that select it want together", async () => {
+Deno.test("telemetry: a client gets the union of the subscriptions that match it", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect("billing-7");
-  await introduce(client);
+  await negotiate(client);
   await subscribe(client, {
     "metrics": "org.apache.kafka.producer.,org.apache.kafka.consumer.",
     "interval.ms": "100",
     "match": "client_id=billing-.*,client_software_version=1\\.[0-9]",
   });
-  const told = await askFor(client);
-  assertEquals(told.errorCode, NONE);
-  assertEquals(told.requestedMetrics, ["org.apache.kafka.consumer.", "org.apache.kafka.producer."]);
-  assertEquals([told.pushIntervalMs, told.telemetryMaxBytes], [100, 1_048_576]);
-  assertEquals(told.acceptedCompressionTypes, [4, 3, 1, 2]);
+  const subscription = await getSubscription(client);
+  assertEquals(subscription.errorCode, NONE);
+  assertEquals(subscription.requestedMetrics, [
+    "org.apache.kafka.consumer.",
+    "org.apache.kafka.producer.",
+  ]);
+  assertEquals([subscription.pushIntervalMs, subscription.telemetryMaxBytes], [100, 1_048_576]);
+  assertEquals(subscription.acceptedCompressionTypes, [4, 3, 1, 2]);
   const other = await node.connect("shop-7");
-  await introduce(other);
-  const { requestedMetrics, pushIntervalMs } = await askFor(other);
+  await negotiate(other);
+  const { requestedMetrics, pushIntervalMs } = await getSubscription(other);
   assertEquals([requestedMetrics, pushIntervalMs], [[], 300_000]);
 });
 
-Deno.test("telemetry: what is pushed is shown, by client and by software", async () => {
+Deno.test("telemetry: pushed metrics are exposed per client and per client software", async () => {
   await using node = await TestBroker.start({ "takhin.http.address": "127.0.0.1:0" });
   const client = await node.connect("billing");
-  await introduce(client);
+  await negotiate(client);
   await subscribe(client, { "metrics": "*" });
-  const told = await askFor(client);
+  const subscription = await getSubscription(client);
   const metrics = otlpMetrics({
     "org.apache.kafka.consumer.node.request.latency.avg": [2.5, 7.25],
     "org.apache.kafka.consumer.fetch.manager.records.lag.max": [120],
@@ -110,7 +116,7 @@ Deno.test("telemetry: what is pushed is shown, by client and by software", async
   });
   const { ZSTD: compressionType } = Compression;
   const compressed = compress(compressionType, metrics);
-  assertEquals(await push(client, told, { metrics: compressed, compressionType }), NONE);
+  assertEquals(await push(client, subscription, { metrics: compressed, compressionType }), NONE);
   const response = await fetch(`${node.broker.httpUrl}/clients`);
   assertEquals(await response.json(), [{
     clientId: "billing",
@@ -131,14 +137,17 @@ Deno.test("telemetry: what is pushed is shown, by client and by software", async
   assertEquals(scraped.value(`takhin_client_pushing${labels}`), 1);
 });
 
-Deno.test("telemetry: a client that does not keep to the rules is told by Kafka's codes", async () => {
+Deno.test("telemetry: invalid requests get Kafka's error codes", async () => {
   await using node = await TestBroker.start({ "telemetry.max.bytes": "1000" });
   const client = await node.connect();
   await subscribe(client, { "metrics": "*", "interval.ms": "3600000" });
-  const told = await askFor(client);
-  assertEquals((await askFor(client, told.clientInstanceId)).errorCode, THROTTLING_QUOTA_EXCEEDED);
+  const subscription = await getSubscription(client);
+  assertEquals(
+    (await getSubscription(client, subscription.clientInstanceId)).errorCode,
+    THROTTLING_QUOTA_EXCEEDED,
+  );
   const first = async (rest: Parameters<typeof push>[2], subscriptionId?: number) => {
-    const fresh = await askFor(client);
+    const fresh = await getSubscription(client);
     return push(client, { ...fresh, subscriptionId: subscriptionId ?? fresh.subscriptionId }, rest);
   };
   assertEquals(await first({}, 7), UNKNOWN_SUBSCRIPTION_ID);
@@ -147,14 +156,25 @@ Deno.test("telemetry: a client that does not keep to the rules is told by Kafka'
   const metrics = Uint8Array.of(1, 2, 3);
   assertEquals(await first({ metrics, compressionType: Compression.GZIP }), INVALID_RECORD);
   assertEquals(await first({ metrics: Uint8Array.of(0xff) }), INVALID_RECORD);
-  assertEquals(await push(client, { ...told, clientInstanceId: ZERO_UUID }), INVALID_REQUEST);
-  assertEquals(await push(client, told), NONE, "the first one after it has asked is on time");
-  assertEquals(await push(client, told), THROTTLING_QUOTA_EXCEEDED);
-  assertEquals(await push(client, told, { terminating: true }), NONE, "the last one always is");
-  assertEquals(await push(client, told), INVALID_REQUEST);
+  assertEquals(
+    await push(client, { ...subscription, clientInstanceId: ZERO_UUID }),
+    INVALID_REQUEST,
+  );
+  assertEquals(
+    await push(client, subscription),
+    NONE,
+    "the first push after subscribing is never throttled",
+  );
+  assertEquals(await push(client, subscription), THROTTLING_QUOTA_EXCEEDED);
+  assertEquals(
+    await push(client, subscription, { terminating: true }),
+    NONE,
+    "a terminating push is never throttled",
+  );
+  assertEquals(await push(client, subscription), INVALID_REQUEST);
 });
 
-Deno.test("otlp: bytes that are cut off or of another form are refused", () => {
+Deno.test("OTLP metrics: truncated or malformed input is rejected", () => {
   const bytes = otlpMetrics({ a: [1, 2.5], b: [-3] });
   const found: unknown[] = [];
   readMetrics(bytes, (name, value) => found.push([name, value]));

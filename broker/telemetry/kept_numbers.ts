@@ -1,45 +1,45 @@
-/** The numbers of clients that are worth showing, by the names that KIP-714 and the clients give them. */
+/** The client metrics that Takhin tracks, identified by their KIP-714 names. */
 
-interface Kept {
-  /** The end of its name, after `org.apache.kafka.`. */
+interface TrackedMetric {
+  /** Matches the end of the metric name, after `org.apache.kafka.`. */
   readonly pattern: RegExp;
-  /** A client tells one number for each of its connections or partitions: the largest counts. */
+  /** A client reports one value per connection or partition; the maximum is used. */
   readonly meaning: string;
 }
 
 export const KEPT_NUMBERS = {
   requestLatencyMs: {
     pattern: /\.node\.request\.latency\.avg$/,
-    meaning: "time of requests, of the slowest node",
+    meaning: "request latency of the slowest broker",
   },
   throttleMs: {
     pattern: /\.throttle\.time\.avg$/,
-    meaning: "time for which quotas hold requests up",
+    meaning: "quota throttle time",
   },
   queueMs: {
     pattern: /\.record\.queue\.time\.avg$/,
-    meaning: "time that records wait in the producer",
+    meaning: "record queue time in the producer",
   },
-  recordsLag: { pattern: /\.records\.lag\.max$/, meaning: "records that are yet to be read" },
-  fetchLatencyMs: { pattern: /\.fetch\.latency\.avg$/, meaning: "time of fetches" },
-  commitLatencyMs: { pattern: /\.commit\.latency\.avg$/, meaning: "time of commits" },
-  rebalanceLatencyMs: { pattern: /\.rebalance\.latency\.avg$/, meaning: "time of rebalances" },
+  recordsLag: { pattern: /\.records\.lag\.max$/, meaning: "consumer lag in records" },
+  fetchLatencyMs: { pattern: /\.fetch\.latency\.avg$/, meaning: "fetch latency" },
+  commitLatencyMs: { pattern: /\.commit\.latency\.avg$/, meaning: "commit latency" },
+  rebalanceLatencyMs: { pattern: /\.rebalance\.latency\.avg$/, meaning: "rebalance latency" },
   pollIdleRatio: {
     pattern: /\.poll\.idle\.ratio\.avg$/,
-    meaning: "share of time that the consumer waits for records",
+    meaning: "fraction of time that the consumer waits for records",
   },
   lastPollSeconds: { pattern: /\.last\.poll\.seconds\.ago$/, meaning: "time since the last poll" },
   assignedPartitions: {
     pattern: /\.assigned\.partitions$/,
-    meaning: "partitions that the consumer has",
+    meaning: "partitions assigned to the consumer",
   },
-} as const satisfies Record<string, Kept>;
+} as const satisfies Record<string, TrackedMetric>;
 
 export type KeptName = keyof typeof KEPT_NUMBERS;
 
-const ENTRIES = Object.entries(KEPT_NUMBERS) as [KeptName, Kept][];
+const ENTRIES = Object.entries(KEPT_NUMBERS) as [KeptName, TrackedMetric][];
 
-/** The kept number that a metric is, or null. */
+/** Returns the tracked metric that a KIP-714 name matches, or null. */
 export function keptNameOf(metric: string): KeptName | null {
   return ENTRIES.find(([, { pattern }]) => pattern.test(metric))?.[0] ?? null;
 }

@@ -1,20 +1,19 @@
 /**
- * The numbers in what clients push: OpenTelemetry's `MetricsData`, of which names and values are read and
- * everything else is passed over.
+ * Parses metric names and values from OpenTelemetry's `MetricsData`, and skips all other fields.
  */
 
-/** The bytes are no protocol buffer of that form. */
+/** The input is not a valid `MetricsData` protobuf message. */
 export class OtlpError extends Error {
   override name = "OtlpError";
 }
 
-/** Wire types of protocol buffers. */
+/** Protobuf wire types. */
 const VARINT = 0;
 const FIXED64 = 1;
 const LENGTH = 2;
 const FIXED32 = 5;
 
-/** Field numbers on the way to a number: `MetricsData` and what is inside. */
+/** The field numbers on the path from `MetricsData` to a data point's value. */
 const RESOURCE_METRICS = 1;
 const SCOPE_METRICS = 2;
 const METRICS = 2;
@@ -35,7 +34,7 @@ type OnField = (field: number, type: number, at: number, length: number) => void
 
 const decoder = new TextDecoder();
 
-class Fields {
+class FieldReader {
   private readonly view: DataView;
   private count = 0;
 
@@ -43,7 +42,7 @@ class Fields {
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
-  /** Walks the fields from `at` to `end`. Throws `OtlpError`. */
+  /** Visits the fields between `from` and `end`. Throws `OtlpError`. */
   walk(from: number, end: number, onField: OnField): void {
     let at = from;
     const varint = () => {
@@ -54,11 +53,11 @@ class Fields {
         value += (byte & 0x7f) * 2 ** shift;
         if (byte < 0x80) return value;
       }
-      throw new OtlpError("a number has no end");
+      throw new OtlpError("unterminated varint");
     };
     while (at < end) {
       if (++this.count > FIELDS_MAX) {
-        throw new OtlpError(`there are more than ${FIELDS_MAX} fields`);
+        throw new OtlpError(`the message has more than ${FIELDS_MAX} fields`);
       }
       const key = varint();
       const type = key & 7;
@@ -71,10 +70,10 @@ class Fields {
         length = varint();
       } else if (type === FIXED64 || type === FIXED32) {
         length = type === FIXED64 ? 8 : 4;
-      } else throw new OtlpError(`there is no type ${type}`);
+      } else throw new OtlpError(`unsupported wire type ${type}`);
       const content = type === VARINT ? start : at;
       at = content + length;
-      if (at > end) throw new OtlpError("a field ends behind its message");
+      if (at > end) throw new OtlpError("a field extends past the end of its message");
       onField(Math.floor(key / 8), type, content, length);
     }
   }
@@ -92,16 +91,16 @@ class Fields {
   }
 }
 
-/** Calls `onNumber` for each point of each gauge and sum. Throws `OtlpError`. */
+/** Calls `onNumber` for each data point of each gauge and sum. Throws `OtlpError`. */
 export function readMetrics(
   bytes: Uint8Array,
   onNumber: (name: string, value: number) => void,
 ): void {
-  const fields = new Fields(bytes);
+  const fields = new FieldReader(bytes);
   const inside =
-    (wanted: number, then: (at: number, end: number) => void): OnField =>
+    (fieldNumber: number, then: (at: number, end: number) => void): OnField =>
     (field, type, at, length) => {
-      if (field === wanted && type === LENGTH) then(at, at + length);
+      if (field === fieldNumber && type === LENGTH) then(at, at + length);
     };
   const readMetric = (from: number, end: number) => {
     let name = "";

@@ -1,11 +1,11 @@
-/** What clients are asked to tell about themselves: the `client-metrics` configs (KIP-714). */
+/** Client metrics subscriptions, which are defined by the `client-metrics` configs (KIP-714). */
 import { ConfigResourceType, type MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { clientMetricsConfigKey } from "../../config/client_metrics_config.ts";
 import { listOf, numberOf } from "../../config/parse.ts";
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { compilePattern, type Pattern, PatternError } from "../../lib/text/re2.ts";
 
-/** By what subscriptions select clients; null where a client does not say. */
+/** The attributes that subscriptions match on. A value is null if the client did not send it. */
 export type ClientAttributes = ReadonlyMap<string, string | null>;
 
 interface Subscription {
@@ -14,11 +14,11 @@ interface Subscription {
   readonly match: readonly (readonly [attribute: string, pattern: Pattern])[];
 }
 
-/** What one client is to push. */
+/** The combined subscription of one client. */
 export interface Wanted {
-  /** Changes whenever what is wanted changes. */
+  /** Changes whenever the metrics or the interval change. */
   readonly subscriptionId: number;
-  /** Prefixes of names, or `*` alone. */
+  /** Metric name prefixes, or only `*`. */
   readonly metrics: readonly string[];
   readonly intervalMs: number;
 }
@@ -28,7 +28,10 @@ const PREFIX = `${ConfigResourceType.CLIENT_METRICS}/`;
 
 const DEFAULT_INTERVAL_MS = Number(clientMetricsConfigKey("interval.ms")!.default);
 
-/** The config has been checked; only a pattern may be one of Java's that RE2 does not have. */
+/**
+ * Returns null if the pattern uses Java syntax that RE2 lacks. The config is otherwise already
+ * validated.
+ */
 function matchOf(text: string): Subscription["match"][number] | null {
   const [attribute, pattern] = text.split("=").map((part) => part.trim());
   try {
@@ -49,7 +52,7 @@ export class TelemetrySubscriptions {
     for (const [key, values] of configs) {
       if (!key.startsWith(PREFIX)) continue;
       const match = listOf(values.get("match") ?? "").map(matchOf);
-      // Nobody is asked by half of what was to select him.
+      // Skip the subscription: with only some of its selectors, it would match too many clients.
       if (match.includes(null)) continue;
       all.push({
         metrics: listOf(values.get("metrics") ?? ""),
@@ -64,17 +67,19 @@ export class TelemetrySubscriptions {
     return this.all.length === 0;
   }
 
-  /** What all subscriptions together want of a client (`ClientMetricsManager.createClientInstance`). */
+  /**
+   * Combines all subscriptions that match a client (`ClientMetricsManager.createClientInstance`).
+   */
   wantedOf(instanceId: string, attributes: ClientAttributes): Wanted {
-    const own = this.all.filter(({ match }) =>
+    const matching = this.all.filter(({ match }) =>
       match.every(([attribute, pattern]) => {
         const value = attributes.get(attribute) ?? null;
         return value !== null && pattern.matches(value);
       })
     );
-    const names = new Set(own.flatMap(({ metrics }) => metrics));
+    const names = new Set(matching.flatMap(({ metrics }) => metrics));
     const metrics = names.has(ALL) ? [ALL] : [...names].sort();
-    const intervalMs = Math.min(DEFAULT_INTERVAL_MS, ...own.map((each) => each.intervalMs));
+    const intervalMs = Math.min(DEFAULT_INTERVAL_MS, ...matching.map((each) => each.intervalMs));
     const text = `${instanceId} ${metrics.join()} ${intervalMs}`;
     return { subscriptionId: crc32c(new TextEncoder().encode(text)) | 0, metrics, intervalMs };
   }

@@ -1,6 +1,6 @@
 /**
- * Asking the coordinator of a transaction, wherever it is, before the first records are written to a
- * partition: whether the partition belongs to the transaction, or to have it added (KIP-890).
+ * Before a transaction's first write to a partition, contacts the transaction coordinator, local or
+ * remote, to verify that the partition is in the transaction or to add it (KIP-890).
  */
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
 import type { ProducerIdAndEpoch } from "../../coordinator/runtime/shard.ts";
@@ -22,52 +22,52 @@ import {
 } from "../../protocol/messages/24_add_partitions_to_txn.ts";
 import { type Asked, GatheredRequests } from "./gathered_requests.ts";
 
-/** What a client's version lets the broker do. */
+/** The transaction features that a client's request version supports. */
 export type TransactionSupport =
-  /** Nothing: partitions are added by requests of their own. */
+  /** The client adds partitions itself with AddPartitionsToTxn, so the broker only verifies. */
   | "verify"
-  /** The same, and the client knows TRANSACTION_ABORTABLE (KIP-1050). */
+  /** Like `verify`, and the client understands TRANSACTION_ABORTABLE (KIP-1050). */
   | "verifyAbortable"
-  /** Partitions are added as they are written to: transaction version 2. */
+  /** The broker adds partitions on their first write (transaction version 2). */
   | "add";
 
-/** Whether the client's epoch grows with every transaction. */
+/** Whether the producer epoch is bumped with every transaction. */
 export function bumpsEpoch(support: TransactionSupport): boolean {
   return support === "add";
 }
 
-/** The error code for a partition: NONE where it may be written to. */
+/** Returns a partition's error code, which is NONE if the write may proceed. */
 export type PartitionCodes = (topic: string, partition: number) => number;
 
 export interface AddPartitionsToTxnManagerOptions {
   readonly nodeId: number;
   readonly image: () => MetadataImage;
   readonly brokers: Pick<PeerConnections, "ask">;
-  /** The coordinator of the transactions that this node has. */
+  /** This broker's transaction coordinator. */
   readonly transactions: TransactionCoordinator;
-  /** Runs something in a later turn of the event loop. */
+  /** Runs a callback in a later event loop iteration. */
   readonly defer: (run: () => void) => void;
   readonly logger: LogOutput;
 }
 
-/** What another broker is asked of a transaction; the key is its transactional id. */
-interface RemoteQuestion extends Asked {
+/** A queued request to a remote coordinator, keyed by transactional ID. */
+interface RemoteTransaction extends Asked {
   readonly transaction: AddPartitionsToTxnRequest["transactions"][number];
   readonly done: (codes: PartitionCodes) => void;
 }
 
 export class AddPartitionsToTxnManager {
-  private readonly requests: GatheredRequests<RemoteQuestion>;
+  private readonly requests: GatheredRequests<RemoteTransaction>;
 
   constructor(private readonly options: AddPartitionsToTxnManagerOptions) {
     this.requests = new GatheredRequests({
       ...options,
-      send: (brokerId, questions) => this.send(brokerId, questions),
+      send: (brokerId, entries) => this.send(brokerId, entries),
       onFailed: ({ done }) => done(() => ErrorCode.NETWORK_EXCEPTION),
     });
   }
 
-  /** Fulfils with what each of the partitions may be told, in errors that clients know. */
+  /** Resolves with each partition's result, mapped to error codes that the client understands. */
   async addOrVerify(
     transactionalId: string,
     producer: ProducerIdAndEpoch,
@@ -80,10 +80,10 @@ export class AddPartitionsToTxnManager {
     const codes = coordinator === this.options.nodeId
       ? await this.askHere(transactionalId, producer, partitions, support)
       : await this.askThere(coordinator, transactionalId, producer, partitions, support);
-    return (topic, partition) => toldAs(codes(topic, partition), support);
+    return (topic, partition) => toProducerError(codes(topic, partition), support);
   }
 
-  /** The leader of the partition that an id lives in, or -1. */
+  /** Returns the leader of the transactional ID's state partition, or -1. */
   private coordinatorOf(transactionalId: string): number {
     const { transactions, image } = this.options;
     const partition = transactions.partitionOf(transactionalId);
@@ -103,9 +103,9 @@ export class AddPartitionsToTxnManager {
         await transactions.addPartitions(transactionalId, producer, partitions, EPOCH_BUMP_VERSION);
         return () => ErrorCode.NONE;
       }
-      const known = await transactions.verifyPartitions(transactionalId, producer);
+      const added = await transactions.verifyPartitions(transactionalId, producer);
       return (topic, partition) =>
-        known.get(topic)?.has(partition) === true
+        added.get(topic)?.has(partition) === true
           ? ErrorCode.NONE
           : ErrorCode.TRANSACTION_ABORTABLE;
     } catch (error) {
@@ -134,28 +134,30 @@ export class AddPartitionsToTxnManager {
     );
   }
 
-  private async send(brokerId: number, questions: readonly RemoteQuestion[]): Promise<void> {
-    const answer = await this.options.brokers.ask(brokerId, AddPartitionsToTxn, {
-      transactions: questions.map(({ transaction }) => transaction),
+  private async send(brokerId: number, entries: readonly RemoteTransaction[]): Promise<void> {
+    const response = await this.options.brokers.ask(brokerId, AddPartitionsToTxn, {
+      transactions: entries.map(({ transaction }) => transaction),
     });
     const byId = new Map(
-      answer.resultsByTransaction.map((result) => [result.transactionalId, result.topicResults]),
+      response.resultsByTransaction.map((result) => [result.transactionalId, result.topicResults]),
     );
-    for (const { key, done } of questions) {
+    for (const { key, done } of entries) {
       const codes = new Map(
         byId.get(`${key}`)?.map(({ name, resultsByPartition }) => [
           name,
-          new Map(resultsByPartition.map((of) => [of.partitionIndex, of.partitionErrorCode])),
+          new Map(
+            resultsByPartition.map((result) => [result.partitionIndex, result.partitionErrorCode]),
+          ),
         ]),
       );
-      const otherwise = answer.errorCode || ErrorCode.UNKNOWN_SERVER_ERROR;
-      done((topic, partition) => codes.get(topic)?.get(partition) ?? otherwise);
+      const fallbackCode = response.errorCode || ErrorCode.UNKNOWN_SERVER_ERROR;
+      done((topic, partition) => codes.get(topic)?.get(partition) ?? fallbackCode);
     }
   }
 }
 
-/** Producers know these errors by other names. */
-function toldAs(code: number, support: TransactionSupport): number {
+/** Maps a coordinator error to the code that producers expect. */
+function toProducerError(code: number, support: TransactionSupport): number {
   switch (code) {
     case ErrorCode.PRODUCER_FENCED:
       return ErrorCode.INVALID_PRODUCER_EPOCH;

@@ -14,10 +14,13 @@ import {
 } from "./add_partitions_to_txn_manager.ts";
 import { AskedBrokers, turn } from "./testing/asked_brokers.ts";
 
-/** Partitions of the id `here`, which this node coordinates. */
-const KNOWN_HERE = new Map([["a", new Set([0])]]);
+/** The partitions in the transaction `here`, which this broker coordinates. */
+const LOCAL_PARTITIONS = new Map([["a", new Set([0])]]);
 
-/** Node 0 coordinates the id `here`, nobody `nobody's`, and node 1 all others. */
+/**
+ * Broker 0 coordinates the ID `here`, `leaderless` has no coordinator, and broker 1 coordinates all
+ * others.
+ */
 class Fixture {
   image = imageOf(
     [topicImage(TRANSACTION_STATE_TOPIC, "id of states", [[0], [1], []])],
@@ -29,15 +32,15 @@ class Fixture {
     image: () => this.image,
     brokers: this.others,
     transactions: {
-      partitionOf: (id: string) => id === "here" ? 0 : id === "nobody's" ? 2 : 1,
-      verifyPartitions: () => Promise.resolve(KNOWN_HERE),
+      partitionOf: (id: string) => id === "here" ? 0 : id === "leaderless" ? 2 : 1,
+      verifyPartitions: () => Promise.resolve(LOCAL_PARTITIONS),
       addPartitions: () => Promise.reject(new KafkaError("PRODUCER_FENCED")),
     } as unknown as TransactionCoordinator,
     defer: inLaterTurn,
     logger: silentLog,
   });
 
-  /** What comes of partitions 0 and 1 of topic `a`. */
+  /** Returns the results for partitions 0 and 1 of topic `a`. */
   async ask(id: string, support: TransactionSupport = "verifyAbortable", producerEpoch = 5) {
     const partitions = new Map([["a", new Set([0, 1])]]);
     const codes = await this.manager.addOrVerify(
@@ -55,10 +58,10 @@ class Fixture {
     );
   }
 
-  /** Has a broker give all that it was asked the same two codes. */
-  answer(question: number, ...errors: ErrorName[]): void {
-    const { body, answer } = this.others.questions[question];
-    answer({
+  /** Responds to a request with the same error codes for each of its transactions. */
+  respond(index: number, ...errors: ErrorName[]): void {
+    const { body, respond } = this.others.questions[index];
+    respond({
       throttleTimeMs: 0,
       errorCode: 0,
       resultsByTransaction: (body.transactions ?? []).map(({ transactionalId }) => ({
@@ -76,7 +79,7 @@ class Fixture {
   }
 }
 
-Deno.test("partitions of transactions: the coordinator here is asked directly", async () => {
+Deno.test("AddPartitionsToTxnManager: calls a local coordinator directly", async () => {
   const test = new Fixture();
   assertEquals(await test.ask("here"), ["NONE", "TRANSACTION_ABORTABLE"]);
   assertEquals(await test.ask("here", "verify"), ["NONE", "INVALID_TXN_STATE"]);
@@ -84,10 +87,10 @@ Deno.test("partitions of transactions: the coordinator here is asked directly", 
   assertEquals(test.asked, []);
 });
 
-Deno.test("partitions of transactions: a coordinator elsewhere is asked as the client allows", async () => {
+Deno.test("AddPartitionsToTxnManager: a remote coordinator adds or verifies, depending on client support", async () => {
   for (const support of ["verify", "verifyAbortable", "add"] as const) {
     const test = new Fixture();
-    const asked = test.ask("there", support);
+    const sent = test.ask("there", support);
     await turn();
     assertEquals(test.others.questions[0].body.transactions, [{
       transactionalId: "there",
@@ -96,29 +99,29 @@ Deno.test("partitions of transactions: a coordinator elsewhere is asked as the c
       verifyOnly: support !== "add",
       topics: [{ name: "a", partitions: [0, 1] }],
     }]);
-    test.answer(0, "NONE", "TRANSACTION_ABORTABLE");
-    const refused = support === "verify" ? "INVALID_TXN_STATE" : "TRANSACTION_ABORTABLE";
-    assertEquals(await asked, ["NONE", refused]);
+    test.respond(0, "NONE", "TRANSACTION_ABORTABLE");
+    const rejection = support === "verify" ? "INVALID_TXN_STATE" : "TRANSACTION_ABORTABLE";
+    assertEquals(await sent, ["NONE", rejection]);
   }
 });
 
-Deno.test("partitions of transactions: an id is asked about once in a request, others go along", async () => {
+Deno.test("AddPartitionsToTxnManager: batches transactions, with each transactional ID once per request", async () => {
   const test = new Fixture();
-  const asked = [test.ask("one"), test.ask("two"), test.ask("one")];
+  const sent = [test.ask("one"), test.ask("two"), test.ask("one")];
   await turn();
-  asked.push(test.ask("three"));
-  test.answer(0, "NONE", "NONE");
+  sent.push(test.ask("three"));
+  test.respond(0, "NONE", "NONE");
   await turn();
   assertEquals(test.asked, ["1: one two", "1: one three"]);
-  test.answer(1, "PRODUCER_FENCED", "PRODUCER_FENCED");
+  test.respond(1, "PRODUCER_FENCED", "PRODUCER_FENCED");
   const fenced = ["INVALID_PRODUCER_EPOCH", "INVALID_PRODUCER_EPOCH"];
-  assertEquals(await Promise.all(asked), [["NONE", "NONE"], ["NONE", "NONE"], fenced, fenced]);
+  assertEquals(await Promise.all(sent), [["NONE", "NONE"], ["NONE", "NONE"], fenced, fenced]);
 });
 
-Deno.test("partitions of transactions: whoever's coordinator cannot be asked is told", async () => {
+Deno.test("AddPartitionsToTxnManager: returns an error if the coordinator is unavailable", async () => {
   const test = new Fixture();
-  const nobody = await test.ask("nobody's");
-  assertEquals(nobody, ["COORDINATOR_NOT_AVAILABLE", "COORDINATOR_NOT_AVAILABLE"]);
+  const noCoordinator = await test.ask("leaderless");
+  assertEquals(noCoordinator, ["COORDINATOR_NOT_AVAILABLE", "COORDINATOR_NOT_AVAILABLE"]);
   const lost = test.ask("there");
   await turn();
   test.others.questions[0].breakOff();

@@ -1,41 +1,44 @@
 /**
- * What is asked of other brokers, gathered: one request is under way to each at a time, and what comes up
- * meanwhile goes together with the next one (`InterBrokerSendThread`).
+ * Batches requests to other brokers. Each broker has at most one request in flight, and entries
+ * that arrive in the meantime go into the next one (`InterBrokerSendThread`).
  */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { PeerGoneError } from "../../peers/peer_gone.ts";
 
-/** How many partitions one request names, unless a single thing that is asked has more. */
-const PARTITIONS_PER_REQUEST = 10_000;
+/** The maximum number of partitions per request, unless a single entry has more. */
+const PARTITIONS_PER_REQUEST_MAX = 10_000;
 
-/** Something that is asked of a broker. */
+/** One entry of a batched request. */
 export interface Asked {
-  /** One request has it once, and its answer is found by it. */
+  /** Unique within a request, and identifies the entry's result in the response. */
   readonly key: string | number;
-  /** How many partitions it names. */
+  /** The number of partitions in the entry. */
   readonly size: number;
 }
 
 export interface GatheredRequestsOptions<E> {
-  /** Sends one request for all of these and gives each its answer. */
-  readonly send: (brokerId: number, asked: readonly E[]) => Promise<void>;
-  /** Told of one that gets no answer. */
-  readonly onFailed: (asked: E) => void;
-  /** Runs something in a later turn of the event loop. */
+  /** Sends one request for all entries, and completes each with its result. */
+  readonly send: (brokerId: number, entries: readonly E[]) => Promise<void>;
+  /** Called for each entry of a failed request. */
+  readonly onFailed: (entry: E) => void;
+  /** Runs a callback in a later event loop iteration. */
   readonly defer: (run: () => void) => void;
   readonly logger: LogOutput;
 }
 
-/** It holds no more than its askers have under way: each of them waits for its answer. */
+/**
+ * The queues are bounded by the callers' in-flight operations, because each caller waits for its
+ * result.
+ */
 export class GatheredRequests<E extends Asked> {
   private readonly queues = new Map<number, E[]>();
 
   constructor(private readonly options: GatheredRequestsOptions<E>) {}
 
-  add(brokerId: number, asked: E): void {
-    const known = this.queues.get(brokerId);
-    if (known !== undefined) return void known.push(asked);
-    const waiting = [asked];
+  add(brokerId: number, entry: E): void {
+    const queue = this.queues.get(brokerId);
+    if (queue !== undefined) return void queue.push(entry);
+    const waiting = [entry];
     this.queues.set(brokerId, waiting);
     this.options.defer(() => void this.workOff(brokerId, waiting));
   }
@@ -43,32 +46,32 @@ export class GatheredRequests<E extends Asked> {
   private async workOff(brokerId: number, waiting: E[]): Promise<void> {
     const { send, onFailed, logger } = this.options;
     while (waiting.length > 0) {
-      const asked = takeSome(waiting);
+      const entries = takeBatch(waiting);
       try {
-        await send(brokerId, asked);
+        await send(brokerId, entries);
       } catch (error) {
         const level = error instanceof PeerGoneError ? "debug" : "warn";
-        logger[level]("request to a broker failed", { broker: brokerId, error: String(error) });
-        asked.forEach(onFailed);
+        logger[level]("inter-broker request failed", { broker: brokerId, error: String(error) });
+        entries.forEach(onFailed);
       }
     }
     this.queues.delete(brokerId);
   }
 }
 
-/** Takes out what the next request carries, at least one. */
-function takeSome<E extends Asked>(waiting: E[]): readonly E[] {
+/** Removes and returns the entries for the next request, at least one. */
+function takeBatch<E extends Asked>(waiting: E[]): readonly E[] {
   const taken = new Map<string | number, E>();
-  const left: E[] = [];
+  const remaining: E[] = [];
   let size = 0;
   for (const each of waiting.splice(0)) {
-    const isTooMuch = size > 0 && size + each.size > PARTITIONS_PER_REQUEST;
-    if (isTooMuch || taken.has(each.key)) left.push(each);
+    const exceedsLimit = size > 0 && size + each.size > PARTITIONS_PER_REQUEST_MAX;
+    if (exceedsLimit || taken.has(each.key)) remaining.push(each);
     else {
       taken.set(each.key, each);
       size += each.size;
     }
   }
-  waiting.push(...left);
+  waiting.push(...remaining);
   return [...taken.values()];
 }

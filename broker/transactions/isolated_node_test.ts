@@ -192,7 +192,7 @@ for (const [keyType, id] of [[GROUP_KEY, GROUP_NODE], [TRANSACTION_KEY, TRANSACT
   });
 }
 
-scenario("an isolated node without producer ids returns a retriable error", async (cluster) => {
+scenario("an isolated node without producer IDs returns a retriable error", async (cluster) => {
   const init = async (client: WireClient) => (await initProducer(client, null)).errorCode;
   assertEquals(await errorOfIsolated(cluster, LEADER_NODE, init), "COORDINATOR_LOAD_IN_PROGRESS");
 });
@@ -218,7 +218,7 @@ scenario("a coordinator that was isolated serves again once it leads again", asy
   producer,
 ) => {
   await beginTransaction(cluster, producer);
-  // Without the other nodes nobody can be elected, so the coordinator keeps its leader epoch.
+  // No election is possible without the other nodes, so the coordinator keeps its leader epoch.
   for (const id of [2, 3]) cluster.node(id).hang();
   using client = await cluster.connect(TRANSACTION_NODE);
   assertEquals(errorName(await commit(client, producer)), "NOT_COORDINATOR");

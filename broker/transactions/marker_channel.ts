@@ -1,7 +1,7 @@
 /**
- * Brings the markers that end transactions to the leaders of their partitions, wherever these are
- * (`TransactionMarkerChannelManager`). What fails is told with an error, and the coordinator has it
- * written again: a marker that is written twice in a row does no harm.
+ * Sends transaction markers to the leaders of their partitions, local or remote
+ * (`TransactionMarkerChannelManager`). Failures are returned as error codes, and the coordinator
+ * retries them: writing the same marker twice in a row is harmless.
  */
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
 import type {
@@ -27,14 +27,14 @@ export interface MarkerChannelOptions {
   readonly nodeId: number;
   readonly image: () => MetadataImage;
   readonly brokers: Pick<PeerConnections, "ask">;
-  /** Writes markers to partitions that this node leads. */
+  /** Writes markers to partitions that this broker leads. */
   readonly writeHere: WriteMarker;
-  /** Runs something in a later turn of the event loop. */
+  /** Runs a callback in a later event loop iteration. */
   readonly defer: (run: () => void) => void;
   readonly logger: LogOutput;
 }
 
-/** The part of a marker that one other broker is to write. */
+/** The part of a marker that goes to one remote broker. */
 interface RemoteMarker extends Asked {
   readonly marker: AddressedMarker;
   readonly done: (results: readonly MarkerResult[]) => void;
@@ -53,9 +53,9 @@ export class MarkerChannel {
 
   /** Writes a marker to the leaders of its partitions. Never rejects. */
   readonly write: WriteMarker = async (marker) => {
-    const { nodeId, writeHere } = this.options;
+    const { nodeId, writeHere: writeLocally } = this.options;
     const written = Array.from(this.byLeader(marker), ([leader, part]) => {
-      if (leader === nodeId) return writeHere(part);
+      if (leader === nodeId) return writeLocally(part);
       if (leader < 0) return resultsOf(part, () => ErrorCode.LEADER_NOT_AVAILABLE);
       return this.writeThere(leader, part);
     });
@@ -70,9 +70,9 @@ export class MarkerChannel {
         const leader = partitionOf(image, topic, index)?.leader ?? -1;
         let topics = parts.get(leader);
         if (topics === undefined) parts.set(leader, topics = new Map());
-        const known = topics.get(topic);
-        if (known === undefined) topics.set(topic, new Set([index]));
-        else known.add(index);
+        const existing = topics.get(topic);
+        if (existing === undefined) topics.set(topic, new Set([index]));
+        else existing.add(index);
       }
     }
     return new Map(
@@ -87,24 +87,24 @@ export class MarkerChannel {
     );
   }
 
-  private async send(brokerId: number, asked: readonly RemoteMarker[]): Promise<void> {
-    // One that comes late ends the next transaction of a producer that goes on with the same epoch.
-    const mayComeLate = asked.every(({ marker }) =>
+  private async send(brokerId: number, entries: readonly RemoteMarker[]): Promise<void> {
+    // Without epoch bumps, a delayed marker would end the producer's next transaction.
+    const isSafeIfDelayed = entries.every(({ marker }) =>
       marker.transactionVersion >= EPOCH_BUMP_VERSION
     );
-    const body = { markers: asked.map(({ marker }) => requestOf(marker)) };
+    const body = { markers: entries.map(({ marker }) => requestOf(marker)) };
     const { markers } = await this.options.brokers.ask(
       brokerId,
       WriteTxnMarkers,
       body,
-      mayComeLate,
+      isSafeIfDelayed,
     );
     const codes = new Map(markers.map(({ producerId, topics }) => [producerId, codesOf(topics)]));
-    for (const { marker, done } of asked) {
-      const known = codes.get(marker.producerId);
+    for (const { marker, done } of entries) {
+      const existing = codes.get(marker.producerId);
       done(resultsOf(
         marker,
-        (topic, index) => known?.get(topic)?.get(index) ?? ErrorCode.UNKNOWN_SERVER_ERROR,
+        (topic, index) => existing?.get(topic)?.get(index) ?? ErrorCode.UNKNOWN_SERVER_ERROR,
       ));
     }
   }

@@ -12,7 +12,10 @@ import { WriteTxnMarkers } from "../../protocol/messages/27_write_txn_markers.ts
 import { MarkerChannel } from "./marker_channel.ts";
 import { AskedBrokers, turn } from "./testing/asked_brokers.ts";
 
-/** Node 0 sees brokers 0 to 2; partitions 0, 1 and 2 of a topic are led by these, partition 3 by nobody. */
+/**
+ * The channel of broker 0. Brokers 0, 1 and 2 lead partitions 0, 1 and 2 of a topic; partition 3
+ * has no leader.
+ */
 class Fixture {
   image = imageOf([topicImage("a", "id of a", [[0], [1], [2], []])], [null, null, null]);
   transactionVersion = 2;
@@ -42,7 +45,7 @@ class Fixture {
     });
   }
 
-  /** What is asked of others, as `broker: producer@partitions ...`. */
+  /** The requests sent to other brokers, formatted as `broker: producer@partitions ...`. */
   get asked(): string[] {
     return this.others.questions.map(({ to, body }) => {
       const markers = (body.markers ?? []).map(({ producerId, topics }) =>
@@ -52,10 +55,10 @@ class Fixture {
     });
   }
 
-  /** Has a broker answer that all is written, or what became of it instead. */
-  answer(question: number, errorCode: number = ErrorCode.NONE): void {
-    const { body, answer } = this.others.questions[question];
-    answer({
+  /** Responds to a request with the same error code for every partition. */
+  respond(index: number, errorCode: number = ErrorCode.NONE): void {
+    const { body, respond } = this.others.questions[index];
+    respond({
       markers: (body.markers ?? []).map(({ producerId, topics }) => ({
         producerId: producerId!,
         topics: (topics ?? []).map(({ name, partitionIndexes }) => ({
@@ -76,10 +79,10 @@ function results({ partitions }: AddressedMarker): MarkerResult[] {
   );
 }
 
-const told = (results: readonly MarkerResult[]) =>
+const summarize = (results: readonly MarkerResult[]) =>
   results.map(({ partition, errorCode }) => `${partition} ${errorName(errorCode)}`).sort();
 
-Deno.test("marker channel: each marker goes to the leaders of its partitions, as it is", async () => {
+Deno.test("MarkerChannel: sends each marker unchanged to the leaders of its partitions", async () => {
   const test = new Fixture();
   const written = test.write(1000, 0, 1, 2, 3);
   await turn();
@@ -95,9 +98,9 @@ Deno.test("marker channel: each marker goes to the leaders of its partitions, as
     coordinatorEpoch: 3,
     transactionVersion: 2,
   }]);
-  test.answer(0);
-  test.answer(1, ErrorCode.NOT_LEADER_OR_FOLLOWER);
-  assertEquals(told(await written), [
+  test.respond(0);
+  test.respond(1, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  assertEquals(summarize(await written), [
     "0 NONE",
     "1 NONE",
     "2 NOT_LEADER_OR_FOLLOWER",
@@ -105,19 +108,19 @@ Deno.test("marker channel: each marker goes to the leaders of its partitions, as
   ]);
 });
 
-Deno.test("marker channel: one request is under way to a broker, and the next has all that came up", async () => {
+Deno.test("MarkerChannel: has one request in flight per broker, and batches waiting markers into the next", async () => {
   const test = new Fixture();
   const written = [test.write(1000, 1), test.write(1001, 1)];
   await turn();
   written.push(test.write(1002, 1), test.write(1003, 1, 2));
   await turn();
   assertEquals(test.asked, ["1: 1000@1 1001@1", "2: 1003@2"]);
-  test.answer(0);
+  test.respond(0);
   await turn();
   assertEquals(test.asked.slice(2), ["1: 1002@1 1003@1"]);
-  test.answer(1);
-  test.answer(2);
-  assertEquals((await Promise.all(written)).map(told), [
+  test.respond(1);
+  test.respond(2);
+  assertEquals((await Promise.all(written)).map(summarize), [
     ["1 NONE"],
     ["1 NONE"],
     ["1 NONE"],
@@ -125,20 +128,20 @@ Deno.test("marker channel: one request is under way to a broker, and the next ha
   ]);
 });
 
-Deno.test("marker channel: a lost connection fails what was under way, and the rest is sent", async () => {
+Deno.test("MarkerChannel: a lost connection fails the in-flight markers, and queued ones are still sent", async () => {
   const test = new Fixture();
   const first = test.write(1000, 1);
   await turn();
   const second = test.write(1001, 1);
   test.others.questions[0].breakOff();
-  assertEquals(told(await first), ["1 NETWORK_EXCEPTION"]);
+  assertEquals(summarize(await first), ["1 NETWORK_EXCEPTION"]);
   await turn();
   assertEquals(test.asked, ["1: 1000@1", "1: 1001@1"]);
-  test.answer(1);
-  assertEquals(told(await second), ["1 NONE"]);
+  test.respond(1);
+  assertEquals(summarize(await second), ["1 NONE"]);
 });
 
-Deno.test("marker channel: a request names a bounded number of partitions", async () => {
+Deno.test("MarkerChannel: limits the number of partitions per request", async () => {
   const test = new Fixture();
   test.image = imageOf(
     [topicImage("a", "id of a", Array.from({ length: 6000 }, () => [1]))],
@@ -148,14 +151,14 @@ Deno.test("marker channel: a request names a bounded number of partitions", asyn
   const written = [test.write(1000, ...all), test.write(1001, ...all), test.write(1002, 0)];
   await turn();
   assertEquals(test.others.questions.map(({ body }) => body.markers!.length), [2]);
-  test.answer(0);
+  test.respond(0);
   await turn();
   assertEquals(test.others.questions.map(({ body }) => body.markers!.length), [2, 1]);
-  test.answer(1);
+  test.respond(1);
   assertEquals((await Promise.all(written)).map(({ length }) => length), [6000, 6000, 1]);
 });
 
-Deno.test("marker channel: none is sent again early that could end the producer's next transaction", async () => {
+Deno.test("MarkerChannel: never retries a marker early if it could end the producer's next transaction", async () => {
   const test = new Fixture();
   const written = [test.write(1000, 1)];
   await turn();
@@ -163,7 +166,7 @@ Deno.test("marker channel: none is sent again early that could end the producer'
   written.push(test.write(1001, 2));
   await turn();
   assertEquals(test.others.questions.map(({ isPrompt }) => isPrompt), [true, false]);
-  test.answer(0);
-  test.answer(1);
+  test.respond(0);
+  test.respond(1);
   await Promise.all(written);
 });

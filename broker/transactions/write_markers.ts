@@ -1,6 +1,6 @@
 /**
- * Writing the markers that end transactions to partitions that this node leads: for the transaction
- * coordinator, and for WriteTxnMarkers (27).
+ * Writes transaction markers to partitions that this broker leads, for the local transaction
+ * coordinator and for WriteTxnMarkers (27).
  */
 import { ACKS_ALL, type Partition } from "../../cluster/replicas/partition.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
@@ -26,33 +26,39 @@ export interface MarkerWriterOptions {
   readonly logs: LogManager;
   readonly clock: Clock;
   readonly pacer: Pacer;
-  /** How long is waited for the replicas, in milliseconds (`request.timeout.ms`). */
+  /** How long to wait for replication, in milliseconds (`request.timeout.ms`). */
   readonly timeoutMs: () => number;
 }
 
-/** What a group coordinator that is not ready says, and the transaction coordinator does not know. */
+/**
+ * Errors of a group coordinator that is not ready, which the transaction coordinator does not
+ * handle.
+ */
 const NOT_READY: ReadonlySet<ErrorName> = new Set([
   "COORDINATOR_NOT_AVAILABLE",
   "COORDINATOR_LOAD_IN_PROGRESS",
   "NOT_COORDINATOR",
 ]);
 
-/** Writes markers here; partitions that this node has no usable replica of are unknown to it. */
+/**
+ * Creates the local marker writer. A partition without an online replica here gets
+ * UNKNOWN_TOPIC_OR_PARTITION.
+ */
 export function markerWriter(options: MarkerWriterOptions): WriteMarker {
   return async (marker) => {
     const { results, offsets, appended } = await options.pacer.run(writeAll(marker, options));
-    const [completed, waited] = await Promise.all([
+    const [completed, acknowledgments] = await Promise.all([
       Promise.all(offsets.map((partition) => completeOffsets(options.groups, partition, marker))),
       appended.length === 0 ? [] : replicated(appended, options),
     ]);
-    return [...results, ...completed, ...waited];
+    return [...results, ...completed, ...acknowledgments];
   };
 }
 
 interface Written {
-  /** Partitions that have no marker, and why. */
+  /** The partitions that failed, with their error codes. */
   readonly results: MarkerResult[];
-  /** Partitions whose marker is the group coordinator's to write. */
+  /** The offsets topic partitions, whose markers the group coordinator writes. */
   readonly offsets: number[];
   readonly appended: Appended[];
 }
@@ -66,14 +72,14 @@ function* writeAll(marker: AddressedMarker, options: MarkerWriterOptions): Steps
       if (found === undefined || found.log.isOffline) {
         const errorCode = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
         written.results.push({ topic, partition, errorCode });
-      } else if (isImpossible(marker)) {
+      } else if (isInvalid(marker)) {
         const errorCode = ErrorCode.UNKNOWN_SERVER_ERROR;
         written.results.push({ topic, partition, errorCode });
       } else if (topic === GROUP_METADATA_TOPIC) written.offsets.push(partition);
       else {
-        const answer = append(found, marker, options.clock.now());
-        if ("errorCode" in answer) written.results.push(answer);
-        else written.appended.push(answer);
+        const result = append(found, marker, options.clock.now());
+        if ("errorCode" in result) written.results.push(result);
+        else written.appended.push(result);
       }
       yield;
     }
@@ -81,8 +87,8 @@ function* writeAll(marker: AddressedMarker, options: MarkerWriterOptions): Steps
   return written;
 }
 
-/** No producer has such a marker. */
-function isImpossible(
+/** Whether the marker has a negative producer ID, epoch or transaction version. */
+function isInvalid(
   { producerId, producerEpoch, transactionVersion }: AddressedMarker,
 ): boolean {
   return producerId < 0 || producerEpoch < 0 || transactionVersion < 0;
@@ -122,7 +128,7 @@ async function replicated(
   }));
 }
 
-/** The offsets that were committed within the transaction count now, or are forgotten. */
+/** Commits or discards the pending offsets of the transaction. */
 async function completeOffsets(
   groups: GroupCoordinator,
   partition: number,
@@ -134,11 +140,11 @@ async function completeOffsets(
     return { topic, partition, errorCode: ErrorCode.NONE };
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
-    const isEarly = NOT_READY.has(error.errorName);
+    const isNotReady = NOT_READY.has(error.errorName);
     return {
       topic,
       partition,
-      errorCode: isEarly ? ErrorCode.NOT_LEADER_OR_FOLLOWER : codeOf(error),
+      errorCode: isNotReady ? ErrorCode.NOT_LEADER_OR_FOLLOWER : codeOf(error),
     };
   }
 }

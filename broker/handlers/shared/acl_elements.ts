@@ -1,13 +1,15 @@
-/** What the ACL APIs refuse before anything else: elements whose code stands for "unknown". */
+/** The first check of the ACL APIs: no element may be `UNKNOWN`. */
 import { CloseConnectionError } from "../../network/connection.ts";
 
 /** The code of `UNKNOWN` in all of Kafka's ACL enumerations. */
 const UNKNOWN = 0;
 
 /**
- * Ends the connection of a client that names an unknown resource type, pattern, operation or
- * permission: Kafka takes such a request for one that cannot be read, and there is no answer to it.
+ * Closes the connection if a resource type, pattern type, operation or permission type is
+ * `UNKNOWN`. Kafka treats such a request as malformed and sends no response.
  */
 export function requireKnownElements(api: string, codes: readonly number[]): void {
-  if (codes.includes(UNKNOWN)) throw new CloseConnectionError(`${api} has UNKNOWN elements`);
+  if (codes.includes(UNKNOWN)) {
+    throw new CloseConnectionError(`${api} request contains UNKNOWN elements`);
+  }
 }

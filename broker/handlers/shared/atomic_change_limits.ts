@@ -1,15 +1,15 @@
 /**
- * Changes that are recorded as a whole, or not at all, cannot be made in steps: how much one request
- * may change is bounded instead. So many partitions have no room in one record batch by default
- * (`max.message.bytes`), where Kafka refuses them in the same way.
+ * An atomic change cannot be applied incrementally, so its size is limited instead. By default,
+ * this many partitions do not fit in one record batch (`max.message.bytes`), and Kafka rejects them
+ * with the same error.
  */
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { RequestContext } from "../../dispatch/api_handler.ts";
 
-/** How many partitions one commit, or one change of a transaction, may name. */
+/** The maximum number of partitions in one offset commit or transaction update. */
 export const PARTITIONS_PER_CHANGE_MAX = 50_000;
 
-/** Throws UNKNOWN_SERVER_ERROR where topics have more partitions, and tells why in the log. */
+/** Logs a warning and throws UNKNOWN_SERVER_ERROR if the topics exceed the partition limit. */
 export function requireBounded(
   topics: readonly { readonly partitions: readonly unknown[] }[],
   { services: { logger }, client, clientId }: RequestContext,
@@ -17,11 +17,14 @@ export function requireBounded(
   let partitions = 0;
   for (const topic of topics) partitions += topic.partitions.length;
   if (partitions <= PARTITIONS_PER_CHANGE_MAX) return;
-  logger.warn("request changes too many partitions at once; it has to be divided", {
+  logger.warn("too many partitions in one request; split it into smaller requests", {
     client: client.host,
     clientId,
     partitions,
     partitionsMax: PARTITIONS_PER_CHANGE_MAX,
   });
-  throw new KafkaError("UNKNOWN_SERVER_ERROR", `${partitions} partitions in one request`);
+  throw new KafkaError(
+    "UNKNOWN_SERVER_ERROR",
+    `The request has ${partitions} partitions, but the limit is ${PARTITIONS_PER_CHANGE_MAX}`,
+  );
 }

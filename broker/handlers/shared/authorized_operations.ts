@@ -1,6 +1,6 @@
 /**
- * The operations that a client may carry out, as a bit field by `AclOperation` code (KIP-430).
- * Without an authorizer these are all that a resource has.
+ * A client's authorized operations, as a bit field indexed by `AclOperation` code (KIP-430).
+ * Without an authorizer, these are all operations that the resource supports.
  */
 const AclOperation = {
   READ: 3,
@@ -48,5 +48,5 @@ export const GROUP_OPERATIONS = bitField([
   "ALTER_CONFIGS",
 ]);
 
-/** What is told where the client did not ask for it. */
+/** The value to return if the client did not request authorized operations. */
 export const OPERATIONS_NOT_ASKED = -0x80000000;

@@ -1,4 +1,4 @@
-/** Topics that come into being when somebody asks for them: by Metadata (3), by a coordinator. */
+/** Auto topic creation, triggered by Metadata requests and coordinator lookups. */
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../../config/internal_topics.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
@@ -12,10 +12,10 @@ import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
 
 type CreatableTopic = CreateTopicsRequest["topics"][number];
 
-/** Takes partition count and replication factor from the controller's own settings. */
+/** Selects the controller's default partition count or replication factor. */
 const CONTROLLER_DEFAULT = -1;
 
-/** An internal topic takes its settings from this broker, as in Kafka, and not from the controller. */
+/** As in Kafka, an internal topic uses this broker's configs, not the controller's. */
 function autoTopic(name: string, config: BrokerConfig): CreatableTopic {
   const internal = findInternalTopic(name, config);
   const defaults = internal?.defaults(config);
@@ -40,11 +40,14 @@ export interface AutoTopicsOptions {
   readonly logger: LogOutput;
 }
 
-/** Has topics made in the background (`AutoTopicCreationManager`); whoever asked asks again. */
+/**
+ * Creates topics in the background (`AutoTopicCreationManager`). Clients retry until the topic
+ * exists.
+ */
 export class AutoTopics {
-  /** Those that the controller is being asked for: clients come back for them all the time. */
+  /** Topics with a CreateTopics request in flight. Clients keep retrying in the meantime. */
   private readonly underWay = new Set<string>();
-  /** What was told last, so that it is not told with every request. */
+  /** The last logged failure, so that it is not repeated for every request. */
   private lastTold = "";
 
   constructor(private readonly options: AutoTopicsOptions) {}
@@ -57,10 +60,10 @@ export class AutoTopics {
     const timeoutMs = config.number("request.timeout.ms");
     const topics = missing.map((name) => autoTopic(name, config));
     const request = { topics, timeoutMs, validateOnly: false };
-    const asked = send?.(request) ?? controllerChannel.ask(CreateTopics, request, timeoutMs);
+    const pending = send?.(request) ?? controllerChannel.ask(CreateTopics, request, timeoutMs);
     for (const name of missing) this.underWay.add(name);
-    asked.then((answer) => {
-      for (const { name, errorCode, errorMessage } of answer.topics) {
+    pending.then((response) => {
+      for (const { name, errorCode, errorMessage } of response.topics) {
         const failed = errorCode !== 0 && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS;
         if (failed) this.tell(name!, errorMessage ?? "");
       }
@@ -70,9 +73,9 @@ export class AutoTopics {
   }
 
   private tell(topic: string, error: string): void {
-    const told = `${topic}: ${error}`;
-    if (told === this.lastTold) return;
-    this.lastTold = told;
-    this.options.logger.warn("topic was not made", { topic, error });
+    const failure = `${topic}: ${error}`;
+    if (failure === this.lastTold) return;
+    this.lastTold = failure;
+    this.options.logger.warn("failed to auto-create topic", { topic, error });
   }
 }

@@ -5,33 +5,33 @@ import { AutoTopics } from "./auto_topic_creation.ts";
 import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 
-Deno.test("topics that are asked for all the time are asked of the controller once at a time, and refused aloud once", async () => {
-  const asked: PromiseWithResolvers<unknown>[] = [];
+Deno.test("auto topic creation: has one request in flight per topic, and logs a repeated failure once", async () => {
+  const requests: PromiseWithResolvers<unknown>[] = [];
   const logger = new LogRecorder();
   const topics = new AutoTopics({
     controllerChannel: {
       ask() {
-        asked.push(Promise.withResolvers());
-        return asked.at(-1)!.promise;
+        requests.push(Promise.withResolvers());
+        return requests.at(-1)!.promise;
       },
     } as unknown as ControllerChannel,
     config: new BrokerConfig(new Map()),
     logger,
   });
-  const refuse = async () => {
+  const rejectLast = async () => {
     const errorMessage = "there are only 2 brokers";
-    asked.at(-1)!.resolve({ topics: [{ name: "a", errorCode: 38, errorMessage }] });
+    requests.at(-1)!.resolve({ topics: [{ name: "a", errorCode: 38, errorMessage }] });
     await new Promise((resolve) => setTimeout(resolve, 0));
   };
   for (let i = 0; i < 3; i++) topics.create(["a"]);
-  assertEquals(asked.length, 1);
-  await refuse();
+  assertEquals(requests.length, 1);
+  await rejectLast();
   topics.create(["a"]);
-  assertEquals(asked.length, 2);
-  await refuse();
-  assertEquals(logger.of("topic was not made").length, 1);
+  assertEquals(requests.length, 2);
+  await rejectLast();
+  assertEquals(logger.of("failed to auto-create topic").length, 1);
   topics.create(["a"]);
-  asked.at(-1)!.reject(new KafkaError("REQUEST_TIMED_OUT"));
+  requests.at(-1)!.reject(new KafkaError("REQUEST_TIMED_OUT"));
   await new Promise((resolve) => setTimeout(resolve, 0));
-  assertEquals(logger.of("topic was not made").length, 2);
+  assertEquals(logger.of("failed to auto-create topic").length, 2);
 });

@@ -1,11 +1,11 @@
 /**
- * Deleting records is done once no replica has them any more whose broker lives (`DelayedDeleteRecords`): followers
- * hear of it with their next fetch, and say so with the one after that.
+ * DeleteRecords completes once every live replica has deleted the records (`DelayedDeleteRecords`).
+ * A follower learns the new log start offset from one fetch and confirms it in the next.
  */
 import type { Partition, PartitionWatcher } from "../../../cluster/replicas/partition.ts";
 import type { Clock, Timer } from "../../../lib/async/clock.ts";
 
-/** A partition whose records before an offset were deleted here. */
+/** A partition whose records before `offset` were deleted on this broker. */
 export interface Deletion {
   readonly partition: Partition;
   readonly offset: number;
@@ -14,7 +14,10 @@ export interface Deletion {
 const isDone = ({ partition, offset }: Deletion) =>
   !partition.isLeader || partition.log.isOffline || partition.lowWatermark >= offset;
 
-/** Fulfils once all are deleted everywhere, or this node cannot tell any more, or the time is over. */
+/**
+ * Resolves when each deletion has reached all replicas or this broker can no longer track it, or on
+ * timeout.
+ */
 export async function deletedEverywhere(
   deletions: readonly Deletion[],
   timeoutMs: number,
@@ -22,11 +25,11 @@ export async function deletedEverywhere(
 ): Promise<void> {
   if (deletions.every(isDone)) return;
   await new Promise<void>((resolve) =>
-    new DeletionWait(deletions, resolve).start(clock, timeoutMs)
+    new DelayedDeleteRecords(deletions, resolve).start(clock, timeoutMs)
   );
 }
 
-class DeletionWait implements PartitionWatcher {
+class DelayedDeleteRecords implements PartitionWatcher {
   private timer: Timer | null = null;
   /** The unfinished deletions. Only the partition that changes is checked again. */
   private readonly pending = new Map<Partition, Deletion>();

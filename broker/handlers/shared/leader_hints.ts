@@ -1,5 +1,6 @@
 /**
- * Who leads a partition instead, told along with the error so that a client need not ask (KIP-951).
+ * Returns a partition's current leader along with the error, which saves the client a Metadata
+ * request (KIP-951).
  */
 import {
   type Endpoint,
@@ -8,7 +9,7 @@ import {
 } from "../../../cluster/image/metadata_image.ts";
 import type { ReplicaManager } from "../../../cluster/replicas/replica_manager.ts";
 
-/** A node as clients of one listener reach it. */
+/** A broker's endpoint on one listener. */
 export interface NodeEndpoint {
   readonly nodeId: number;
   readonly host: string;
@@ -16,7 +17,7 @@ export interface NodeEndpoint {
   readonly rack: string | null;
 }
 
-/** The address of a live broker on a listener, or undefined. */
+/** Returns the endpoint of an unfenced broker on a listener, or undefined. */
 export function nodeEndpoint(
   image: MetadataImage,
   brokerId: number,
@@ -34,7 +35,7 @@ export interface LeaderSources {
   readonly replicas: Pick<ReplicaManager, "find">;
 }
 
-/** Collects the leaders that one answer names, and their addresses. */
+/** Collects the leaders that one response refers to, and their endpoints. */
 export class LeaderHints {
   private readonly nodes = new Map<number, NodeEndpoint>();
 

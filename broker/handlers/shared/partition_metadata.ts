@@ -1,4 +1,4 @@
-/** What clients are told of a partition: Metadata (3) and DescribeTopicPartitions (75). */
+/** Partition state as reported by Metadata (3) and DescribeTopicPartitions (75). */
 import type {
   BrokerImage,
   MetadataImage,
@@ -6,7 +6,7 @@ import type {
 } from "../../../cluster/image/metadata_image.ts";
 import { isInOnlineDirectory } from "../../../cluster/directory_ids.ts";
 
-/** Whether clients of a listener can reach a broker that is alive. */
+/** Whether a broker is registered, unfenced, and has the listener. */
 export function isReachable(broker: BrokerImage | undefined, listener: string): boolean {
   return broker !== undefined && !broker.fenced && hasListener(broker, listener);
 }
@@ -15,7 +15,7 @@ export function hasListener(broker: BrokerImage, listener: string): boolean {
   return broker.endpoints.some(({ name }) => name === listener);
 }
 
-/** The leader as clients of a listener know it: -1 where they cannot. */
+/** Returns the leader's ID, or -1 if there is no leader with this listener. */
 export function leaderFor(
   image: MetadataImage,
   partition: PartitionImage,
@@ -25,7 +25,7 @@ export function leaderFor(
   return broker !== undefined && hasListener(broker, listener) ? partition.leader : -1;
 }
 
-/** Replicas that no client of a listener can reach at present. */
+/** Returns the replicas that are unreachable on this listener or in an offline log directory. */
 export function offlineReplicas(
   image: MetadataImage,
   partition: PartitionImage,

@@ -15,7 +15,7 @@ import type { Services } from "../../dispatch/services.ts";
 const [UNASSIGNED, LOST] = ["AAAAAAAAAAAAAAAAAAAAAQ", "AAAAAAAAAAAAAAAAAAAAAg"];
 const [DISK_A, DISK_B] = ["AAAAAAAAAAAAAAAAAAAAoA", "AAAAAAAAAAAAAAAAAAAAsA"];
 
-function broker(id: number, more: Partial<BrokerImage> = {}): BrokerImage {
+function broker(id: number, overrides: Partial<BrokerImage> = {}): BrokerImage {
   return {
     id,
     epoch: 1,
@@ -27,11 +27,11 @@ function broker(id: number, more: Partial<BrokerImage> = {}): BrokerImage {
     inControlledShutdown: false,
     directories: [DISK_A],
     cordonedDirectories: null,
-    ...more,
+    ...overrides,
   };
 }
 
-function partition(more: Partial<PartitionImage> = {}): PartitionImage {
+function partition(overrides: Partial<PartitionImage> = {}): PartitionImage {
   return {
     replicas: [1, 2, 3],
     directories: [DISK_A, DISK_A, DISK_A],
@@ -44,7 +44,7 @@ function partition(more: Partial<PartitionImage> = {}): PartitionImage {
     partitionEpoch: 0,
     elr: [],
     lastKnownElr: [],
-    ...more,
+    ...overrides,
   };
 }
 
@@ -61,26 +61,26 @@ function imageOf(
   };
 }
 
-Deno.test("partition metadata: replicas are offline that clients of the listener cannot reach", () => {
-  const offline = (more: Partial<BrokerImage>, directory = DISK_A) =>
+Deno.test("partition metadata: a replica is offline if it is unreachable on the client's listener", () => {
+  const offline = (overrides: Partial<BrokerImage>, directory = DISK_A) =>
     offlineReplicas(
-      imageOf([broker(1), broker(2, more)]),
+      imageOf([broker(1), broker(2, overrides)]),
       partition({ replicas: [1, 2], directories: [DISK_A, directory] }),
       "INSIDE",
     );
   assertEquals(offline({}), []);
   assertEquals(offline({ fenced: true }), [2]);
-  assertEquals(offline({ endpoints: [] }), [2], "it does not have the listener");
+  assertEquals(offline({ endpoints: [] }), [2], "the broker lacks the listener");
   assertEquals(offline({ directories: [DISK_B] }), [2], "its directory has failed");
-  assertEquals(offline({ directories: [] }), [], "its directories are not told yet");
+  assertEquals(offline({ directories: [] }), [], "the broker has not reported its directories yet");
   for (const reserved of [ZERO_UUID, UNASSIGNED]) assertEquals(offline({}, reserved), []);
   assertEquals(offline({ directories: [] }, LOST), [2]);
   assertEquals(offline({}, LOST), [2]);
   const unknown = offlineReplicas(imageOf([broker(1)]), partition(), "INSIDE");
-  assertEquals(unknown, [2, 3], "brokers that are not registered");
+  assertEquals(unknown, [2, 3], "unregistered brokers");
 });
 
-Deno.test("partition metadata: a leader is told to those who can reach its listener", () => {
+Deno.test("partition metadata: the leader is reported only if it has the client's listener", () => {
   const image = imageOf([broker(1), broker(2, { endpoints: [] })]);
   assertEquals(leaderFor(image, partition({ leader: 1 }), "INSIDE"), 1);
   assertEquals(leaderFor(image, partition({ leader: 1 }), "OUTSIDE"), -1);
@@ -88,7 +88,7 @@ Deno.test("partition metadata: a leader is told to those who can reach its liste
   assertEquals(leaderFor(image, partition({ leader: -1 }), "INSIDE"), -1);
 });
 
-Deno.test("leader hints: leaders are told with their epochs, each one's address once (KIP-951)", () => {
+Deno.test("leader hints: include each leader's epoch, and each endpoint once (KIP-951)", () => {
   const image = imageOf(
     [broker(1), broker(2, { rack: "b" }), broker(3, { fenced: true })],
     [
@@ -109,6 +109,6 @@ Deno.test("leader hints: leaders are told with their epochs, each one's address 
     { leaderId: -1, leaderEpoch: -1 },
   ]);
   assertEquals(hints.leaderOf("unknown", 0), { leaderId: -1, leaderEpoch: -1 });
-  const known = { nodeId: 2, host: "host2", port: 9092, rack: "b" };
-  assertEquals(hints.nodeEndpoints, [known], "only nodes that can be reached");
+  const endpoint = { nodeId: 2, host: "host2", port: 9092, rack: "b" };
+  assertEquals(hints.nodeEndpoints, [endpoint], "only reachable brokers");
 });

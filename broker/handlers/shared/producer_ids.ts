@@ -1,4 +1,7 @@
-/** Producer ids for InitProducerId (22), from blocks that the controller hands out (KIP-730). */
+/**
+ * Generates producer IDs for InitProducerId (22) from blocks that the controller allocates
+ * (KIP-730).
+ */
 import { ErrorCode, errorName, KafkaError } from "../../../protocol/errors.ts";
 import { AllocateProducerIds } from "../../../protocol/messages/67_allocate_producer_ids.ts";
 import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
@@ -17,7 +20,7 @@ export class ProducerIds {
     private readonly brokerEpoch: () => number,
   ) {}
 
-  /** A producer id that nobody else gets. Throws `KafkaError` where the controller gives none. */
+  /** Returns a unique producer ID. Throws `KafkaError` if no block can be allocated. */
   async generate(): Promise<number> {
     while (this.next === this.end) {
       this.fetching ??= this.fetchBlock().finally(() => this.fetching = null);

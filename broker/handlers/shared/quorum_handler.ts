@@ -1,4 +1,4 @@
-/** Handlers of what the members of the metadata quorum ask each other, on listeners for controllers. */
+/** Handlers for the Raft requests of the metadata quorum, served on controller listeners. */
 import { KafkaError } from "../../../protocol/errors.ts";
 import {
   Fetch,
@@ -13,19 +13,22 @@ import { answerPeer } from "../../../raft/transport/peers.ts";
 import { type ApiHandler, apiHandler } from "../../dispatch/api_handler.ts";
 import type { Services } from "../../dispatch/services.ts";
 
-/** A member of another cluster has no say here. One that does not tell its cluster may be of this one. */
+/** Rejects a request from another cluster. A request without a cluster ID is accepted. */
 export function requireOwnCluster(request: { clusterId: string | null }, services: Services): void {
   if (request.clusterId === null || request.clusterId === services.clusterId) return;
   throw new KafkaError("INCONSISTENT_CLUSTER_ID");
 }
 
-/** Members speak the newest version; others are not told where nodes are, for which old ones have no field. */
-function forVersion<A>(answer: A, version: number, { request }: Api): A {
+/**
+ * Quorum members use the latest version. Other versions get no node endpoints, because old ones
+ * lack the field.
+ */
+function forVersion<A>(response: A, version: number, { request }: Api): A {
   const { max } = parseVersions(request.versions);
-  return version < max ? { ...answer, nodeEndpoints: [] } : answer;
+  return version < max ? { ...response, nodeEndpoints: [] } : response;
 }
 
-/** Has the quorum's core answer one kind of request. */
+/** Creates a handler that passes one request type to the Raft core. */
 export function quorumHandler<
   K extends PeerRequest,
   Q extends Fields & { clusterId: unknown },
@@ -35,17 +38,17 @@ export function quorumHandler<
     api: dialect.api,
     async handle(request, { services, version }) {
       requireOwnCluster(request as unknown as { clusterId: string | null }, services);
-      const answer = await answerPeer(dialect, services.raft, request);
-      return forVersion(answer, version, dialect.api as Api);
+      const response = await answerPeer(dialect, services.raft, request);
+      return forVersion(response, version, dialect.api as Api);
     },
     failed: ({ code }) => ({ errorCode: code }) as never,
   });
 }
 
-/** From it on Fetch tells where logs part, and snapshots. */
+/** The first Fetch version with diverging epochs and snapshot IDs. */
 const METADATA_FETCH_VERSION = 12;
 
-/** Fetch on such a listener: the metadata log, for the other voters and for those who only follow. */
+/** Serves the metadata log to voters and observers that fetch on a controller listener. */
 export async function fetchMetadata(
   request: FetchRequest,
   version: number,
@@ -54,6 +57,6 @@ export async function fetchMetadata(
   if (version < METADATA_FETCH_VERSION) throw new KafkaError("UNSUPPORTED_VERSION");
   requireOwnCluster(request, services);
   services.brokerWatch.fetched(request.replicaState.replicaId);
-  const answer = await answerPeer(DIALECTS.fetch, services.raft, request);
-  return forVersion(answer, version, Fetch as Api);
+  const response = await answerPeer(DIALECTS.fetch, services.raft, request);
+  return forVersion(response, version, Fetch as Api);
 }

@@ -16,7 +16,7 @@ import { createTopic, TestBroker } from "../../../tests/support/test_broker.ts";
 /** Sends a request that names a resource `length` times, and returns an error code of the response. */
 type Case = (length: number) => Promise<number>;
 
-Deno.test("repeated resources: a request that names one too often is rejected", async () => {
+Deno.test("repeated resources: a request that repeats a resource too often is rejected", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   await createTopic(client, "t");

@@ -1,4 +1,4 @@
-/** Who asks, as groups know their members: client id and host. */
+/** Returns the client ID and host that a group stores for a member. */
 import { javaAddress } from "../../../lib/net/ip_address.ts";
 import type { RequestOrigin, TopicAccess } from "../../../coordinator/group/group.ts";
 import { AclOperation, ResourceType } from "../../../security/acl.ts";

@@ -1,10 +1,10 @@
-/** Whether there is no such partition, for requests that may ask about thousands. */
+/** A cheap check for unknown partitions, for requests that may list thousands. */
 import { partitionOf } from "../../../cluster/image/metadata_image.ts";
 import type { Services } from "../../dispatch/services.ts";
 
 /**
- * Where this holds, `ReplicaManager.require` would say UNKNOWN_TOPIC_OR_PARTITION; but to make an error
- * takes the runtime ten times as long as all else that is done for such a partition.
+ * True if `ReplicaManager.require` would throw UNKNOWN_TOPIC_OR_PARTITION. Creating that error
+ * costs ten times as much as all other work for such a partition.
  */
 export function isUnknownPartition(
   { image, replicas }: Services,

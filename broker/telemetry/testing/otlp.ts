@@ -1,16 +1,16 @@
-/** Makes OpenTelemetry's `MetricsData` as clients push it. */
+/** Encodes OpenTelemetry's `MetricsData`, as clients push it. */
 import { concatenate } from "../../../lib/bytes.ts";
 
 const encoder = new TextEncoder();
 
-/** A field with a length, shorter than 16 KiB. */
+/** Encodes a length-delimited field of less than 16 KiB. */
 function field(number: number, content: Uint8Array): Uint8Array {
   const { length } = content;
   const size = length < 128 ? [length] : [length & 127 | 128, length >> 7];
   return concatenate([Uint8Array.of(number << 3 | 2, ...size), content]);
 }
 
-/** `fixed64` with a double in it, or an integer. */
+/** Encodes a double or an integer as a `fixed64` field. */
 function number(value: number): Uint8Array {
   const bytes = new Uint8Array(9);
   const view = new DataView(bytes.buffer);
@@ -21,7 +21,7 @@ function number(value: number): Uint8Array {
   return bytes;
 }
 
-/** Gauges, each with its points; every second one as a sum, which has further fields. */
+/** Encodes the metrics alternately as gauges and as sums, which have additional fields. */
 export function otlpMetrics(metrics: Readonly<Record<string, readonly number[]>>): Uint8Array {
   const all = Object.entries(metrics).map(([name, values], i) => {
     const points = values.map((value) => field(1, concatenate([TIME, number(value)])));
@@ -36,5 +36,5 @@ export function otlpMetrics(metrics: Readonly<Record<string, readonly number[]>>
   return field(1, concatenate([resource, scope]));
 }
 
-/** `time_unix_nano`, which a point has before its value. */
+/** The `time_unix_nano` field, which precedes the value of a data point. */
 const TIME = Uint8Array.of(3 << 3 | 1, 1, 2, 3, 4, 5, 6, 7, 8);

@@ -1,4 +1,4 @@
-/** Other brokers as far as they are asked: each question waits until the test answers it. */
+/** Fake peer connections: each request stays pending until the test completes it. */
 import { inLaterTurn } from "../../../lib/async/clock.ts";
 import { PeerGoneError } from "../../../peers/peer_gone.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
@@ -6,10 +6,12 @@ import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/sch
 export interface Question<Q extends Fields, S extends Fields> {
   readonly to: number;
   readonly body: Draft<Message<Q>>;
-  /** Whether the node is given up if it is silent; undefined where that follows from the API. */
+  /**
+   * Whether the request fails early if the peer is unresponsive; undefined for the API's default.
+   */
   readonly isPrompt?: boolean;
-  answer(body: Decoded<Message<S>>): void;
-  /** The connection breaks. */
+  respond(body: Decoded<Message<S>>): void;
+  /** Fails the request with a lost connection. */
   breakOff(): void;
 }
 
@@ -24,18 +26,18 @@ export class AskedBrokers<Q extends Fields, S extends Fields> {
     body: Draft<Message<OtherQ>>,
     isPrompt?: boolean,
   ): Promise<Decoded<Message<OtherS>>> => {
-    if (api.key !== this.expected.key) throw new Error(`${api.name} is not expected`);
+    if (api.key !== this.expected.key) throw new Error(`unexpected ${api.name} request`);
     return new Promise((resolve, reject) => {
       this.questions.push({
         to,
         body: body as unknown as Draft<Message<Q>>,
         isPrompt,
-        answer: (answer) => resolve(answer as unknown as Decoded<Message<OtherS>>),
-        breakOff: () => reject(new PeerGoneError(`node ${to} has gone`)),
+        respond: (response) => resolve(response as unknown as Decoded<Message<OtherS>>),
+        breakOff: () => reject(new PeerGoneError(`lost connection to node ${to}`)),
       });
     });
   };
 }
 
-/** Lets all go on that waits for nothing but its turn. */
+/** Waits one event loop iteration, so that deferred callbacks run. */
 export const turn = () => new Promise<void>(inLaterTurn);
