@@ -1,6 +1,6 @@
 /**
- * API 17, SaslHandshake, on a connection that needs no authentication. See `login/login_gate.ts`
- * for SASL connections.
+ * API 17, SaslHandshake, on a connection that needs no authentication. See
+ * `authentication/authentication_gate.ts` for SASL connections.
  */
 import { ErrorCode } from "../../protocol/errors.ts";
 import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";

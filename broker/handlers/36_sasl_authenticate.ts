@@ -1,6 +1,6 @@
 /**
- * API 36, SaslAuthenticate, when no authentication is in progress. See `login/login_gate.ts` for
- * the SASL exchange.
+ * API 36, SaslAuthenticate, when no authentication is in progress. See
+ * `authentication/authentication_gate.ts` for the SASL exchange.
  */
 import { errorMessage, KafkaError } from "../../protocol/errors.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
