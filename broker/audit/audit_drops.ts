@@ -24,9 +24,9 @@ export class AuditDrops {
   }
 
   private logPeriodically(): void {
-    const hasNews = this.total > this.logged;
+    const hasNewDrops = this.total > this.logged;
     this.flush();
-    if (hasNews) this.timer = this.clock.schedule(PERIOD_MS, () => this.logPeriodically());
+    if (hasNewDrops) this.timer = this.clock.schedule(PERIOD_MS, () => this.logPeriodically());
   }
 
   flush(): void {

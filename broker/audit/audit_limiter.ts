@@ -113,11 +113,11 @@ export class AuditLimiter implements LogOutput {
     let kind = this.kinds.get(message);
     if (kind === undefined) {
       const rate = level === "debug" ? SUCCESS_RATE : FAILURE_RATE;
-      const [ofNew, ofRepeats] = [new Budget(rate, nowMs), new Budget(rate, nowMs)];
+      const [newSourceBudget, repeatBudget] = [new Budget(rate, nowMs), new Budget(rate, nowMs)];
       kind = {
         level,
-        ofNew,
-        ofRepeats,
+        ofNew: newSourceBudget,
+        ofRepeats: repeatBudget,
         sources: new Map(),
         suppressed: 0,
         suppressedBy: new Map(),

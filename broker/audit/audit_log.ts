@@ -1,7 +1,6 @@
 /**
- * What concerns security, for whoever has to know later: who was refused, who logged in, who changed what. It
- * goes to a file of its own (`takhin.audit.log`), to a topic (`takhin.audit.topic`), or among the other lines of
- * the log.
+ * Records security events: authentications, denials and changes. They go to a dedicated file
+ * (`takhin.audit.log`), a topic (`takhin.audit.topic`), or else the node's log.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
@@ -12,9 +11,9 @@ import { RotatingFile } from "../../lib/fs/rotating_file.ts";
 import { AuditDrops } from "./audit_drops.ts";
 import { AuditLimiter } from "./audit_limiter.ts";
 
-/** How large the file becomes before a new one begins. */
+/** The size at which the file is rotated. */
 const FILE_BYTES_MAX = 100 * 1024 * 1024;
-/** How many files are kept, the present one included. */
+/** The number of files to retain, including the current one. */
 const FILES_MAX = 10;
 /** Only the node's user may read the files, because they name users, addresses and hidden resources. */
 const FILE_MODE = 0o600;
@@ -61,7 +60,7 @@ export class AuditLog {
       mode: FILE_MODE,
       onFailure: ({ message }) => {
         this.fileError = message;
-        logger.error("audit log cannot be written", { path, error: message });
+        logger.error("failed to write the audit log", { path, error: message });
       },
     });
     this.isDedicated = this.file !== null || this.topic !== null;

@@ -1,4 +1,7 @@
-/** Classifies every API as audited or not, and says how to pair the items of a request with their results. */
+/**
+ * Classifies every API as audited or not, and defines how to pair the items of a request with their
+ * results.
+ */
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 
 /** A structure of a request or a response. */

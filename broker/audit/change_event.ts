@@ -28,7 +28,7 @@ export const NAME_BYTES_MAX = 512;
 const PART_BYTES_MAX = 4_500;
 const LONG_LIST_BYTES_MAX = 2_000;
 
-/** How many items are named that changed nothing, and how many elements of their lists. */
+/** The maximum number of unchanged items that are recorded, and of elements in their lists. */
 const UNCHANGED_MAX = 20;
 
 /** V8 hashes longer strings by their length only, which makes a map of them quadratic. */
@@ -43,7 +43,7 @@ export interface ChangeEvent {
   readonly parts: readonly Struct[];
 }
 
-const isNothing = (value: unknown) =>
+const isEmpty = (value: unknown) =>
   value === null || value === undefined || value === ZERO_UUID ||
   Array.isArray(value) && value.length === 0;
 
@@ -55,7 +55,7 @@ function recorded(value: unknown, elementsMax = UNCHANGED_MAX): unknown {
     const first = value.slice(0, elementsMax).map((each) => recorded(each));
     return value.length > elementsMax ? [...first, `${value.length - elementsMax} more`] : first;
   }
-  const fields = Object.entries(value).filter(([key, e]) => RECORDED.has(key) && !isNothing(e));
+  const fields = Object.entries(value).filter(([key, e]) => RECORDED.has(key) && !isEmpty(e));
   return Object.fromEntries(fields.map(([key, each]) => [key, recorded(each)]));
 }
 
@@ -77,7 +77,7 @@ class Parts {
   }
 
   *addInFull(list: string, item: Struct, outcome: Struct): Steps<void> {
-    const long = LONG_LISTS.find((name) => !isNothing(item[name]));
+    const long = LONG_LISTS.find((name) => !isEmpty(item[name]));
     if (long === undefined) return this.add(list, { ...recorded(item) as Struct, ...outcome });
     const rest = recorded({ ...item, [long]: null }) as Struct;
     let elements: unknown[] = [];
@@ -127,7 +127,7 @@ export function* describeChange(
   isPrivileged: boolean,
 ): Steps<ChangeEvent> {
   const isValidation = request.validateOnly === true;
-  // Any user may ask for a delegation token.
+  // Any user may request a delegation token.
   const mayChange = isPrivileged || api === null;
   const takesEffect = (code: number) =>
     !isValidation && (code === ErrorCode.NONE || mayChange && UNCERTAIN.includes(code));

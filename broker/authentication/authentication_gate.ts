@@ -1,7 +1,7 @@
 /**
- * What stands before the requests of a connection that has to log in: frames go to the login until that
- * is done, and to the handlers after it. What may come when is said in `security/login.ts`; here it gets
- * its form on the wire (KIP-43, KIP-152, KIP-368).
+ * Intercepts the requests of a SASL connection. Frames go to the authenticator until it succeeds,
+ * and to the request handlers afterward. The state machine is in security/; this file implements
+ * the wire format (KIP-43, KIP-152, KIP-368).
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { decode } from "../../protocol/codec/codec.ts";
@@ -37,13 +37,13 @@ import type { LoginLog } from "./authentication_log.ts";
 
 export interface LoginGateOptions {
   readonly mechanisms: ReadonlyMap<string, LoginMechanism>;
-  /** The largest frame before the login is done, in bytes, and the key that says so. */
+  /** The maximum frame size before authentication (`sasl.server.max.receive.size`). */
   readonly requestBytesMax: number;
-  /** Handles what is no part of a login. */
+  /** Handles requests that are not part of authentication. */
   readonly process: RequestProcessor;
-  /** Answers a request with an error, without handling it. */
+  /** Builds an error response without handling the request. */
   readonly refuse: RefuseRequest;
-  /** How long somebody who has failed to log in waits for the answer, in milliseconds. */
+  /** The delay before a failed authentication gets its response. */
   readonly failureDelayMs: () => number;
   readonly clock: Clock;
   readonly log: LoginLog;
@@ -53,7 +53,7 @@ export interface LoginGateOptions {
 
 const REQUEST_BYTES_KEY = "sasl.server.max.receive.size";
 
-/** Answers a request with an error in its own form, without handling it. */
+/** Builds the API-specific error response for a request, without handling it. */
 export type RefuseRequest = (
   frame: Uint8Array,
   start: number,
@@ -62,7 +62,7 @@ export type RefuseRequest = (
   code: number,
 ) => OutgoingResponse;
 
-/** The frame's header, and where its body begins. */
+/** A request header, and a reader for the rest of the frame. */
 interface Request {
   readonly key: number;
   readonly version: number;
@@ -81,9 +81,12 @@ const keyOf = (frame: Uint8Array, start: number) => (frame[start] << 8) | frame[
 
 export class LoginGate {
   private readonly login: Login;
-  /** Whether the messages of the mechanism come as requests, or as they are. */
+  /**
+   * Whether SASL tokens are wrapped in SaslAuthenticate requests. After SaslHandshake v0 they are
+   * raw.
+   */
   private hasHeaders = true;
-  /** What the listener accepts once the login is done. */
+  /** The request limits to restore after authentication. */
   private readonly later: { readonly requestBytesMax: number; readonly requestBytesKey: string };
 
   constructor(private readonly options: LoginGateOptions, private readonly client: Client) {
@@ -97,15 +100,17 @@ export class LoginGate {
     client.requestBytesKey = REQUEST_BYTES_KEY;
   }
 
-  /** What the connection hands its requests to. */
+  /** The connection's request processor. */
   readonly process: RequestProcessor = (frame, start, end, client) => {
     if (this.login.session === null) return this.beforeSession(frame, start, end);
     if (end - start >= 2 && keyOf(frame, start) === SaslHandshake.key) {
-      const answer = this.beginAgain(frame, start, end);
-      if (answer !== null) return answer;
+      const response = this.beginAgain(frame, start, end);
+      if (response !== null) return response;
     }
     if (this.login.isExpired) {
-      throw new CloseConnectionError("the session is over, and the client did not log in again");
+      throw new CloseConnectionError(
+        "the SASL session expired and the client did not re-authenticate",
+      );
     }
     return this.options.process(frame, start, end, client);
   };
@@ -125,7 +130,9 @@ export class LoginGate {
       const request = readRequest(frame, start, end);
       if (request.key === ApiVersions.key) return this.versions(frame, start, end);
       if (request.key === SaslHandshake.key) return this.handshake(request)!;
-      throw new CloseConnectionError(`API ${request.key} was asked for before a login`);
+      throw new CloseConnectionError(
+        `unexpected request with API key ${request.key} before SASL authentication`,
+      );
     } catch (error) {
       throw this.asClosing(error);
     }
@@ -134,7 +141,7 @@ export class LoginGate {
   private asClosing(error: unknown): unknown {
     const isExpected = error instanceof LoginOrderError || error instanceof DecodeError;
     return isExpected
-      ? new CloseConnectionError(`login failed: ${redactSecrets(error.message)}`)
+      ? new CloseConnectionError(`authentication failed: ${redactSecrets(error.message)}`)
       : error;
   }
 
@@ -153,7 +160,7 @@ export class LoginGate {
     return outcome;
   }
 
-  /** The next login of somebody who has a session; null where it is not its time. */
+  /** Starts re-authentication (KIP-368), or returns null if it is not allowed now. */
   private beginAgain(
     frame: Uint8Array,
     start: number,
@@ -174,16 +181,16 @@ export class LoginGate {
     if (result === "not now") return null;
     this.hasHeaders = version > 0;
     const mechanisms = [...this.options.mechanisms.keys()];
-    const answer = (errorCode: number): OutgoingResponse => ({
+    const response = (errorCode: number): OutgoingResponse => ({
       message: SaslHandshakeResponse as Message,
       version,
       headerVersion: 0,
       correlationId: request.correlationId,
       body: { errorCode, mechanisms } as Draft<Message>,
     });
-    if (result === "begun") return answer(ErrorCode.NONE);
-    const why = `SASL mechanism ${redactSecrets(mechanism)} is not enabled`;
-    return this.refused(why, answer(ErrorCode.UNSUPPORTED_SASL_MECHANISM));
+    if (result === "begun") return response(ErrorCode.NONE);
+    const reason = `SASL mechanism ${redactSecrets(mechanism)} is not enabled`;
+    return this.refused(reason, response(ErrorCode.UNSUPPORTED_SASL_MECHANISM));
   }
 
   private authenticate(
@@ -194,12 +201,15 @@ export class LoginGate {
     const { key, version, correlationId, reader } = readRequest(frame, start, end);
     if (key !== SaslAuthenticate.key) {
       const code = ErrorCode.ILLEGAL_SASL_STATE;
-      const answer = this.options.refuse(frame, start, end, this.client, code);
-      return this.refused(`API ${key} was asked for during a login`, answer);
+      const response = this.options.refuse(frame, start, end, this.client, code);
+      return this.refused(
+        `unexpected request with API key ${key} during SASL authentication`,
+        response,
+      );
     }
     requireVersion(version, AUTHENTICATE, "SaslAuthenticate");
     const { authBytes } = decode(SaslAuthenticate.request, version, reader);
-    const answer = (body: Draft<typeof SaslAuthenticateResponse>): OutgoingResponse => ({
+    const response = (body: Draft<typeof SaslAuthenticateResponse>): OutgoingResponse => ({
       message: SaslAuthenticateResponse as Message,
       version,
       headerVersion: isFlexible(SaslAuthenticateResponse, version) ? 1 : 0,
@@ -207,12 +217,12 @@ export class LoginGate {
       body: body as Draft<Message>,
     });
     return this.take(authBytes.slice()).then(
-      ({ bytes, sessionMs }) => answer({ authBytes: bytes, sessionLifetimeMs: sessionMs }),
+      ({ bytes, sessionMs }) => response({ authBytes: bytes, sessionLifetimeMs: sessionMs }),
       (error) => {
         if (!(error instanceof LoginRefusedError)) throw error;
         const errorMessage = error.told ?? this.login.refusalText;
         const errorCode = ErrorCode.SASL_AUTHENTICATION_FAILED;
-        return this.refused(error.message, answer({ errorCode, errorMessage }));
+        return this.refused(error.message, response({ errorCode, errorMessage }));
       },
     );
   }
@@ -231,11 +241,11 @@ export class LoginGate {
     } catch (error) {
       if (!(error instanceof LoginRefusedError)) throw error;
       await this.refused(error.message, null);
-      throw new CloseConnectionError("login failed");
+      throw new CloseConnectionError("authentication failed");
     }
   }
 
-  /** Takes in a message of the mechanism; who has proved himself is somebody from then on. */
+  /** Evaluates a SASL token, and sets the client's principal if authentication is complete. */
   private async take(token: Uint8Array) {
     try {
       const reply = await this.login.token(token);
@@ -252,14 +262,17 @@ export class LoginGate {
     }
   }
 
-  /** Has somebody wait for his refusal, so that guessing takes time; the connection ends after it. */
-  private refused<Answer extends OutgoingResponse | null>(
+  /**
+   * Logs a failure and delays its response to slow down password guessing. The connection closes
+   * after the response.
+   */
+  private refused<Response extends OutgoingResponse | null>(
     reason: string,
-    answer: Answer,
-  ): Promise<Answer> {
+    response: Response,
+  ): Promise<Response> {
     this.options.log.refused(this.client, this.login.chosenMechanism, reason);
     return new Promise((resolve) => {
-      const done = () => resolve(answer === null ? answer : { ...answer, isLast: true });
+      const done = () => resolve(response === null ? response : { ...response, isLast: true });
       this.options.clock.schedule(this.options.failureDelayMs(), done);
     });
   }
@@ -267,13 +280,15 @@ export class LoginGate {
 
 function requireVersion(version: number, { min, max }: { min: number; max: number }, api: string) {
   if (version >= min && version <= max) return;
-  throw new CloseConnectionError(`${api} has no version ${version}`);
+  throw new CloseConnectionError(`unsupported version ${version} of ${api}`);
 }
 
 /** Throws `DecodeError`. */
 function readRequest(frame: Uint8Array, start: number, end: number): Request {
   const reader = new Reader(frame, start, end, REQUEST_PARTS_MAX);
-  if (reader.remaining < 8) reader.fail(`a request of ${reader.remaining} bytes is none`);
+  if (reader.remaining < 8) {
+    reader.fail(`request too short: got ${reader.remaining} bytes, need at least 8`);
+  }
   const key = reader.view.getInt16(reader.pos);
   const version = reader.view.getInt16(reader.pos + 2);
   const correlationId = reader.view.getInt32(reader.pos + 4);

@@ -1,10 +1,13 @@
-/** Who has logged in, and who was refused and why: the latter is for the log alone. */
+/**
+ * Logs and counts authentication results. The reason for a failure is logged, but is not sent to
+ * the client.
+ */
 import { truncate } from "../../lib/logging/log_limits.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { principalText } from "../../security/principal.ts";
 import type { Client } from "../network/client.ts";
 
-interface LoginCounts {
+interface AuthenticationCounts {
   succeeded: number;
   failed: number;
 }
@@ -16,18 +19,21 @@ const MECHANISM_BYTES_MAX = 64;
 /** An API key or a JWT, which a misconfigured client may send as its user name. */
 const CREDENTIAL = /takhin_[A-Za-z0-9.-]+_[0-9a-f]{16,}|eyJ[\w.-]{32,}/g;
 
-const whence = ({ host, port, listener }: Client) => ({ client: `${host}:${port}`, listener });
+const connectionFields = ({ host, port, listener }: Client) => ({
+  client: `${host}:${port}`,
+  listener,
+});
 
 export class LoginLog {
-  /** By listener, once somebody has come. */
-  readonly counts = new Map<string, LoginCounts>();
+  /** By listener. An entry is created on the first attempt. */
+  readonly counts = new Map<string, AuthenticationCounts>();
 
   constructor(private readonly logger: LogOutput) {}
 
   loggedIn(client: Client, mechanism: string): void {
     this.countsOf(client).succeeded++;
     const principal = principalText(client.principal);
-    this.logger.debug("logged in", { principal, mechanism, ...whence(client) });
+    this.logger.debug("logged in", { principal, mechanism, ...connectionFields(client) });
   }
 
   refused(client: Client, mechanism: string, reason: string): void {
@@ -35,11 +41,11 @@ export class LoginLog {
     this.logger.info("login refused", {
       reason: truncate(reason.replace(CREDENTIAL, "[redacted]"), REASON_BYTES_MAX),
       mechanism: truncate(mechanism, MECHANISM_BYTES_MAX),
-      ...whence(client),
+      ...connectionFields(client),
     });
   }
 
-  private countsOf({ listener }: Client): LoginCounts {
+  private countsOf({ listener }: Client): AuthenticationCounts {
     let counts = this.counts.get(listener);
     if (counts === undefined) this.counts.set(listener, counts = { succeeded: 0, failed: 0 });
     return counts;

@@ -34,10 +34,11 @@ const CONFIGS = {
 const ADMIN: ClientLogin = { mechanism: "PLAIN", user: "admin", password: "a-secret" };
 
 const start = (configs: Configs = {}) => TestBroker.start({ ...CONFIGS, ...configs });
-const logIn = (client: WireClient, login: ClientLogin) => logInAt(client, login, systemRandom);
-const askTopics = (client: WireClient) => client.request(Metadata, 12, { topics: null });
+const authenticate = (client: WireClient, login: ClientLogin) =>
+  logInAt(client, login, systemRandom);
+const requestMetadata = (client: WireClient) => client.request(Metadata, 12, { topics: null });
 
-Deno.test("login: only somebody who has logged in is served", async () => {
+Deno.test("SASL: only authenticated clients are served", async () => {
   await using node = await start();
   const client = await node.connect();
   const { errorCode, apiKeys } = await client.request(ApiVersions, 4, {
@@ -45,19 +46,19 @@ Deno.test("login: only somebody who has logged in is served", async () => {
     clientSoftwareVersion: "1",
   });
   assertEquals([errorCode, apiKeys.some(({ apiKey }) => apiKey === Produce.key)], [0, true]);
-  await logIn(client, ADMIN);
-  assertEquals((await askTopics(client)).brokers.length, 1);
-  const stranger = await node.connect();
-  await stranger.send(Metadata, 12, { topics: null });
-  assertEquals(await stranger.isClosed(), true);
+  await authenticate(client, ADMIN);
+  assertEquals((await requestMetadata(client)).brokers.length, 1);
+  const unauthenticated = await node.connect();
+  await unauthenticated.send(Metadata, 12, { topics: null });
+  assertEquals(await unauthenticated.isClosed(), true);
 });
 
-Deno.test("login: who fails is told no more than that, and the connection ends", async () => {
+Deno.test("SASL: a failure returns a generic error and closes the connection", async () => {
   await using node = await start();
   const client = await node.connect();
   const wrong = { ...ADMIN, password: "b" };
   const text = "Authentication failed: Invalid username or password";
-  await assertRejects(() => logIn(client, wrong), LoginRefusedError, text);
+  await assertRejects(() => authenticate(client, wrong), LoginRefusedError, text);
   assertEquals(await client.isClosed(), true);
   const other = await node.connect();
   const { errorCode, mechanisms } = await other.request(SaslHandshake, 1, { mechanism: "X" });
@@ -67,7 +68,7 @@ Deno.test("login: who fails is told no more than that, and the connection ends",
   assertEquals(node.logger.of("login refused").length, 2);
 });
 
-Deno.test("login: another request during a login gets its own answer, and the connection ends", async () => {
+Deno.test("SASL: another request during authentication gets ILLEGAL_SASL_STATE and closes the connection", async () => {
   await using node = await start();
   const client = await node.connect();
   await client.request(SaslHandshake, 1, { mechanism: "PLAIN" });
@@ -76,44 +77,44 @@ Deno.test("login: another request during a login gets its own answer, and the co
   assertEquals(await client.isClosed(), true);
 });
 
-Deno.test("login: the messages of old clients come without headers", async () => {
+Deno.test("SASL: tokens are sent without headers after SaslHandshake v0", async () => {
   await using node = await start();
   const client = await node.connect();
   await client.request(SaslHandshake, 0, { mechanism: "PLAIN" });
   await client.sendFrame(plainMessage("admin", "a-secret"));
   assertEquals(await client.receiveFrame(), new Uint8Array());
-  assertEquals((await askTopics(client)).brokers.length, 1);
+  assertEquals((await requestMetadata(client)).brokers.length, 1);
   const wrong = await node.connect();
   await wrong.request(SaslHandshake, 0, { mechanism: "PLAIN" });
   await wrong.sendFrame(plainMessage("admin", "b"));
   assertEquals(await wrong.isClosed(), true);
 });
 
-Deno.test("login: before it, no large request is taken in", async () => {
+Deno.test("SASL: sasl.server.max.receive.size limits requests only before authentication", async () => {
   await using node = await start({ "sasl.server.max.receive.size": "100" });
   const client = await node.connect();
   await client.sendBytes(Uint8Array.of(0, 0, 0, 101));
   assertEquals(await client.isClosed(), true);
   const good = await node.connect();
-  await logIn(good, ADMIN);
+  await authenticate(good, ADMIN);
   await good.request(Metadata, 12, { topics: [{ name: "t".repeat(200) }] });
 });
 
-Deno.test("login: a session is told, and can be renewed", async () => {
+Deno.test("SASL: the session lifetime is returned, and the client can re-authenticate", async () => {
   const key = "listener.name.sasl_plaintext.plain.connections.max.reauth.ms";
   await using node = await start({ [key]: "60000" });
   const client = await node.connect();
-  assertEquals(await logIn(client, ADMIN), 60_000);
-  assertEquals(await logIn(client, ADMIN), 60_000);
+  assertEquals(await authenticate(client, ADMIN), 60_000);
+  assertEquals(await authenticate(client, ADMIN), 60_000);
   const { errorCode } = await client.request(SaslAuthenticate, 2, { authBytes: new Uint8Array() });
   assertEquals(errorCode, ErrorCode.ILLEGAL_SASL_STATE);
-  assertEquals((await askTopics(client)).brokers.length, 1);
+  assertEquals((await requestMetadata(client)).brokers.length, 1);
 });
 
-Deno.test("login: a user that is made can log in at once, and not once it is deleted", async () => {
+Deno.test("SASL: creating or deleting a SCRAM user takes effect immediately", async () => {
   await using node = await start();
   const admin = await node.connect();
-  await logIn(admin, ADMIN);
+  await authenticate(admin, ADMIN);
   const [salt, iterations, mechanism] = [new Uint8Array([1, 2]), 4096, SCRAM_SHA_256.code];
   const saltedPassword = await saltPassword(SCRAM_SHA_256, "pw", salt, iterations);
   const alter = async (body: Draft<typeof AlterUserScramCredentials.request>) => {
@@ -128,29 +129,29 @@ Deno.test("login: a user that is made can log in at once, and not once it is del
   ]]);
   const alice = { mechanism: "SCRAM-SHA-256", user: "alice", password: "pw" };
   const client = await node.connect();
-  await logIn(client, alice);
-  await assertRejects(async () => logIn(await node.connect(), { ...alice, password: "x" }));
+  await authenticate(client, alice);
+  await assertRejects(async () => authenticate(await node.connect(), { ...alice, password: "x" }));
   const { results } = await admin.request(DescribeUserScramCredentials, 0, { users: null });
   const described = results.map(({ user, credentialInfos: [info] }) => [user, info.iterations]);
   assertEquals(described, [["alice", iterations]]);
   assertEquals(await alter({ deletions: [{ name: "alice", mechanism }] }), [["alice", 0]]);
-  await assertRejects(async () => logIn(await node.connect(), alice), LoginRefusedError);
-  assertEquals((await askTopics(client)).brokers.length, 1);
+  await assertRejects(async () => authenticate(await node.connect(), alice), LoginRefusedError);
+  assertEquals((await requestMetadata(client)).brokers.length, 1);
 });
 
-Deno.test("login: the first user comes with a new cluster, and may be another one later", async () => {
+Deno.test("SASL: initial.users applies only to a new cluster", async () => {
   await using node = await start({ "initial.users": "root:r:t; bob:b" });
   const root = { mechanism: "SCRAM-SHA-256", user: "root", password: "r:t" };
-  await logIn(await node.connect(), root);
-  await logIn(await node.connect(), { ...root, user: "bob", password: "b" });
+  await authenticate(await node.connect(), root);
+  await authenticate(await node.connect(), { ...root, user: "bob", password: "b" });
   await node.restart({ configs: { "initial.users": "root:changed" } });
-  await logIn(await node.connect(), root);
+  await authenticate(await node.connect(), root);
 });
 
-Deno.test("login: users of PLAIN can be altered at run time; what cannot work changes nothing", async () => {
+Deno.test("SASL: PLAIN users can be changed dynamically, and an invalid config changes nothing", async () => {
   await using node = await start();
   const admin = await node.connect();
-  await logIn(admin, ADMIN);
+  await authenticate(admin, ADMIN);
   const alter = async (value: string) => {
     const name = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
     const configs = [{ name, configOperation: 0, value }];
@@ -158,24 +159,27 @@ Deno.test("login: users of PLAIN can be altered at run time; what cannot work ch
     const { responses } = await admin.request(IncrementalAlterConfigs, 1, { resources });
     return responses[0].errorMessage;
   };
-  const canLogIn = async (user: string, password: string) => {
+  const canAuthenticate = async (user: string, password: string) => {
     try {
-      await logIn(await node.connect(), { mechanism: "PLAIN", user, password });
+      await authenticate(await node.connect(), { mechanism: "PLAIN", user, password });
       return true;
     } catch {
       return false;
     }
   };
   assertEquals(await alter(`${MODULE} required user_admin="new" user_carol="c";`), null);
-  await waitUntil(() => canLogIn("carol", "c"));
-  assertEquals([await canLogIn("admin", "new"), await canLogIn("admin", "a-secret")], [
-    true,
-    false,
-  ]);
+  await waitUntil(() => canAuthenticate("carol", "c"));
+  assertEquals(
+    [await canAuthenticate("admin", "new"), await canAuthenticate("admin", "a-secret")],
+    [
+      true,
+      false,
+    ],
+  );
   assertEquals((await alter(`${MODULE} required;`))?.includes("plain.sasl.jaas.config"), true);
-  assertEquals(await canLogIn("carol", "c"), true);
-  const asked = { resourceType: 4, resourceName: "1", configurationKeys: null };
-  const { results } = await admin.request(DescribeConfigs, 4, { resources: [asked] });
+  assertEquals(await canAuthenticate("carol", "c"), true);
+  const resource = { resourceType: 4, resourceName: "1", configurationKeys: null };
+  const { results } = await admin.request(DescribeConfigs, 4, { resources: [resource] });
   const shown = results[0].configs.filter(({ name }) => name.endsWith("plain.sasl.jaas.config"));
   assertEquals(shown.map(({ value, isSensitive }) => [value, isSensitive]), [[null, true]]);
 });

@@ -84,7 +84,10 @@ export class ListenerMechanisms implements HttpMechanisms {
     return this.listeners.find(({ spec }) => spec.name === listener)?.mechanisms;
   }
 
-  /** Whether `user` is the nodes' own user, or is configured on the inter-broker listener only. */
+  /**
+   * Whether `user` is the user that nodes authenticate as, or is configured only on the
+   * inter-broker listener.
+   */
   isInternalUser(user: string): boolean {
     const { internal, external, nodeUsers } = this;
     if (nodeUsers.isUsedBetweenNodes(user)) return true;

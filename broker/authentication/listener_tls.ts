@@ -1,4 +1,6 @@
-/** TLS of one listener: who the clients are by their certificates, and new keys without a restart. */
+/**
+ * TLS for one listener: authenticates clients by certificate, and reloads keys without a restart.
+ */
 import type { ListenerConfig } from "../../config/listener_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
@@ -20,7 +22,7 @@ import type { LoginLog } from "./authentication_log.ts";
 
 const CLIENT_AUTH_MODES: readonly ClientAuth[] = ["required", "requested", "none"];
 
-/** Certificates stand for users only where nobody logs in otherwise. */
+/** As in Kafka, a SASL listener uses only the listener-prefixed `ssl.client.auth`. */
 function clientAuthOf(config: ListenerConfig, spec: ListenerSpec): ClientAuth {
   const value = hasLogins(spec.securityProtocol)
     ? config.ownText("ssl.client.auth")
@@ -54,7 +56,7 @@ export class ListenerTls {
     private readonly log: LoginLog,
   ) {}
 
-  /** `protocols` are what clients may ask for (ALPN). Throws `ConfigError`. */
+  /** `protocols` are the ALPN protocols to offer. Throws `ConfigError`. */
   static async open(
     spec: ListenerSpec,
     config: ListenerConfig,
@@ -68,7 +70,10 @@ export class ListenerTls {
     try {
       server = new TlsServer(settings, clock, protocols);
     } catch (error) {
-      return config.refuse("ssl.keystore.location", `TLS cannot use it: ${error}`);
+      return config.refuse(
+        "ssl.keystore.location",
+        `failed to load the key and certificate: ${error}`,
+      );
     }
     return new ListenerTls(spec, source, settings, server, mapperOf(config), log);
   }
@@ -88,12 +93,12 @@ export class ListenerTls {
     try {
       const name = subjectOf(peer.certificate);
       if (!peer.isTrusted) {
-        throw new TlsError(`nobody trusted has signed the certificate of ${name}`);
+        throw new TlsError(`the certificate of ${name} is not signed by a trusted CA`);
       }
       if (hasLogins(this.spec.securityProtocol)) return secured;
       const user = this.userOf(name);
       if (user === null) {
-        throw new TlsError(`no rule of ssl.principal.mapping.rules applies to ${name}`);
+        throw new TlsError(`no rule in ssl.principal.mapping.rules matches ${name}`);
       }
       client.identify({ ...userNamed(user), certificateExpiresMs: endOf(peer.certificate) });
       this.log.loggedIn(client, "certificate");
@@ -105,7 +110,7 @@ export class ListenerTls {
     }
   }
 
-  /** Says once a day what clients have against the certificate, or soon will. */
+  /** Warns once a day if clients reject the certificate, or soon will. */
   private warn(clock: Clock, logger: LogOutput): void {
     const nowMs = clock.now();
     if (nowMs - this.warnedMs < DAY_MS) return;
@@ -114,11 +119,14 @@ export class ListenerTls {
     for (
       const reason of concernsAbout(this.settings.certificates, advertisedHost(this.spec), nowMs)
     ) {
-      logger.warn("clients refuse the certificate, or soon will", { listener, reason });
+      logger.warn("clients will reject the TLS certificate, now or soon", { listener, reason });
     }
   }
 
-  /** Takes over keys and certificates that have changed; where they cannot be used, the old ones stay. */
+  /**
+   * Reloads the key and certificates if they have changed. If the new ones are invalid, the old
+   * ones stay in use.
+   */
   async renew(
     { clock, logger }: { readonly clock: Clock; readonly logger: LogOutput },
   ): Promise<void> {
@@ -128,12 +136,15 @@ export class ListenerTls {
       if (areSame(settings, this.settings)) return this.warn(clock, logger);
       this.server.renew(settings);
       this.settings = settings;
-      logger.info("new TLS keys are in use", { listener });
+      logger.info("reloaded the TLS key and certificates", { listener });
       this.warnedMs = -Infinity;
       this.warn(clock, logger);
     } catch (error) {
       const reason = (error as Error).message;
-      logger.warn("new TLS keys cannot be used; the old ones stay", { listener, reason });
+      logger.warn("failed to reload the TLS key and certificates; keeping the old ones", {
+        listener,
+        reason,
+      });
     }
   }
 }

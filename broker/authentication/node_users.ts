@@ -49,8 +49,8 @@ export class NodeUsers {
     const mechanism = config.string(MECHANISM_KEYS[kind]);
     const hasPassword = mechanism === "PLAIN" || mechanism.startsWith("SCRAM");
     if (listener === null || !hasLogins(listener.securityProtocol) || !hasPassword) return null;
-    const own = ListenerConfig.of(config, listener.name).forMechanism(mechanism);
-    const name = jaasModule(own, mechanism, files)?.options.get("username");
+    const mechanismConfig = ListenerConfig.of(config, listener.name).forMechanism(mechanism);
+    const name = jaasModule(mechanismConfig, mechanism, files)?.options.get("username");
     return name === undefined ? null : { name, mechanism };
   }
 

@@ -23,9 +23,9 @@ const start = (configs: Configs) =>
     ...configs,
   });
 
-function claims(more: Record<string, unknown> = {}): Record<string, unknown> {
+function claims(extra: Record<string, unknown> = {}): Record<string, unknown> {
   const now = Math.floor(Date.now() / 1000);
-  return { sub: "alice", iat: now, exp: now + 600, ...more };
+  return { sub: "alice", iat: now, exp: now + 600, ...extra };
 }
 
 async function authenticate(node: TestBroker, token: string): Promise<WireClient> {

@@ -25,8 +25,10 @@ export class PeerFailureLog {
   ): void {
     const address = hostPort(hostname, port);
     const reason = error instanceof Error ? error.message : String(error);
-    const own = `${step} ${address} ${reason}`;
-    const key = this.warnings.has(own) || this.warnings.size < WARNINGS_MAX ? own : step;
+    const specificKey = `${step} ${address} ${reason}`;
+    const key = this.warnings.has(specificKey) || this.warnings.size < WARNINGS_MAX
+      ? specificKey
+      : step;
     let warning = this.warnings.get(key);
     if (warning === undefined) {
       this.warnings.set(key, warning = new RareWarning(MESSAGES[step], this.logger, this.clock));

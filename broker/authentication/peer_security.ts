@@ -1,4 +1,7 @@
-/** How this node proves itself to others: as their listeners ask for it, which have the same names as its own. */
+/**
+ * The TLS and SASL settings with which this node connects to other nodes, whose listeners have the
+ * same names as its own.
+ */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { BrokerTextName } from "../../config/broker/mod.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
@@ -18,7 +21,7 @@ import {
 import { hasLogins, hasTls, peerListeners } from "../network/listeners.ts";
 import { PeerFailureLog } from "./peer_failure_log.ts";
 
-/** What other nodes are asked as. */
+/** The role in which another node is contacted. */
 export type PeerKind = "brokers" | "controllers";
 
 const MECHANISMS: Readonly<Record<PeerKind, BrokerTextName>> = {
@@ -26,7 +29,7 @@ const MECHANISMS: Readonly<Record<PeerKind, BrokerTextName>> = {
   controllers: "sasl.mechanism.controller.protocol",
 };
 
-/** Whether the configuration speaks of other nodes. */
+/** Whether the config refers to other nodes. */
 export const isOfSeveral = (config: BrokerConfig) =>
   quorumVoters(config).length > 1 || config.list("controller.quorum.bootstrap.servers").length > 0;
 
@@ -38,7 +41,7 @@ export interface PeerEnvironment {
 }
 
 export class PeerSecurity {
-  /** Read once there is somebody to connect to: a node alone needs none of it. */
+  /** Loaded on first use, because a single node needs none of these settings. */
   private readonly known = new Map<PeerKind, Promise<ClientSecurity>>();
 
   /** The settings that were last read without an error. */
@@ -58,7 +61,7 @@ export class PeerSecurity {
     return security;
   }
 
-  /** A file that is being replaced must not cut this node off from the others. */
+  /** A file that is being replaced must not isolate this node from the cluster. */
   private async reload(kind: PeerKind): Promise<ClientSecurity> {
     try {
       const security = await this.read(kind);
@@ -88,30 +91,35 @@ export class PeerSecurity {
       const key = MECHANISMS.controllers;
       throw new ConfigError(
         key,
-        `${key}: users of ${mechanism} are in the metadata, which controllers can only agree on ` +
-          "once they have logged in; take PLAIN, or SSL with certificates",
+        `${key}: controllers cannot use ${mechanism}, because its credentials are stored in ` +
+          "the metadata log, which they can replicate only after authenticating; use PLAIN, or " +
+          "SSL with client certificates",
       );
     }
-    const own = ListenerConfig.of(config, name);
-    const source = { config: mechanism === null ? own : own.forMechanism(mechanism), files, clock };
+    const listenerConfig = ListenerConfig.of(config, name);
+    const source = {
+      config: mechanism === null ? listenerConfig : listenerConfig.forMechanism(mechanism),
+      files,
+      clock,
+    };
     return await readClientSecurity(source, hasTls(securityProtocol), mechanism);
   }
 
-  /** Throws `ConfigError` where other nodes cannot be reached. */
+  /** Throws `ConfigError` if the settings for connecting to other nodes are invalid. */
   async check(): Promise<void> {
     // A dedicated controller connects to brokers only for the audit topic, and logs a failure to do so.
     if (this.config.list("process.roles").includes("broker")) await this.of("brokers");
     await this.of("controllers");
   }
 
-  /** New connections read keys and certificates again. */
+  /** Makes new connections reload keys and certificates. */
   renew(): void {
     this.known.clear();
   }
 
-  /** A way to connect to other nodes. */
+  /** Wraps `connect` with the TLS and SASL settings for this kind of peer. */
   connectTo(kind: PeerKind, connect: Connect): Connect {
-    if (isPlain(this.config, kind)) return connect;
+    if (isPlaintext(this.config, kind)) return connect;
     return async (options) => {
       const report = (failure: SecurityFailure) => this.failures.report(options, failure);
       const security = await this.of(kind).catch((error) => {
@@ -123,7 +131,7 @@ export class PeerSecurity {
   }
 }
 
-function isPlain(config: BrokerConfig, kind: PeerKind): boolean {
+function isPlaintext(config: BrokerConfig, kind: PeerKind): boolean {
   const protocol = peerListeners(config)[kind]?.securityProtocol ?? 0;
   return !hasTls(protocol) && !hasLogins(protocol);
 }

@@ -21,12 +21,12 @@ const root = authority({ name: "Root" });
 const genuine = certificate({ name: "node", issuer: root, extensions: [altNames("localhost")] });
 const forged = certificate({ name: "localhost", issuer: authority({ name: "Root" }), version: 1 });
 
-const configsOf = (protocol: string, own: TestCertificate, password = "secret"): Configs => ({
+const configsOf = (protocol: string, identity: TestCertificate, password = "secret"): Configs => ({
   "listeners": `${protocol}://127.0.0.1:0`,
   "inter.broker.listener.name": protocol,
   "ssl.keystore.type": "PEM",
-  "ssl.keystore.key": own.key,
-  "ssl.keystore.certificate.chain": own.pem,
+  "ssl.keystore.key": identity.key,
+  "ssl.keystore.certificate.chain": identity.pem,
   "ssl.truststore.type": "PEM",
   "ssl.truststore.certificates": root.pem,
   ...protocol === "SSL" ? { "ssl.client.auth": "required" } : {

@@ -1,4 +1,7 @@
-/** A principal as it goes between brokers (`DefaultKafkaPrincipalBuilder`): a version, then its fields. */
+/**
+ * Serializes a principal for forwarding, as `DefaultKafkaPrincipalBuilder` does: a version, then
+ * the fields.
+ */
 import { decode, encode } from "../../protocol/codec/codec.ts";
 import { DecodeError, Reader } from "../../protocol/codec/reader.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
@@ -20,12 +23,12 @@ export function principalBytes({ type, name, byToken }: Principal): Uint8Array {
   return writer.copy();
 }
 
-/** Throws PRINCIPAL_DESERIALIZATION_FAILURE for what is none. */
+/** Throws PRINCIPAL_DESERIALIZATION_FAILURE if the bytes are not a valid principal. */
 export function principalFrom(bytes: Uint8Array | null): Principal {
   try {
     const reader = new Reader(bytes ?? new Uint8Array(0));
     const version = reader.int16();
-    if (version !== VERSION) reader.fail(`Principals have no version ${version}`);
+    if (version !== VERSION) reader.fail(`Invalid principal data version ${version}`);
     const { type, name, tokenAuthenticated } = decode(DefaultPrincipalData, VERSION, reader);
     return tokenAuthenticated ? { type, name, byToken: true } : { type, name };
   } catch (error) {

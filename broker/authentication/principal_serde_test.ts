@@ -3,7 +3,7 @@ import { KafkaError } from "../../protocol/errors.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
 import { principalBytes, principalFrom } from "./principal_serde.ts";
 
-Deno.test("principal: what a broker tells another of a client is what it knows", () => {
+Deno.test("principal serde: round-trips a principal and rejects invalid bytes", () => {
   for (const principal of [ANONYMOUS, { type: "User", name: "alice", byToken: true } as const]) {
     assertEquals(principalFrom(principalBytes(principal)), principal);
   }

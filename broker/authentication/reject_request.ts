@@ -1,4 +1,4 @@
-/** Answers requests with an error in their own form, without handling them. */
+/** Builds the API-specific error response for a request, without handling it. */
 import { decode } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { isFlexible } from "../../protocol/codec/shape.ts";
@@ -19,7 +19,7 @@ export function makeRefuser(services: Services): RefuseRequest {
     const version = reader.view.getInt16(start + 2);
     const entry = apiEntry(key);
     if (entry === undefined || version < entry.min || version > entry.max) {
-      throw new CloseConnectionError(`API ${key} has no version ${version}`);
+      throw new CloseConnectionError(`unsupported version ${version} of API key ${key}`);
     }
     const { api, handler } = entry;
     const headerVersion = isFlexible(api.request, version) ? 2 : 1;

@@ -31,12 +31,13 @@ interface Watch {
   readonly revocation: RevocationCheck | null;
 }
 
-type OwnUsers = Pick<NodeUsers, "brokers" | "controllers">;
+type PeerUsers = Pick<NodeUsers, "brokers" | "controllers">;
 
 /** Never true for OAuth: a node that reconnects obtains a new token. */
-function isNodeUser({ client: { role, principal }, mechanism }: Watch, users: OwnUsers): boolean {
-  const own = role === "controller" ? users.controllers : users.brokers;
-  return own?.name === principal.name && own.mechanism === mechanism && !principal.byToken;
+function isNodeUser({ client: { role, principal }, mechanism }: Watch, users: PeerUsers): boolean {
+  const nodeUser = role === "controller" ? users.controllers : users.brokers;
+  return nodeUser?.name === principal.name && nodeUser.mechanism === mechanism &&
+    !principal.byToken;
 }
 
 function certificateExpiry({ principal }: Client, nowMs: number): string | null {
@@ -49,7 +50,7 @@ export class RevokedConnections {
   private readonly watches = new Map<Client, Watch>();
   private timer: Timer | null = null;
   /** As of the previous poll, since one change can rename the nodes' user and remove the old one. */
-  private previousUsers: OwnUsers = { brokers: null, controllers: null };
+  private previousUsers: PeerUsers = { brokers: null, controllers: null };
 
   constructor(private readonly options: RevokedConnectionsOptions) {}
 

@@ -44,7 +44,7 @@ const start = (configs: Configs = {}) =>
     ...configs,
   });
 
-async function logIn(client: WireClient, mechanism: string, user: string, password = "p") {
+async function authenticate(client: WireClient, mechanism: string, user: string, password = "p") {
   await logInAt(client, { mechanism, user, password }, systemRandom);
   return client;
 }
@@ -58,7 +58,7 @@ Deno.test("revoked connections: only those of removed or changed users are close
   await using node = await start();
   using credentials = new Credentials(node.broker);
   const as = async (mechanism: string, user: string) =>
-    logIn(await node.connect(), mechanism, user);
+    authenticate(await node.connect(), mechanism, user);
   const revoked = {
     alice: await as("PLAIN", "alice"),
     bob: await as("PLAIN", "bob"),
@@ -81,7 +81,7 @@ Deno.test("revoked connections: only those of removed or changed users are close
   await eventually("the fetch response", revoked.alice.receive(Fetch, 12));
   for (const [user, client] of Object.entries(revoked)) await assertCloses(user, client);
   await Promise.all(kept.map(ping));
-  await assertRejects(() => logIn(early, "PLAIN", "alice"), LoginRefusedError);
+  await assertRejects(() => authenticate(early, "PLAIN", "alice"), LoginRefusedError);
 });
 
 Deno.test("revoked connections: removing the last PLAIN user takes effect", async () => {
@@ -96,7 +96,7 @@ Deno.test("revoked connections: removing the last PLAIN user takes effect", asyn
     "java.security.auth.login.config": path,
   });
   using credentials = new Credentials(node.broker);
-  const alice = await logIn(await node.connect(), "PLAIN", "alice");
+  const alice = await authenticate(await node.connect(), "PLAIN", "alice");
   await write({});
   // Any change of the configuration rereads the file, as SIGHUP does.
   await credentials.createKey("unrelated");
@@ -106,7 +106,7 @@ Deno.test("revoked connections: removing the last PLAIN user takes effect", asyn
 
 Deno.test("revoked connections: a re-authenticated connection depends on its new token only", async () => {
   await using node = await start();
-  const owner = await logIn(await node.connect(), "PLAIN", "alice");
+  const owner = await authenticate(await node.connect(), "PLAIN", "alice");
   const create = { ownerPrincipalType: null, ownerPrincipalName: null, maxLifetimeMs: -1 };
   const first = await owner.request(CreateDelegationToken, 3, create);
   const second = await owner.request(CreateDelegationToken, 3, create);
@@ -128,13 +128,13 @@ Deno.test("revoked connections: takhin.sasl.disconnect.revoked=false keeps them"
   const clients = [];
   for (const node of [keeping, closing]) {
     using credentials = new Credentials(node.broker);
-    clients.push(await logIn(await node.connect(), SCRAM, "carol"));
+    clients.push(await authenticate(await node.connect(), SCRAM, "carol"));
     await credentials.setScram("carol", null);
   }
   await assertCloses("carol", clients[1]);
   await ping(clients[0]);
   await assertRejects(
-    async () => logIn(await keeping.connect(), SCRAM, "carol"),
+    async () => authenticate(await keeping.connect(), SCRAM, "carol"),
     LoginRefusedError,
   );
 });
@@ -177,10 +177,10 @@ for (const user of ["node", "renamed"]) {
     await using cluster = await startCluster();
     const carols = [];
     for (const node of cluster.nodes) {
-      carols.push(await logIn(cluster.connect(node), SCRAM, "carol"));
+      carols.push(await authenticate(cluster.connect(node), SCRAM, "carol"));
     }
     const [first] = cluster.nodes;
-    const person = await logIn(cluster.connect(first), "PLAIN", "node");
+    const person = await authenticate(cluster.connect(first), "PLAIN", "node");
     await replicate(person);
 
     await setUsers(first, plainJaas({ [user]: "new" }, user));
@@ -199,7 +199,7 @@ Deno.test("revoked connections: a node's client ID does not exempt another user"
   const clients = [cluster.connect(first), cluster.connectController(first)];
   for (const client of clients) {
     Object.assign(client, { clientId: nodeClientId(2) });
-    await logIn(client, "PLAIN", "alice");
+    await authenticate(client, "PLAIN", "alice");
     await client.request(DescribeCluster, 1, {});
   }
   await setUsers(first, plainJaas({ node: "p" }, "node"));

@@ -1,4 +1,4 @@
-/** The users and delegation tokens that the cluster's metadata knows, as SCRAM asks for them. */
+/** Looks up SCRAM credentials and delegation tokens in the cluster metadata. */
 import { LRUCache } from "lru-cache";
 import { tokenHmac } from "../../cluster/controller/delegation_tokens.ts";
 import { scramKey } from "../../cluster/image/access.ts";
@@ -20,8 +20,8 @@ import type {
   TokenCredential,
 } from "../../security/sasl/scram_server.ts";
 
-/** Of how many tokens the credentials are kept: it takes milliseconds to make them. */
-const KEPT_TOKENS_MAX = 1_000;
+/** The maximum number of cached token credentials. Deriving one takes milliseconds. */
+const CACHED_TOKENS_MAX = 1_000;
 
 const SALT_BYTES = 16;
 
@@ -47,7 +47,7 @@ export class MetadataScramUsers implements ScramUsers {
   private readonly inUse = new Map<string, InUse>();
   private checked: MetadataImage["scramCredentials"] | null = null;
   private readonly tokens = new LRUCache<string, Promise<ScramCredential>>({
-    max: KEPT_TOKENS_MAX,
+    max: CACHED_TOKENS_MAX,
   });
 
   constructor(private readonly sources: Sources) {}

@@ -11,9 +11,9 @@ import { TestCluster } from "../../tests/support/test_cluster.ts";
 import { waitFor } from "../../lib/testing/wait.ts";
 
 const MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule";
-const LOGIN = `${MODULE} required username="node" password="n" user_node="n" user_alice="a";`;
+const JAAS_CONFIG = `${MODULE} required username="node" password="n" user_node="n" user_alice="a";`;
 
-Deno.test("nodes log in at each other, under TLS, and have rights like anybody else", async () => {
+Deno.test("secured cluster: nodes authenticate to each other and are subject to authorization", async () => {
   const keys = await readTestText("tls/server.pem");
   const authority = await readTestText("tls/ca.crt");
   await using cluster = await TestCluster.start(3, () => ({
@@ -22,8 +22,8 @@ Deno.test("nodes log in at each other, under TLS, and have rights like anybody e
     "sasl.enabled.mechanisms": "PLAIN",
     "sasl.mechanism.inter.broker.protocol": "PLAIN",
     "sasl.mechanism.controller.protocol": "PLAIN",
-    "listener.name.plaintext.plain.sasl.jaas.config": LOGIN,
-    "listener.name.controller.plain.sasl.jaas.config": LOGIN,
+    "listener.name.plaintext.plain.sasl.jaas.config": JAAS_CONFIG,
+    "listener.name.controller.plain.sasl.jaas.config": JAAS_CONFIG,
     "ssl.keystore.type": "PEM",
     "ssl.keystore.key": keys,
     "ssl.keystore.certificate.chain": keys,
@@ -56,7 +56,7 @@ Deno.test("nodes log in at each other, under TLS, and have rights like anybody e
     const client = await as("node", "n", id);
     return await waitFor(async () => {
       const { errorCode } = await produceBatch(client, "t", batchOf(["a"]));
-      // A node hears of the topic a moment later: clients ask again.
+      // Retry, as clients do, until the metadata has reached this node.
       if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return errorCode;
     }, `node ${id} to know the topic`);
   };
@@ -64,7 +64,7 @@ Deno.test("nodes log in at each other, under TLS, and have rights like anybody e
   assertEquals(codes.filter((code) => code === 0).length, 1, String(codes));
 });
 
-Deno.test("nodes: controllers cannot log in as users that they have yet to agree on", async () => {
+Deno.test("secured cluster: SCRAM between controllers is rejected at startup", async () => {
   await assertRejects(
     () =>
       TestBroker.start({
@@ -78,6 +78,6 @@ Deno.test("nodes: controllers cannot log in as users that they have yet to agree
         "sasl.mechanism.controller.protocol": "SCRAM-SHA-256",
       }),
     ConfigError,
-    "take PLAIN, or SSL with certificates",
+    "use PLAIN, or SSL with client certificates",
   );
 });

@@ -25,13 +25,13 @@ const CONFIGS = {
 
 const start = (configs: Configs = {}) => TestBroker.start({ ...CONFIGS, ...configs });
 
-/** A client under TLS, with a certificate if one is named. */
+/** A TLS client with an optional client certificate. */
 class TlsClient implements Disposable {
   private constructor(readonly wire: WireClient) {}
 
   static async connect({ port }: TestBroker, certificate?: string): Promise<TlsClient> {
-    const own = certificate === undefined ? undefined : await readTestText(`tls/${certificate}`);
-    const keys = own === undefined ? {} : { key: own, cert: own };
+    const pem = certificate === undefined ? undefined : await readTestText(`tls/${certificate}`);
+    const keys = pem === undefined ? {} : { key: pem, cert: pem };
     const options = { hostname: "localhost", port, caCerts: [authority], ...keys };
     return new TlsClient(WireClient.over(await Deno.connectTls(options)));
   }
@@ -41,9 +41,9 @@ class TlsClient implements Disposable {
   }
 }
 
-const ask = ({ wire }: TlsClient) => wire.request(Metadata, 12, { topics: null });
+const requestMetadata = ({ wire }: TlsClient) => wire.request(Metadata, 12, { topics: null });
 
-Deno.test("tls: large records come out of their files as they went in", async () => {
+Deno.test("tls: large records are fetched in full from segment files", async () => {
   await using node = await start();
   using client = await TlsClient.connect(node);
   await createTopic(client.wire, "t");
@@ -55,37 +55,37 @@ Deno.test("tls: large records come out of their files as they went in", async ()
   assertEquals(read.records!.length, 3 * batch.length);
 });
 
-Deno.test("tls: who must show a certificate is known by it, and others are not served", async () => {
+Deno.test("tls: ssl.client.auth=required maps the certificate to a principal and rejects other clients", async () => {
   await using node = await start({
     "ssl.client.auth": "required",
     "ssl.principal.mapping.rules": "RULE:^CN=([^,]+),.*$/$1/U",
   });
   using alice = await TlsClient.connect(node, "alice.pem");
-  assertEquals((await ask(alice)).brokers.length, 1);
+  assertEquals((await requestMetadata(alice)).brokers.length, 1);
   const [{ fields }] = node.logger.of("logged in");
   assertEquals([fields.principal, fields.mechanism], ["User:ALICE", "certificate"]);
   for (const other of ["stranger.pem", undefined]) {
     await assertRejects(async () => {
       using client = await TlsClient.connect(node, other);
-      await ask(client);
+      await requestMetadata(client);
     });
   }
   assertEquals(node.logger.of("logged in").length, 1);
 });
 
-Deno.test("tls: who may show a certificate is somebody with it, nobody without, refused with a bad one", async () => {
+Deno.test("tls: ssl.client.auth=requested accepts a trusted certificate or none, and rejects an untrusted one", async () => {
   await using node = await start({ "listener.name.ssl.ssl.client.auth": "requested" });
-  using nobody = await TlsClient.connect(node);
-  await ask(nobody);
+  using anonymous = await TlsClient.connect(node);
+  await requestMetadata(anonymous);
   using alice = await TlsClient.connect(node, "alice.pem");
-  await ask(alice);
-  using stranger = await TlsClient.connect(node, "stranger.pem");
-  await assertRejects(() => ask(stranger), NoAnswerError);
+  await requestMetadata(alice);
+  using untrusted = await TlsClient.connect(node, "stranger.pem");
+  await assertRejects(() => requestMetadata(untrusted), NoAnswerError);
   assertEquals(node.logger.of("logged in").length, 1);
   assertEquals(node.logger.of("login refused").length, 1);
 });
 
-Deno.test("tls: with logins, the password counts and not the certificate", async () => {
+Deno.test("tls: a SASL_SSL listener ignores the unprefixed ssl.client.auth", async () => {
   await using node = await start({
     "listeners": "SASL_SSL://127.0.0.1:0",
     "inter.broker.listener.name": "SASL_SSL",
@@ -96,10 +96,10 @@ Deno.test("tls: with logins, the password counts and not the certificate", async
   using client = await TlsClient.connect(node);
   const login = { mechanism: "SCRAM-SHA-256", user: "alice", password: "pw" };
   await logInAt(client.wire, login, systemRandom);
-  assertEquals((await ask(client)).brokers.length, 1);
+  assertEquals((await requestMetadata(client)).brokers.length, 1);
 });
 
-Deno.test("tls: a client without it learns nothing, and the log says why", async () => {
+Deno.test("tls: a plaintext client is disconnected, and the reason is logged", async () => {
   await using node = await start();
   const client = await node.connect();
   await client.send(Metadata, 12, { topics: null });
@@ -107,40 +107,43 @@ Deno.test("tls: a client without it learns nothing, and the log says why", async
   assertEquals(node.logger.closeReasons, ["a client without TLS came to a listener with TLS"]);
 });
 
-Deno.test("tls: without a key that can be used, a node does not start, and says what is wrong", async () => {
-  const refused = (configs: Configs) => assertRejects(() => start(configs), ConfigError);
-  const { message } = await refused({ "ssl.keystore.location": "" });
+Deno.test("tls: startup fails with a clear error if there is no usable key", async () => {
+  const assertStartFails = (configs: Configs) => assertRejects(() => start(configs), ConfigError);
+  const { message } = await assertStartFails({ "ssl.keystore.location": "" });
   assertEquals(message, "ssl.keystore.location: it must name the key of a listener with TLS");
-  const other = await refused({ "ssl.keystore.location": file("ca.crt") });
+  const other = await assertStartFails({ "ssl.keystore.location": file("ca.crt") });
   assertEquals(other.message.endsWith("it has no private key"), true, other.message);
 });
 
-Deno.test("tls: metrics tell how long the certificate is good for, and who got in", async () => {
+Deno.test("tls: metrics report the certificate's remaining lifetime and authentication results", async () => {
   const configs = { "takhin.http.address": "127.0.0.1:0", "ssl.client.auth": "requested" };
   await using node = await start(configs);
   using alice = await TlsClient.connect(node, "alice.pem");
-  await ask(alice);
-  using stranger = await TlsClient.connect(node, "stranger.pem");
-  await assertRejects(() => ask(stranger), NoAnswerError);
+  await requestMetadata(alice);
+  using untrusted = await TlsClient.connect(node, "stranger.pem");
+  await assertRejects(() => requestMetadata(untrusted), NoAnswerError);
   const scraped = await Scraped.from(node.broker.httpUrl!);
-  const logins = (result: string) =>
+  const authentications = (result: string) =>
     scraped.value(
       `kafka_server_socket_server_metrics_${result}_authentication_total` +
         '{listener="SSL",networkProcessor="0"}',
     );
-  assertEquals([logins("successful"), logins("failed")], [1, 1]);
-  const left = scraped.value('takhin_certificate_remaining_seconds{listener="SSL"}');
-  assert(left > 0 && left * 1000 < Date.parse("2047-01-01"), String(left));
+  assertEquals([authentications("successful"), authentications("failed")], [1, 1]);
+  const remainingSeconds = scraped.value('takhin_certificate_remaining_seconds{listener="SSL"}');
+  assert(
+    remainingSeconds > 0 && remainingSeconds * 1000 < Date.parse("2047-01-01"),
+    String(remainingSeconds),
+  );
 });
 
-Deno.test("tls: a client whose records cannot be decrypted is no mistake of the node's", async () => {
+Deno.test("tls: a TLS record that cannot be decrypted is not logged as an internal error", async () => {
   await using node = await start();
-  const below = connectTcp(node.port, "127.0.0.1");
-  const client = connectTls({ socket: below, servername: "localhost", ca: authority });
+  const tcp = connectTcp(node.port, "127.0.0.1");
+  const client = connectTls({ socket: tcp, servername: "localhost", ca: authority });
   const closed = new Promise((resolve) => client.once("close", resolve));
-  for (const socket of [below, client]) socket.on("error", () => {});
+  for (const socket of [tcp, client]) socket.on("error", () => {});
   client.write(Uint8Array.of(0, 0, 0, 10, 0, ApiVersions.key, 0, 0, 0, 0, 0, 1, 255, 255));
-  client.once("data", () => below.write(Uint8Array.of(23, 3, 3, 0, 20, ...Array(20))));
+  client.once("data", () => tcp.write(Uint8Array.of(23, 3, 3, 0, 20, ...Array(20))));
   await closed;
   assertEquals(node.logger.of("connection failed unexpectedly"), []);
   assertEquals(node.logger.of("connection closed").length, 1);

@@ -1,4 +1,4 @@
-/** Requests about delegation tokens (KIP-48): who may ask at all, and what becomes of a token that is shown. */
+/** Logic shared by the delegation token APIs (KIP-48). */
 import type { TokenAsker } from "../../cluster/controller/delegation_tokens.ts";
 import type { ControllerContext, Decision } from "../../cluster/controller/operation.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
@@ -11,26 +11,26 @@ import { ANONYMOUS, principalText } from "../../security/principal.ts";
 import { type ApiHandler, apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 
 /**
- * The error for somebody who may not ask for tokens at all: who has not proved who he is, or did so by a
- * token. Null for others.
+ * Returns the error code if the client is anonymous or has authenticated with a token, and so may
+ * not use these APIs. Otherwise returns null.
  */
 export function tokensRefused({ client: { principal } }: RequestContext): number | null {
-  const isNobody = principalText(principal) === principalText(ANONYMOUS);
-  return isNobody || principal.byToken ? ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED : null;
+  const isAnonymous = principalText(principal) === principalText(ANONYMOUS);
+  return isAnonymous || principal.byToken ? ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED : null;
 }
 
-/** Both requests that change a token have this answer. */
+/** RenewDelegationToken and ExpireDelegationToken have the same response fields. */
 type ChangeFields = typeof RenewDelegationToken.response.fields;
 
-/** The answer to a change of a token that was not made. */
+/** The response if the token was not changed. */
 const unchanged = (errorCode: number) => ({ errorCode, expiryTimestampMs: -1 });
 
-/** The handler of a request that has the controller change when a token expires. */
+/** Creates the handler for a request that changes a token's expiry time on the controller. */
 export function tokenChange<Q extends Fields>(
   api: Api<Q, ChangeFields>,
   decide: (
     request: Decoded<Message<Q>>,
-    asker: TokenAsker,
+    caller: TokenAsker,
     state: ControllerContext,
   ) => Decision<RenewDelegationTokenResponse>,
 ): ApiHandler {
@@ -39,10 +39,10 @@ export function tokenChange<Q extends Fields>(
     forwards: "all",
     handle(request, context) {
       const { services: { controller, clock }, client: { principal } } = context;
-      const refused = tokensRefused(context);
-      if (refused !== null) return unchanged(refused);
-      const asker = { principal, nowMs: clock.now() };
-      return controller.decide((state) => decide(request, asker, state));
+      const errorCode = tokensRefused(context);
+      if (errorCode !== null) return unchanged(errorCode);
+      const caller = { principal, nowMs: clock.now() };
+      return controller.decide((state) => decide(request, caller, state));
     },
     failed: ({ code }) => unchanged(code),
   });

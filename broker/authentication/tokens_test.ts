@@ -18,7 +18,7 @@ const CONFIGS = {
 
 const create = { ownerPrincipalType: null, ownerPrincipalName: null, maxLifetimeMs: -1 };
 
-Deno.test("delegation tokens: who has one is its owner, until it ends", async () => {
+Deno.test("delegation tokens: a token authenticates as its owner until it expires", async () => {
   await using secured = await SecuredBroker.start(CONFIGS);
   const alice = await secured.as("alice");
   const { errorCode, tokenId, hmac, principalName } = await alice.request(
@@ -49,25 +49,29 @@ Deno.test("delegation tokens: who has one is its owner, until it ends", async ()
   const renewed = await bob.request(RenewDelegationToken, 2, { hmac, renewPeriodMs: 1000 });
   assertEquals(renewed.errorCode, ErrorCode.NONE);
   const { admin } = secured;
-  const strange = await admin.request(ExpireDelegationToken, 2, { hmac, expiryTimePeriodMs: -1 });
-  assertEquals(strange.errorCode, ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH);
-  const ended = await alice.request(ExpireDelegationToken, 2, { hmac, expiryTimePeriodMs: -1 });
-  assertEquals(ended.errorCode, ErrorCode.NONE);
+  const byNonOwner = await admin.request(ExpireDelegationToken, 2, {
+    hmac,
+    expiryTimePeriodMs: -1,
+  });
+  assertEquals(byNonOwner.errorCode, ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH);
+  const expired = await alice.request(ExpireDelegationToken, 2, { hmac, expiryTimePeriodMs: -1 });
+  assertEquals(expired.errorCode, ErrorCode.NONE);
   const late = await secured.node.connect();
   await assertRejects(() => logInAt(late, login, systemRandom), LoginRefusedError);
 });
 
-Deno.test("delegation tokens: for somebody else only with the right to it", async () => {
+Deno.test("delegation tokens: creating one for another user requires CREATE_TOKENS", async () => {
   await using secured = await SecuredBroker.start(CONFIGS);
   const alice = await secured.as("alice");
   const forBob = { ...create, ownerPrincipalType: "User", ownerPrincipalName: "bob" };
-  const ask = async () => (await alice.request(CreateDelegationToken, 3, forBob)).errorCode;
-  assertEquals(await ask(), ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED);
+  const createForBob = async () =>
+    (await alice.request(CreateDelegationToken, 3, forBob)).errorCode;
+  assertEquals(await createForBob(), ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED);
   await secured.allow({ type: "USER", name: "User:bob", operation: "CREATE_TOKENS" });
-  assertEquals(await ask(), ErrorCode.NONE);
+  assertEquals(await createForBob(), ErrorCode.NONE);
 });
 
-Deno.test("delegation tokens: nobody has none", async () => {
+Deno.test("delegation tokens: an anonymous client cannot create one", async () => {
   await using node = await TestBroker.start({ "delegation.token.secret.key": "secret" });
   const client = await node.connect();
   const { errorCode } = await client.request(CreateDelegationToken, 3, create);

@@ -1,4 +1,4 @@
-/** What the client of a request may do. */
+/** Authorizes the operations of one request. */
 import { topicNameOf } from "../../cluster/image/metadata_image.ts";
 import { javaAddress } from "../../lib/net/ip_address.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
@@ -14,7 +14,7 @@ import {
 import type { Rights } from "../../security/authorizer.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 
-const REFUSALS: { readonly [Type in ResourceTypeName]?: ErrorName } = {
+const AUTHORIZATION_ERRORS: { readonly [Type in ResourceTypeName]?: ErrorName } = {
   TOPIC: "TOPIC_AUTHORIZATION_FAILED",
   GROUP: "GROUP_AUTHORIZATION_FAILED",
   CLUSTER: "CLUSTER_AUTHORIZATION_FAILED",
@@ -33,7 +33,7 @@ export class Access {
     private readonly rights: Rights,
   ) {}
 
-  /** Null where everybody may do everything, and for what the node asks itself. */
+  /** Returns null if there is no authorizer, or if the client is this node itself. */
   static of(api: string, context: RequestContext): Access | null {
     const { services: { authorizer }, client } = context;
     if (authorizer === null || client.isNode) return null;
@@ -41,17 +41,20 @@ export class Access {
     return new Access(api, context, client.rights);
   }
 
-  /** Whether the client may; what it asked for and may not is logged. */
+  /** Whether the operation is authorized. A denial is logged. */
   permits(operation: OperationName, type: ResourceTypeName, name = CLUSTER_NAME): boolean {
     const codes = [AclOperation[operation], ResourceType[type]] as const;
     if (this.rights.permits(...codes, name)) return true;
-    const wish = { api: this.api, operation: codes[0], resourceType: codes[1], name };
+    const action = { api: this.api, operation: codes[0], resourceType: codes[1], name };
     const { services: { accessLog }, client } = this.context;
-    accessLog.refused(client, wish, () => this.rights.rulingOn(...codes, name));
+    accessLog.refused(client, action, () => this.rights.rulingOn(...codes, name));
     return false;
   }
 
-  /** The same for what nobody asked for by name, such as the elements of a list. */
+  /**
+   * Like `permits`, but does not log a denial. Use it for resources that the client did not name,
+   * such as list elements.
+   */
   sees(operation: OperationName, type: ResourceTypeName, name = CLUSTER_NAME): boolean {
     return this.rights.permits(AclOperation[operation], ResourceType[type], name);
   }
@@ -60,19 +63,28 @@ export class Access {
     return this.rights.permitsAny(AclOperation[operation], ResourceType[type]);
   }
 
-  /** Refuses the whole request where the client may not. Throws the error of the resource's type. */
+  /**
+   * Denies the whole request unless the operation is authorized, by throwing the error for the
+   * resource type.
+   */
   require(operation: OperationName, type: ResourceTypeName, name = CLUSTER_NAME): void {
     if (this.permits(operation, type, name)) return;
-    const what = `${operation} on ${resourceTypeText(ResourceType[type])} ${name}`;
-    throw new KafkaError(REFUSALS[type]!, `The request needs ${what}`);
+    const permission = `${operation} on ${resourceTypeText(ResourceType[type])} ${name}`;
+    throw new KafkaError(
+      AUTHORIZATION_ERRORS[type]!,
+      `Not authorized: the request requires ${permission}`,
+    );
   }
 
-  /** Which of the operations that a resource has are allowed, as bit fields by `AclOperation` code. */
+  /**
+   * Returns the authorized subset of `operations`. Both are bit fields indexed by `AclOperation`
+   * code.
+   */
   limit(operations: number, type: ResourceTypeName, name = CLUSTER_NAME): number {
     return operations & this.rights.operationsOn(ResourceType[type], name);
   }
 
-  /** The name of a topic that is named by one of both; undefined for an id that nobody knows. */
+  /** Resolves a topic that is identified by name or by ID. Returns undefined for an unknown ID. */
   topicName(name: string | null, id: string): string | undefined {
     if (id === ZERO_UUID) return name || undefined;
     const topic = topicNameOf(this.context.services.image, id);

@@ -1,4 +1,4 @@
-/** Rights on making and deleting topics, and on configs. */
+/** Authorizes topic creation and deletion, and the config APIs. */
 import { ConfigResourceType, topicNameOf } from "../../cluster/image/metadata_image.ts";
 import { apiKeyNameOf } from "../../config/api_keys.ts";
 import { duplicatesInSteps, filterInSteps, mapInSteps } from "../../lib/async/pacer.ts";
@@ -18,13 +18,16 @@ const { TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZ
   ErrorCode;
 
 const createTopics = guard(CreateTopics, function* (request, access) {
-  const mayAll = access.sees("CREATE", "CLUSTER");
-  const duplicates = yield* duplicatesInSteps(mayAll ? [] : request.topics, ({ name }) => name);
+  const mayCreateAny = access.sees("CREATE", "CLUSTER");
+  const duplicates = yield* duplicatesInSteps(
+    mayCreateAny ? [] : request.topics,
+    ({ name }) => name,
+  );
   // The controller rejects these names, which takes precedence over authorization errors.
   const isInvalid = (name: string) => name === CLUSTER_METADATA_TOPIC || duplicates.has(name);
   const [topics, denied] = yield* authorizeEach(
     request.topics,
-    ({ name }) => mayAll || isInvalid(name) || access.permits("CREATE", "TOPIC", name),
+    ({ name }) => mayCreateAny || isInvalid(name) || access.permits("CREATE", "TOPIC", name),
     ({ name }) => ({
       name,
       errorCode: TOPIC_AUTHORIZATION_FAILED,
@@ -46,19 +49,22 @@ const createTopics = guard(CreateTopics, function* (request, access) {
   };
 });
 
-/** What a request to delete a topic gets that the client may not delete; null where it may try. */
-function refusedDeletion(name: string | null, topicId: string, access: Access) {
+/**
+ * Returns the error response if the client may not delete the topic, or null to pass it to the
+ * handler.
+ */
+function deletionDenial(name: string | null, topicId: string, access: Access) {
   const { image } = access.context.services;
   const isById = topicId !== ZERO_UUID;
-  // Without a name, with both, or with an id that nobody knows, it is the handler's to refuse.
+  // The handler rejects an entry that has neither a name nor an ID, has both, or has an unknown ID.
   if (isById === (name !== null)) return null;
   const topic = isById ? topicNameOf(image, topicId) : name!;
   if (topic === undefined) return null;
-  const maySee = access.sees("DESCRIBE", "TOPIC", topic);
-  if (maySee && !image.topicsByName.has(topic)) return null;
-  if (access.permits("DELETE", "TOPIC", topic) && (maySee || isById)) return null;
+  const mayDescribe = access.sees("DESCRIBE", "TOPIC", topic);
+  if (mayDescribe && !image.topicsByName.has(topic)) return null;
+  if (access.permits("DELETE", "TOPIC", topic) && (mayDescribe || isById)) return null;
   return {
-    name: isById && !maySee ? null : topic,
+    name: isById && !mayDescribe ? null : topic,
     topicId,
     errorCode: TOPIC_AUTHORIZATION_FAILED,
     errorMessage: errorMessage(TOPIC_AUTHORIZATION_FAILED),
@@ -67,11 +73,11 @@ function refusedDeletion(name: string | null, topicId: string, access: Access) {
 
 const deleteTopics = guard(DeleteTopics, function* (request, access) {
   if (access.sees("DELETE", "CLUSTER")) return { request };
-  const failed: NonNullable<ReturnType<typeof refusedDeletion>>[] = [];
+  const failed: NonNullable<ReturnType<typeof deletionDenial>>[] = [];
   const mayDelete = (name: string | null, topicId: string) => {
-    const refusal = refusedDeletion(name, topicId, access);
-    if (refusal !== null) failed.push(refusal);
-    return refusal === null;
+    const denial = deletionDenial(name, topicId, access);
+    if (denial !== null) failed.push(denial);
+    return denial === null;
   };
   const topicNames = yield* filterInSteps(request.topicNames, (name) => mayDelete(name, ZERO_UUID));
   const topics = yield* filterInSteps(
@@ -86,8 +92,11 @@ interface ConfigResource {
   readonly resourceName: string;
 }
 
-/** The error for a resource whose configs the client may not have; null where it may, or there is no such kind. */
-function configRefusal(
+/**
+ * Returns the authorization error for a config resource, or null if it is authorized or its type is
+ * unknown.
+ */
+function configDenial(
   { resourceType, resourceName }: ConfigResource,
   operation: "DESCRIBE_CONFIGS" | "ALTER_CONFIGS",
   access: Access,
@@ -106,15 +115,15 @@ function configRefusal(
   }
 }
 
-/** Resources that the client may ask about, and the answers for the others. */
-function* sortResources<T extends ConfigResource>(
+/** Splits the resources into the authorized ones and error responses for the others. */
+function* authorizeResources<T extends ConfigResource>(
   resources: readonly T[],
   operation: "DESCRIBE_CONFIGS" | "ALTER_CONFIGS",
   access: Access,
 ) {
   const failed: (ConfigResource & { errorCode: number; errorMessage: string })[] = [];
   const allowed = yield* filterInSteps(resources, (resource) => {
-    const errorCode = configRefusal(resource, operation, access);
+    const errorCode = configDenial(resource, operation, access);
     if (errorCode === null) return true;
     const { resourceType, resourceName } = resource;
     failed.push({ resourceType, resourceName, errorCode, errorMessage: errorMessage(errorCode) });
@@ -124,7 +133,11 @@ function* sortResources<T extends ConfigResource>(
 }
 
 const describeConfigs = guard(DescribeConfigs, function* (request, access) {
-  const { allowed, failed } = yield* sortResources(request.resources, "DESCRIBE_CONFIGS", access);
+  const { allowed, failed } = yield* authorizeResources(
+    request.resources,
+    "DESCRIBE_CONFIGS",
+    access,
+  );
   return { request: { ...request, resources: allowed }, complete: withDenied("results", failed) };
 });
 
@@ -132,20 +145,24 @@ interface AlteredResource extends ConfigResource {
   readonly configs: readonly { readonly name: string }[];
 }
 
-/** Whoever makes API keys lets people in, which takes the same right as making users. */
-function mayLetIn({ configs }: AlteredResource, access: Access): boolean {
+/** An API key is a credential, so changing one requires the same permission as changing a user. */
+function mayAlterApiKeys({ configs }: AlteredResource, access: Access): boolean {
   return !configs.some(({ name }) => apiKeyNameOf(name) !== null) ||
     access.permits("ALTER", "CLUSTER");
 }
 
-/** The same for both ways to alter them. */
-const onAltered = <Q extends Fields, S extends Fields>(api: Api<Q, S>): Guard =>
+/** The guard for both AlterConfigs and IncrementalAlterConfigs. */
+const alterConfigsGuard = <Q extends Fields, S extends Fields>(api: Api<Q, S>): Guard =>
   guard(api as unknown as typeof AlterConfigs, function* (request, access) {
-    const { allowed, failed } = yield* sortResources(request.resources, "ALTER_CONFIGS", access);
+    const { allowed, failed } = yield* authorizeResources(
+      request.resources,
+      "ALTER_CONFIGS",
+      access,
+    );
     const errorCode = CLUSTER_AUTHORIZATION_FAILED;
     const [resources, denied] = yield* authorizeEach(
       allowed,
-      (resource) => mayLetIn(resource, access),
+      (resource) => mayAlterApiKeys(resource, access),
       ({ resourceType, resourceName }) => ({
         resourceType,
         resourceName,
@@ -163,6 +180,6 @@ export const ADMINISTRATION_GUARDS: readonly Guard[] = [
   createTopics,
   deleteTopics,
   describeConfigs,
-  onAltered(AlterConfigs),
-  onAltered(IncrementalAlterConfigs),
+  alterConfigsGuard(AlterConfigs),
+  alterConfigsGuard(IncrementalAlterConfigs),
 ];

@@ -27,21 +27,21 @@ import { waitUntil } from "../../lib/testing/wait.ts";
 
 const {
   NONE,
-  TOPIC_AUTHORIZATION_FAILED: NO_TOPIC,
-  GROUP_AUTHORIZATION_FAILED: NO_GROUP,
-  CLUSTER_AUTHORIZATION_FAILED: NO_CLUSTER,
+  TOPIC_AUTHORIZATION_FAILED: TOPIC_DENIED,
+  GROUP_AUTHORIZATION_FAILED: GROUP_DENIED,
+  CLUSTER_AUTHORIZATION_FAILED: CLUSTER_DENIED,
   UNKNOWN_TOPIC_OR_PARTITION: UNKNOWN,
 } = ErrorCode;
 
-Deno.test("rights: who may write may not read, until an ACL says so, and no more once it is gone", async () => {
+Deno.test("authorization: WRITE does not imply READ, and ACL changes take effect immediately", async () => {
   await using secured = await SecuredBroker.start();
   await createTopic(secured.admin, "t");
   const alice = await secured.as("alice");
-  assertEquals((await produceBatch(alice, "t", batchOf(["a"]))).errorCode, NO_TOPIC);
+  assertEquals((await produceBatch(alice, "t", batchOf(["a"]))).errorCode, TOPIC_DENIED);
   await secured.allow({ operation: "WRITE", name: "t" });
   assertEquals((await produceBatch(alice, "t", batchOf(["a"]))).errorCode, NONE);
-  const [refused] = await fetchPartitions(alice, [{ topic: "t" }]);
-  assertEquals([refused.errorCode, refused.records?.length], [NO_TOPIC, 0]);
+  const [denied] = await fetchPartitions(alice, [{ topic: "t" }]);
+  assertEquals([denied.errorCode, denied.records?.length], [TOPIC_DENIED, 0]);
   await secured.allow({ operation: "READ", name: "t", user: "*" });
   assertEquals(await readValues(alice, "t"), ["a"]);
   const any = { resourceTypeFilter: 2, patternTypeFilter: 1, operation: 1, permissionType: 1 };
@@ -52,27 +52,27 @@ Deno.test("rights: who may write may not read, until an ACL says so, and no more
     "User:*",
     3,
   ]]);
-  assertEquals((await fetchPartitions(alice, [{ topic: "t" }]))[0].errorCode, NO_TOPIC);
+  assertEquals((await fetchPartitions(alice, [{ topic: "t" }]))[0].errorCode, TOPIC_DENIED);
 });
 
-Deno.test("rights: a topic that is hidden and one that is not there look the same", async () => {
+Deno.test("authorization: an unauthorized topic is indistinguishable from a missing one", async () => {
   await using secured = await SecuredBroker.start();
   for (const name of ["hidden", "seen"]) await createTopic(secured.admin, name);
   await secured.allow({ operation: "DESCRIBE", name: "s", pattern: "PREFIXED" });
   const alice = await secured.as("alice");
   const describe = async (names: string[] | null) => {
     const topics = names?.map((name) => ({ name })) ?? null;
-    const answer = await alice.request(Metadata, 12, { topics, allowAutoTopicCreation: true });
-    return Object.fromEntries(answer.topics.map(({ name, errorCode }) => [name, errorCode]));
+    const response = await alice.request(Metadata, 12, { topics, allowAutoTopicCreation: true });
+    return Object.fromEntries(response.topics.map(({ name, errorCode }) => [name, errorCode]));
   };
   assertEquals(await describe(null), { seen: NONE });
   assertEquals(await describe(["hidden", "absent", "seen"]), {
-    hidden: NO_TOPIC,
-    absent: NO_TOPIC,
+    hidden: TOPIC_DENIED,
+    absent: TOPIC_DENIED,
     seen: NONE,
   });
-  // It may be described, but not made.
-  assertEquals(await describe(["soon"]), { soon: NO_TOPIC });
+  // The client may describe this topic, but may not create it.
+  assertEquals(await describe(["soon"]), { soon: TOPIC_DENIED });
   const { topics, nextCursor } = await alice.request(DescribeTopicPartitions, 0, { topics: [] });
   assertEquals([topics.map(({ name }) => name), nextCursor], [["seen"], null]);
   const { responses } = await alice.request(DeleteTopics, 6, {
@@ -80,14 +80,14 @@ Deno.test("rights: a topic that is hidden and one that is not there look the sam
     timeoutMs: 1000,
   });
   assertEquals(Object.fromEntries(responses.map(({ name, errorCode }) => [name, errorCode])), {
-    hidden: NO_TOPIC,
-    absent: NO_TOPIC,
-    seen: NO_TOPIC,
+    hidden: TOPIC_DENIED,
+    absent: TOPIC_DENIED,
+    seen: TOPIC_DENIED,
     sunk: UNKNOWN,
   });
 });
 
-Deno.test("rights: of several things, those that are allowed are done", async () => {
+Deno.test("authorization: the authorized parts of a request succeed", async () => {
   await using secured = await SecuredBroker.start();
   await secured.allow({ operation: "CREATE", name: "mine", pattern: "PREFIXED" });
   const alice = await secured.as("alice");
@@ -96,8 +96,8 @@ Deno.test("rights: of several things, those that are allowed are done", async ()
     timeoutMs: 10_000,
   });
   assertEquals(topics.map((each) => [each.name, each.errorCode, each.topicConfigErrorCode]), [
-    ["mine", NONE, NO_TOPIC],
-    ["other", NO_TOPIC, NONE],
+    ["mine", NONE, TOPIC_DENIED],
+    ["other", TOPIC_DENIED, NONE],
   ]);
   const { results } = await alice.request(DescribeConfigs, 4, {
     resources: [[2, "mine"], [4, "1"], [32, "g"]].map(([resourceType, resourceName]) => ({
@@ -106,10 +106,14 @@ Deno.test("rights: of several things, those that are allowed are done", async ()
       configurationKeys: null,
     })),
   });
-  assertEquals(results.map(({ errorCode }) => errorCode), [NO_TOPIC, NO_CLUSTER, NO_GROUP]);
+  assertEquals(results.map(({ errorCode }) => errorCode), [
+    TOPIC_DENIED,
+    CLUSTER_DENIED,
+    GROUP_DENIED,
+  ]);
 });
 
-Deno.test("rights: groups are found, listed and read by who may describe them", async () => {
+Deno.test("authorization: finding a group's coordinator and fetching its offsets require DESCRIBE", async () => {
   await using secured = await SecuredBroker.start();
   await secured.allow({ type: "GROUP", operation: "READ", name: "g" });
   const alice = await secured.as("alice");
@@ -117,30 +121,30 @@ Deno.test("rights: groups are found, listed and read by who may describe them", 
     keyType: 0,
     coordinatorKeys: ["h", "g"],
   });
-  assertEquals(coordinators.map(({ key, errorCode }) => [key, errorCode === NO_GROUP]), [
+  assertEquals(coordinators.map(({ key, errorCode }) => [key, errorCode === GROUP_DENIED]), [
     ["h", true],
     ["g", false],
   ]);
   const groups = ["g", "h"].map((groupId) => ({ groupId, topics: null }));
   const fetched = await alice.request(OffsetFetch, 8, { groups });
-  assertEquals(fetched.groups.find(({ groupId }) => groupId === "h")!.errorCode, NO_GROUP);
-  // Coordinators load after the topic of their offsets has been made.
+  assertEquals(fetched.groups.find(({ groupId }) => groupId === "h")!.errorCode, GROUP_DENIED);
+  // Coordinators load after the offsets topic has been created.
   await waitUntil(async () => (await alice.request(ListGroups, 4, {})).errorCode === NONE);
 });
 
-Deno.test("rights: a producer needs a topic that it may write, or the right to all", async () => {
+Deno.test("authorization: InitProducerId requires WRITE on a topic or IDEMPOTENT_WRITE", async () => {
   await using secured = await SecuredBroker.start();
   const alice = await secured.as("alice");
   const init = async () => {
     const request = { transactionalId: null, transactionTimeoutMs: 1000 };
     return (await alice.request(InitProducerId, 4, request)).errorCode;
   };
-  assertEquals(await init(), NO_CLUSTER);
+  assertEquals(await init(), CLUSTER_DENIED);
   await secured.allow({ operation: "WRITE", name: "t" });
   assertEquals(await init(), NONE);
 });
 
-Deno.test("rights: ACLs are made once, described by what they cover, and refused if they make no sense", async () => {
+Deno.test("authorization: ACLs are deduplicated, matched by filters, and rejected if invalid", async () => {
   await using secured = await SecuredBroker.start();
   const { admin } = secured;
   const acl = { resourceType: 2, resourceName: "ab", principal: "User:alice", host: "*" };
@@ -173,11 +177,11 @@ Deno.test("rights: ACLs are made once, described by what they cover, and refused
   }
   assertEquals(counts, [1, 0, 1, 0]);
   const alice = await secured.as("alice");
-  const refused = await alice.request(CreateAcls, 3, { creations: [good] });
-  assertEquals(refused.results.map(({ errorCode }) => errorCode), [NO_CLUSTER]);
+  const denied = await alice.request(CreateAcls, 3, { creations: [good] });
+  assertEquals(denied.results.map(({ errorCode }) => errorCode), [CLUSTER_DENIED]);
 });
 
-Deno.test("rights: what is refused is told in the log, and once a minute only", async () => {
+Deno.test("authorization: a repeated denial is logged once a minute", async () => {
   await using secured = await SecuredBroker.start();
   await createTopic(secured.admin, "t");
   const alice = await secured.as("alice");
@@ -195,7 +199,7 @@ Deno.test("rights: what is refused is told in the log, and once a minute only", 
   });
 });
 
-Deno.test("rights: who may alter configs makes no API keys, unless he may let people in", async () => {
+Deno.test("authorization: creating an API key requires ALTER in addition to ALTER_CONFIGS", async () => {
   await using secured = await SecuredBroker.start();
   const grant = {
     role: "admin",
@@ -212,7 +216,7 @@ Deno.test("rights: who may alter configs makes no API keys, unless he may let pe
   };
   await secured.allow({ type: "CLUSTER", name: "kafka-cluster", operation: "ALTER_CONFIGS" });
   assertEquals(await alter("log.retention.ms", "7777777"), [NONE]);
-  assertEquals(await alter("takhin.api.key.own", JSON.stringify(value)), [NO_CLUSTER]);
+  assertEquals(await alter("takhin.api.key.own", JSON.stringify(value)), [CLUSTER_DENIED]);
   await secured.allow({ type: "CLUSTER", name: "kafka-cluster", operation: "ALTER" });
   assertEquals(await alter("takhin.api.key.own", JSON.stringify(value)), [NONE]);
 });

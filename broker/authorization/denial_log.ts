@@ -13,8 +13,8 @@ import type { Client } from "../network/client.ts";
 
 const PERIOD_MS = 60_000;
 
-/** How many different refusals are remembered. */
-const REMEMBERED_MAX = 1_000;
+/** The maximum number of distinct denials that are tracked for rate limiting. */
+const TRACKED_MAX = 1_000;
 
 /** How many of a request's denied resources are named. */
 const NAMED_MAX = 5;
@@ -23,13 +23,13 @@ const NAME_BYTES_MAX = 256;
 /** Denials are logged after this time even if their request has not ended, in milliseconds. */
 const PENDING_MS_MAX = 30_000;
 
-interface Told {
+interface LoggedDenial {
   atMs: number;
-  /** How often it came since then. */
+  /** How often the denial has recurred since `atMs`. */
   again: number;
 }
 
-/** Something that a client wanted to do. */
+/** An operation that a client attempted on a resource. */
 export interface Wish {
   readonly api: string;
   readonly operation: number;
@@ -48,27 +48,27 @@ interface Denials {
 }
 
 export class AccessLog {
-  private readonly told = new LRUCache<string, Told>({ max: REMEMBERED_MAX });
+  private readonly told = new LRUCache<string, LoggedDenial>({ max: TRACKED_MAX });
   private readonly pending = new Map<Client, Denials>();
 
   constructor(private readonly logger: LogOutput, private readonly clock: Clock) {}
 
   /** Adds a denial to the client's current request. `ruling` is called for the first one only. */
-  refused(client: Client, wish: Wish, ruling: () => Ruling): void {
+  refused(client: Client, action: Wish, ruling: () => Ruling): void {
     let denials = this.pending.get(client);
-    if (denials?.first.api !== wish.api) {
+    if (denials?.first.api !== action.api) {
       this.endRequest(client);
       const timer = this.clock.schedule(PENDING_MS_MAX, () => this.endRequest(client));
-      denials = { first: wish, rule: ruling().rule, resources: [], timer, count: 0 };
+      denials = { first: action, rule: ruling().rule, resources: [], timer, count: 0 };
       this.pending.set(client, denials);
     }
     // A guard may check one resource several times in a row, such as once for each partition.
     const { last } = denials;
-    if (last?.name === wish.name && last.resourceType === wish.resourceType) return;
-    denials.last = wish;
+    if (last?.name === action.name && last.resourceType === action.resourceType) return;
+    denials.last = action;
     if (++denials.count > NAMED_MAX) return;
-    const name = truncate(wish.name, NAME_BYTES_MAX);
-    denials.resources.push(`${resourceTypeText(wish.resourceType)}:${name}`);
+    const name = truncate(action.name, NAME_BYTES_MAX);
+    denials.resources.push(`${resourceTypeText(action.resourceType)}:${name}`);
   }
 
   /** Logs the denials of the client's request, if there were any. */

@@ -1,4 +1,4 @@
-/** No API answers somebody without rights as it answers a super user. */
+/** Checks that every API denies a principal that has no ACLs. */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
@@ -9,37 +9,37 @@ import { SECURED, SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { createTopic } from "../../tests/support/test_broker.ts";
 import { WireClient } from "../../tests/support/wire_client.ts";
 
-const REFUSALS: readonly number[] = [
+const AUTHORIZATION_ERRORS: readonly number[] = [
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   ErrorCode.GROUP_AUTHORIZATION_FAILED,
   ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
   ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
 ];
 
-/** What everybody may ask, and why that is harmless. */
+/** The APIs that need no permission, and why that is safe. */
 const OPEN = {
-  SaslHandshake: "logging in",
-  SaslAuthenticate: "logging in",
-  ApiVersions: "what is known before a login",
-  GetTelemetrySubscriptions: "what a client is to tell about itself",
-  PushTelemetry: "what a client tells about itself",
-  ListGroups: "has no elements that the client may not see",
-  ListTransactions: "has no elements that the client may not see",
-  CreateDelegationToken: "for oneself",
-  RenewDelegationToken: "whoever has the token",
-  ExpireDelegationToken: "whoever has the token",
-  DescribeDelegationToken: "has no elements that the client may not see",
-  DescribeCluster: "the brokers' addresses, which every client needs",
+  SaslHandshake: "part of authentication",
+  SaslAuthenticate: "part of authentication",
+  ApiVersions: "available before authentication",
+  GetTelemetrySubscriptions: "returns only the client's own subscription",
+  PushTelemetry: "accepts only the client's own metrics",
+  ListGroups: "omits unauthorized elements",
+  ListTransactions: "omits unauthorized elements",
+  CreateDelegationToken: "any user may create a token for themselves",
+  RenewDelegationToken: "requires the token's HMAC",
+  ExpireDelegationToken: "requires the token's HMAC",
+  DescribeDelegationToken: "omits unauthorized elements",
+  DescribeCluster: "returns broker addresses, which every client needs",
 };
 
-/** Filled in once there is a topic. */
+/** `topicId` is set once the topic is created. */
 const TOPIC = { name: "t", topic: "t", topicId: "" };
 const partitions = [{ partitionIndex: 0, partition: 0, index: 0, records: new Uint8Array(1) }];
 const TOPICS = [
   Object.assign(TOPIC, { partitions, partitionIndexes: [0], partitionData: partitions }),
 ];
 
-/** Requests that name something, where an empty one would ask for nothing. */
+/** Bodies for the APIs whose empty request would name no resource to authorize. */
 const BODIES: Readonly<Record<string, Record<string, unknown>>> = {
   Produce: { acks: 1, topicData: TOPICS },
   Fetch: { sessionEpoch: -1, maxBytes: 1000, topics: TOPICS },
@@ -82,10 +82,10 @@ const BODIES: Readonly<Record<string, Record<string, unknown>>> = {
   WriteTxnMarkers: { markers: [{ topics: TOPICS }] },
 };
 
-/** All error codes in an answer. */
-function codesIn(answer: unknown): number[] {
-  if (typeof answer !== "object" || answer === null) return [];
-  return Object.entries(answer).flatMap(([key, value]) =>
+/** Returns all error codes in a response. */
+function codesIn(response: unknown): number[] {
+  if (typeof response !== "object" || response === null) return [];
+  return Object.entries(response).flatMap(([key, value]) =>
     /errorCode$/i.test(key) ? [value as number] : codesIn(value)
   );
 }
@@ -98,12 +98,12 @@ const CONTROLLER = {
     SECURED["listener.name.sasl_plaintext.plain.sasl.jaas.config"],
 };
 
-Deno.test("rights: every API refuses somebody who has none", async () => {
+Deno.test("authorization: every API denies a principal without ACLs", async () => {
   await using secured = await SecuredBroker.start(CONTROLLER);
   TOPIC.topicId = await createTopic(secured.admin, "t");
   const { boundAddresses } = secured.node.broker;
   const port = Number(boundAddresses.find((each) => each.startsWith("CONTROLLER"))!.split(":")[2]);
-  const asked = new Set<string>();
+  const tested = new Set<string>();
   for (const { api, max } of API_TABLE) {
     if (api.name in OPEN) continue;
     const onBroker = api.listeners.includes("broker");
@@ -111,11 +111,14 @@ Deno.test("rights: every API refuses somebody who has none", async () => {
     const login = { mechanism: "PLAIN", user: "alice", password: "alice-secret" };
     if (!onBroker) await logInAt(client, login, systemRandom);
     const body = (BODIES[api.name] ?? {}) as Draft<Message>;
-    const answer = await client.request(api as Api, max, body);
-    const codes = codesIn(answer);
-    assert(codes.some((code) => REFUSALS.includes(code)), `${api.name}: ${JSON.stringify(answer)}`);
-    asked.add(api.name);
+    const response = await client.request(api as Api, max, body);
+    const codes = codesIn(response);
+    assert(
+      codes.some((code) => AUTHORIZATION_ERRORS.includes(code)),
+      `${api.name}: ${JSON.stringify(response)}`,
+    );
+    tested.add(api.name);
     client[Symbol.dispose]();
   }
-  assertEquals(Object.keys(BODIES).filter((name) => !asked.has(name)), []);
+  assertEquals(Object.keys(BODIES).filter((name) => !tested.has(name)), []);
 });

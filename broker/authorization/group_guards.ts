@@ -1,4 +1,4 @@
-/** Rights on groups: who may join, commit, look, and delete. */
+/** Authorizes the consumer group APIs. */
 import {
   filterInSteps,
   forEachInSteps,
@@ -28,8 +28,11 @@ import { authorizeEach, deniedTopic, type Guard, guard, onNamed, withDenied } fr
 
 const { GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, NONE } = ErrorCode;
 
-/** Groups with an error, or whose operations nobody asked for, are as they were. */
-function withOwnOperations<
+/**
+ * Limits `authorizedOperations` to the client's permissions, unless the group has an error or they
+ * were not requested.
+ */
+function withAuthorizedOperations<
   T extends { errorCode?: number; authorizedOperations?: number; groupId?: string },
 >(group: T, access: Access): T {
   const { errorCode = NONE, authorizedOperations = OPERATIONS_NOT_ASKED, groupId = "" } = group;
@@ -60,7 +63,7 @@ const describeGroups = guard(DescribeGroups, function* (request, access) {
     *complete(response) {
       const described = yield* mapInSteps(
         response.groups ?? [],
-        (each) => withOwnOperations(each, access),
+        (each) => withAuthorizedOperations(each, access),
       );
       return { ...response, groups: [...denied, ...described] };
     },
@@ -101,7 +104,7 @@ const offsetDelete = guard(OffsetDelete, function* (request, access) {
   return {
     request: { ...request, topics },
     complete(response) {
-      // An error of the group comes before those of its topics.
+      // A group error takes precedence over topic errors.
       if ((response.errorCode ?? NONE) !== NONE) return response;
       return { ...response, topics: [...denied, ...response.topics ?? []] };
     },
@@ -144,7 +147,7 @@ const consumerGroupDescribe = guard(ConsumerGroupDescribe, function* (request, a
       const groups: DescribedGroup[] = denied;
       for (const group of response.groups ?? []) {
         groups.push(
-          (yield* mayDescribeTopicsOf(group, access)) ? withOwnOperations(group, access) : {
+          (yield* mayDescribeTopicsOf(group, access)) ? withAuthorizedOperations(group, access) : {
             groupId: group.groupId,
             errorCode: TOPIC_AUTHORIZATION_FAILED,
             errorMessage:

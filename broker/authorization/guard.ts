@@ -1,10 +1,10 @@
 /**
- * What stands between a request and its handler where there is an authorizer: a guard refuses the request
- * or parts of it, hands on the rest, and takes out of the answer what the client may not see. So handlers
- * know nothing of rights.
+ * A guard authorizes a request before its handler runs. It denies all or part of the request,
+ * passes on the rest, and removes unauthorized resources from the response. This keeps
+ * authorization out of the handlers.
  *
- * A guard never calls the handler. It returns a verdict, and does work that grows with the request or the
- * response in generators, which `guarded` runs with the pacer.
+ * A guard never calls the handler. It returns a verdict, and does work that grows with the request
+ * or the response in generators, which `guarded` runs with the pacer.
  */
 import { forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
@@ -13,14 +13,14 @@ import type { OperationName, ResourceTypeName } from "../../security/acl.ts";
 import type { Access } from "./access.ts";
 
 type Request<Q extends Fields> = Decoded<Message<Q>>;
-type Answer<S extends Fields> = Draft<Message<S>>;
+type Response<S extends Fields> = Draft<Message<S>>;
 
 /** Either the complete response, or the authorized part of the request and how to complete its response. */
 export type Verdict<Q extends Fields, S extends Fields> =
-  | { readonly response: Answer<S> }
+  | { readonly response: Response<S> }
   | {
     readonly request: Request<Q>;
-    readonly complete?: (response: Answer<S>) => Answer<S> | Steps<Answer<S>>;
+    readonly complete?: (response: Response<S>) => Response<S> | Steps<Response<S>>;
   };
 
 /** Throws `KafkaError` to deny the whole request. Must have no side effects other than logging denials. */
@@ -41,11 +41,11 @@ export function guard<Q extends Fields, S extends Fields>(
   return { key, check: check as unknown as Check<Fields, Fields> };
 }
 
-/** Whoever may connect may ask this. */
+/** A guard for an API that needs no permission. */
 export const open = <Q extends Fields, S extends Fields>(api: Api<Q, S>): Guard =>
   guard(api, (request) => ({ request }));
 
-/** Refuses whoever has not this right on the cluster. */
+/** A guard that requires one of these operations on the cluster. */
 export const onCluster = <Q extends Fields, S extends Fields>(
   api: Api<Q, S>,
   ...oneOf: OperationName[]
@@ -57,7 +57,7 @@ export const onCluster = <Q extends Fields, S extends Fields>(
     return { request };
   });
 
-/** Refuses whoever has not this right on what the request names. */
+/** A guard that requires an operation on the resource that the request names. */
 export const onNamed = <Q extends Fields, S extends Fields>(
   api: Api<Q, S>,
   operation: OperationName,

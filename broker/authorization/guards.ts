@@ -1,6 +1,6 @@
 /**
- * What each API asks of its clients, said once: `ApiEntry` puts it before the handler. An API that is not
- * listed is for other nodes only.
+ * The permissions that each API requires. `ApiEntry` runs the guard before the handler. An API that
+ * is not listed is for other nodes only, and requires CLUSTER_ACTION.
  */
 import { Fetch, type FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
@@ -61,12 +61,12 @@ import { METADATA_GUARDS } from "./metadata_guards.ts";
 import { TOPIC_GUARDS } from "./topic_guards.ts";
 import { TRANSACTION_GUARDS } from "./transaction_guards.ts";
 
-/** The kinds of keys of FindCoordinator. */
+/** The key types of FindCoordinator. */
 const GROUP_KEY = 0;
 const TRANSACTION_KEY = 1;
 
-/** From it on one request asks for several keys. */
-const SEVERAL_KEYS_VERSION = 4;
+/** The first FindCoordinator version with batched keys. */
+const BATCHED_KEYS_VERSION = 4;
 
 const findCoordinator = guard(FindCoordinator, function* (request, access) {
   const { keyType, key, coordinatorKeys } = request;
@@ -76,7 +76,7 @@ const findCoordinator = guard(FindCoordinator, function* (request, access) {
     return { request };
   }
   const type = isGroup ? "GROUP" : "TRANSACTIONAL_ID";
-  if (access.context.version < SEVERAL_KEYS_VERSION) {
+  if (access.context.version < BATCHED_KEYS_VERSION) {
     access.require("DESCRIBE", type, key);
     return { request };
   }
@@ -103,7 +103,9 @@ const findCoordinator = guard(FindCoordinator, function* (request, access) {
   };
 });
 
-/** Consumers' rights are looked at in the handler, since a session remembers what was asked for before. */
+/**
+ * Topics are authorized in the handler, because a session adds partitions from earlier requests.
+ */
 const fetch = guard(Fetch, (request, access) => {
   const { client, isElsewhere } = access.context;
   if (client.role === "controller") access.require("CLUSTER_ACTION", "CLUSTER");
@@ -146,7 +148,7 @@ const GUARDS: readonly Guard[] = [
   open(SaslAuthenticate),
   open(GetTelemetrySubscriptions),
   open(PushTelemetry),
-  // A token's owner has all rights to it; others are asked for in the handlers.
+  // A token's owner needs no ACL. The handlers authorize other principals.
   open(CreateDelegationToken),
   open(RenewDelegationToken),
   open(ExpireDelegationToken),
@@ -184,7 +186,7 @@ function authorizeAndHandle(
 ): Response {
   const { context } = access;
   const verdict = check(request, access);
-  if (!isSteps(verdict)) return carryOut(handler, verdict, access);
+  if (!isSteps(verdict)) return applyVerdict(handler, verdict, access);
   const { image } = context.services;
   return inStepsThen(
     context,
@@ -192,11 +194,11 @@ function authorizeAndHandle(
     (settled) =>
       context.services.image !== image && access.hasMissedTopic()
         ? authorizeAndHandle(handler, check, request, access)
-        : carryOut(handler, settled, access),
+        : applyVerdict(handler, settled, access),
   );
 }
 
-function carryOut(
+function applyVerdict(
   handler: ApiHandler,
   verdict: Verdict<Fields, Fields>,
   { context }: Access,
@@ -213,7 +215,7 @@ function carryOut(
   return handled instanceof Promise ? handled.then(finish) : finish(handled);
 }
 
-/** The handler with its guard before it; where there is no authorizer, it is as it was. */
+/** Wraps a handler with its guard, which is skipped if there is no authorizer. */
 export function guarded(handler: ApiHandler): ApiHandler {
   const { api } = handler;
   const { check } = byKey.get(api.key) ?? onCluster(api, "CLUSTER_ACTION");

@@ -1,4 +1,4 @@
-/** Rights on what there is: topics that the client may not describe do not exist for it. */
+/** Authorizes the metadata APIs. A topic is hidden from clients that may not describe it. */
 import { filterInSteps, mapInSteps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
@@ -12,24 +12,24 @@ import { authorizeEach, type Guard, guard } from "./guard.ts";
 
 const { TOPIC_AUTHORIZATION_FAILED } = ErrorCode;
 
-/** The operations on the cluster that the client has, if it asked for them. */
-function clusterOperations(told: number | undefined, access: Access): number | undefined {
-  if (told === undefined || told === OPERATIONS_NOT_ASKED) return told;
-  return access.permits("DESCRIBE", "CLUSTER") ? access.limit(told, "CLUSTER") : 0;
+/** Returns the client's authorized operations on the cluster, if it requested them. */
+function clusterOperations(operations: number | undefined, access: Access): number | undefined {
+  if (operations === undefined || operations === OPERATIONS_NOT_ASKED) return operations;
+  return access.permits("DESCRIBE", "CLUSTER") ? access.limit(operations, "CLUSTER") : 0;
 }
 
-function withOwnOperations<
+function withAuthorizedOperations<
   T extends { readonly name?: string | null; readonly topicAuthorizedOperations?: number },
 >(topic: T, access: Access): T {
   const { name, topicAuthorizedOperations = OPERATIONS_NOT_ASKED } = topic;
   if (topicAuthorizedOperations === OPERATIONS_NOT_ASKED) return topic;
-  const own = access.limit(topicAuthorizedOperations, "TOPIC", name ?? "");
-  return { ...topic, topicAuthorizedOperations: own };
+  const authorized = access.limit(topicAuthorizedOperations, "TOPIC", name ?? "");
+  return { ...topic, topicAuthorizedOperations: authorized };
 }
 
-type WantedTopic = NonNullable<MetadataRequest["topics"]>[number];
+type RequestedTopic = NonNullable<MetadataRequest["topics"]>[number];
 
-/** Whether a topic would be made for this request although the client may not make it. */
+/** Whether this request would auto-create a topic that the client may not create. */
 function isForbiddenCreation(topic: string, request: MetadataRequest, access: Access): boolean {
   const { image, config } = access.context.services;
   if (!request.allowAutoTopicCreation || !config.boolean("auto.create.topics.enable")) return false;
@@ -42,21 +42,21 @@ const metadata = guard(Metadata, function* (request, access) {
   const isAll = topics === null || (access.context.version === 0 && topics.length === 0);
   const failed: { errorCode: number; name: string | null; topicId: string; isInternal: boolean }[] =
     [];
-  const refuse = (name: string | null, topicId: string, isInternal: boolean) => {
+  const deny = (name: string | null, topicId: string, isInternal: boolean) => {
     failed.push({ errorCode: TOPIC_AUTHORIZATION_FAILED, name, topicId, isInternal });
     return false;
   };
-  const mayAsk = ({ name, topicId }: WantedTopic) => {
+  const isAuthorized = ({ name, topicId }: RequestedTopic) => {
     const topic = access.topicName(name, topicId);
     if (topic === undefined) return true;
     if (!access.permits("DESCRIBE", "TOPIC", topic)) {
-      return topicId === ZERO_UUID ? refuse(topic, ZERO_UUID, false) : refuse(null, topicId, false);
+      return topicId === ZERO_UUID ? deny(topic, ZERO_UUID, false) : deny(null, topicId, false);
     }
     return !isForbiddenCreation(topic, request, access) ||
-      refuse(topic, ZERO_UUID, isInternalTopic(topic));
+      deny(topic, ZERO_UUID, isInternalTopic(topic));
   };
-  const allowed = isAll ? topics : yield* filterInSteps(topics!, mayAsk);
-  // In version 0 no topics would be all of them.
+  const allowed = isAll ? topics : yield* filterInSteps(topics!, isAuthorized);
+  // In version 0, an empty list means all topics.
   const hasNone = !isAll && allowed!.length === 0;
   return {
     request: { ...request, topics: allowed },
@@ -65,7 +65,10 @@ const metadata = guard(Metadata, function* (request, access) {
       const visible = isAll
         ? yield* filterInSteps(listed, ({ name }) => access.sees("DESCRIBE", "TOPIC", name ?? ""))
         : listed;
-      const described = yield* mapInSteps(visible, (topic) => withOwnOperations(topic, access));
+      const described = yield* mapInSteps(
+        visible,
+        (topic) => withAuthorizedOperations(topic, access),
+      );
       return {
         ...response,
         clusterAuthorizedOperations: clusterOperations(
@@ -80,12 +83,12 @@ const metadata = guard(Metadata, function* (request, access) {
 
 const describeTopicPartitions = guard(DescribeTopicPartitions, function* (request, access) {
   const isAll = request.topics.length === 0;
-  // Where all are asked for, they are named, so that no page ends at one that is hidden.
-  const wanted = isAll
+  // List all topics explicitly, so that the next cursor cannot reveal a hidden one.
+  const requested = isAll
     ? yield* mapInSteps(access.context.services.image.topicsByName.keys(), (name) => ({ name }))
     : request.topics;
   const [allowed, denied] = yield* authorizeEach(
-    wanted,
+    requested,
     ({ name }) => access[isAll ? "sees" : "permits"]("DESCRIBE", "TOPIC", name),
     ({ name }) => ({ errorCode: TOPIC_AUTHORIZATION_FAILED, name }),
   );
@@ -104,7 +107,7 @@ const describeTopicPartitions = guard(DescribeTopicPartitions, function* (reques
     *complete(response) {
       const described = yield* mapInSteps(
         response.topics ?? [],
-        (topic) => withOwnOperations(topic, access),
+        (topic) => withAuthorizedOperations(topic, access),
       );
       return { ...response, topics: described.concat(failed) };
     },

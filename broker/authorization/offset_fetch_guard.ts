@@ -1,4 +1,6 @@
-/** OffsetFetch: of each group the offsets of topics that the client may describe. */
+/**
+ * Authorizes OffsetFetch, which returns only the offsets of topics that the client may describe.
+ */
 import { filterInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
@@ -8,17 +10,19 @@ import { authorizeEach, guard } from "./guard.ts";
 
 const { GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, NONE } = ErrorCode;
 
-/** A topic by name, or by id in later versions. */
+/** A topic is identified by name, or by ID in later versions. */
 interface Topic {
   readonly name?: string;
   readonly topicId?: string;
 }
 
-interface WantedTopic extends Topic {
+interface RequestedTopic extends Topic {
   readonly partitionIndexes: readonly number[];
 }
 
-/** Whether the client may see a topic; of an id that nobody knows the handler says so. */
+/**
+ * Whether the client may describe a topic. An unknown ID passes, so that the handler reports it.
+ */
 function mayDescribe(
   { name = "", topicId = ZERO_UUID }: Topic,
   access: Access,
@@ -28,7 +32,7 @@ function mayDescribe(
   return topic === undefined || access[method]("DESCRIBE", "TOPIC", topic);
 }
 
-function deniedTopic({ partitionIndexes, ...topic }: WantedTopic) {
+function deniedTopic({ partitionIndexes, ...topic }: RequestedTopic) {
   return {
     ...topic,
     partitions: partitionIndexes.map((partitionIndex) => ({
@@ -46,7 +50,7 @@ interface AuthorizedTopics<T> {
   readonly denied: readonly ReturnType<typeof deniedTopic>[];
 }
 
-function* authorizeTopics<T extends WantedTopic>(
+function* authorizeTopics<T extends RequestedTopic>(
   topics: T[] | null,
   access: Access,
 ): Steps<AuthorizedTopics<T>> {

@@ -37,7 +37,7 @@ Deno.test("replica fetch: a client without CLUSTER_ACTION does not count as a li
   assertEquals(denied.sessionId, 0);
 });
 
-Deno.test("fetch session: a client that may read nothing gets none", async () => {
+Deno.test("fetch session: is not created for a client that may read no partition", async () => {
   await using secured = await SecuredBroker.start();
   await createTopic(secured.admin, "t");
   assertEquals((await fetch(await secured.as("alice"))).sessionId, 0);

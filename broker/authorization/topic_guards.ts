@@ -1,4 +1,4 @@
-/** Rights on topics: who may write, look, make and delete. */
+/** Authorizes Produce and the other APIs that operate on the partitions of a topic. */
 import { duplicatesInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode, errorMessage } from "../../protocol/errors.ts";
 import { Produce, type ProduceRequest } from "../../protocol/messages/00_produce.ts";
@@ -22,7 +22,7 @@ import {
 const { TOPIC_AUTHORIZATION_FAILED } = ErrorCode;
 const DENIED_MESSAGE = errorMessage(TOPIC_AUTHORIZATION_FAILED);
 
-/** Whether somebody writes in a transaction; what is no batch, the handler refuses. */
+/** Whether any batch is transactional. Invalid batches are left for the handler to reject. */
 function hasTransactionalRecords({ topicData }: ProduceRequest): boolean {
   return topicData.some(({ partitionData }) =>
     partitionData.some(({ records }) =>
@@ -75,7 +75,7 @@ function* authorizeProduce(
   if (denied.length === 0) return { request };
   if (request.acks === 0) {
     throw new CloseConnectionError(
-      "Produce with acks=0 names a topic that the client may not write",
+      "Produce with acks=0 failed: the client is not authorized to write to a topic",
     );
   }
   if (topicData.length === 0) return { response: { responses: denied } };

@@ -1,4 +1,7 @@
-/** Rights on transactions: by transactional id, and on what is written in them. */
+/**
+ * Authorizes the transaction APIs, by transactional ID and by the topics and groups in the
+ * transaction.
+ */
 import { filterInSteps, mapInSteps } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
@@ -27,7 +30,7 @@ const {
   OPERATION_NOT_ATTEMPTED,
 } = ErrorCode;
 
-/** From it on, only brokers ask (KIP-890). */
+/** Starting with this version, only brokers send AddPartitionsToTxn (KIP-890). */
 const BROKERS_ONLY_VERSION = 4;
 
 const initProducerId = guard(InitProducerId, (request, access) => {
@@ -51,7 +54,7 @@ const addPartitionsToTxn = guard(AddPartitionsToTxn, function* (request, access)
   const { v3AndBelowTopics: topics } = request;
   const isAllowed = yield* mapInSteps(topics, ({ name }) => access.permits("WRITE", "TOPIC", name));
   if (!isAllowed.includes(false)) return { request };
-  // One that is refused keeps the others out as well.
+  // If any topic is denied, no partition is added.
   const { image } = access.context.services;
   const resultsByTopicV3AndBelow = yield* mapInSteps(topics.entries(), ([i, topic]) => ({
     name: topic.name,

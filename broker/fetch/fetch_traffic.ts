@@ -1,17 +1,20 @@
-/** Counts what a fetch reads and sends, for each of its partitions. */
+/** Records the traffic metrics of a fetch, per partition. */
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { TopicTraffics } from "../../metrics/topic_traffic.ts";
 import type { Client } from "../network/client.ts";
 import type { PartitionRead } from "./read_partitions.ts";
 
-/** A request has read these; reads that follow while it waits are its own, too. */
+/**
+ * Counts one fetch request per partition. Repeated reads while the request waits are not counted
+ * again.
+ */
 export function countReads(reads: readonly PartitionRead[], topics: TopicTraffics): void {
   for (const { partition, source } of reads) {
     (source?.traffic ?? topics.of(partition.topic!)).fetching();
   }
 }
 
-/** Their records are on the way, to a consumer or to another broker. */
+/** Counts the bytes sent to a consumer or a follower. */
 export function countSent(reads: readonly PartitionRead[], to: Client, isReplica: boolean): void {
   for (const { partition, info, source } of reads) {
     const bytes = info?.slice?.byteLength ?? 0;
@@ -21,7 +24,7 @@ export function countSent(reads: readonly PartitionRead[], to: Client, isReplica
   }
 }
 
-/** The same for the rate at which a reassignment may go on. */
+/** Charges the bytes sent to the leader's replication throttle. */
 export function countThrottled(reads: readonly PartitionRead[], replicas: ReplicaManager): void {
   const { leaderThrottle } = replicas;
   if (!leaderThrottle.isActive) return;

@@ -1,6 +1,6 @@
 /**
- * Reading what a fetch asks for: partition after partition, within the limits of each and of the
- * whole answer (KIP-74).
+ * Reads the partitions of a fetch in order, within the per-partition and per-response size limits
+ * (KIP-74).
  */
 import type { Steps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
@@ -13,51 +13,54 @@ import type { FetchPartition } from "./fetch_partition.ts";
 import { NO_PREFERRED_REPLICA } from "./replica_selector.ts";
 import type { IdlePartitions } from "./session_partitions.ts";
 
-/** How much is read for who is to read elsewhere, or later. */
-const NOTHING = { bytesMax: 0, minOneBatch: false };
+/** The read limits for a client that is redirected to another replica or is throttled. */
+const EMPTY_READ_LIMITS = { bytesMax: 0, minOneBatch: false };
 
 export interface FetchParams {
-  /** -1 for consumers; a broker's id for a follower. */
+  /** The follower's broker ID, or -1 for a consumer. */
   readonly replicaId: number;
-  /** The epoch of a follower's registration, or -1. */
+  /** The follower's broker epoch, or -1. */
   readonly replicaEpoch: number;
   readonly maxWaitMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;
   readonly isolation: Isolation;
   readonly leaderOnly: boolean;
-  /** Holds back what followers ask for; null for consumers, and while nothing is throttled. */
+  /** The replication throttle. Null for consumers, or if no throttle is set. */
   readonly throttle: ReplicationThrottle | null;
-  /** Chooses a replica for a consumer, or -1; null where everybody reads from whom he asks. */
+  /** Returns a consumer's preferred read replica, or -1. Null if no replica selector applies. */
   readonly preferredReplica: ((partition: Partition, offset: number) => number) | null;
 }
 
-/** What reading one partition gave. */
+/** The result of reading one partition. */
 export interface PartitionRead {
   readonly partition: FetchPartition;
   readonly errorCode: number;
-  /** Null with an error. */
+  /** Null if the read failed. */
   readonly info: ReadInfo | null;
-  /** The partition that was read; null with an error. */
+  /** The partition that was read, or null if the read failed. */
   readonly source: Partition | null;
   /** The source's `changeCount` at the time of the read. */
   readonly changeCount: number;
-  /** The replica that the consumer is to read from instead, or -1. */
+  /** The preferred read replica, or -1. */
   readonly preferredReplica: number;
 }
 
 export interface FetchReads {
   readonly reads: PartitionRead[];
   readonly bytes: number;
-  /** Whether the answer must not wait: an error, a log that went another way, or more to come. */
+  /**
+   * Whether to respond immediately, for example because of an error, a diverging epoch or more
+   * available records.
+   */
   readonly urgent: boolean;
 }
 
-/** Told of errors that no client can cause. */
+/** Reports unexpected errors, which a client cannot cause. */
 export type ReportError = (error: unknown, topic: string) => void;
 
 export interface ReadContext {
-  /** Whether the fetch has just arrived. Only then is it current about what a follower has. */
+  /** Whether this is the request's first read. Only then are a follower's fetch offsets current. */
   readonly hasArrived?: boolean;
   /** Null unless the fetch is incremental. */
   readonly idle?: IdlePartitions | null;
@@ -71,10 +74,10 @@ export function* readPartitions(
   partitions: readonly FetchPartition[],
   params: FetchParams,
   report: ReportError,
-  { hasArrived = false, idle = null, isOverdue }: ReadContext = {},
+  { hasArrived: isFirstRead = false, idle = null, isOverdue }: ReadContext = {},
 ): Steps<FetchReads> {
   const reads: PartitionRead[] = [];
-  let left = params.maxBytes;
+  let remainingBytes = params.maxBytes;
   let bytes = 0;
   let urgent = false;
   for (const partition of partitions) {
@@ -86,17 +89,17 @@ export function* readPartitions(
           return { reads, bytes, urgent: true };
         }
         // A full response must list every partition, but reading no records is cheap.
-        if (bytes > 0) left = 0;
+        if (bytes > 0) remainingBytes = 0;
       }
     }
-    const bytesMax = Math.min(partition.bytesMax, left);
+    const bytesMax = Math.min(partition.bytesMax, remainingBytes);
     const limits = { bytesMax, minOneBatch: bytes === 0 };
-    const read = readPartition(replicas, partition, params, limits, report, hasArrived);
+    const read = readPartition(replicas, partition, params, limits, report, isFirstRead);
     const length = read.info?.slice?.byteLength ?? 0;
     bytes += length;
-    left = Math.max(0, left - length);
+    remainingBytes = Math.max(0, remainingBytes - length);
     if (isUrgent(read)) urgent = true;
-    else if (hasArrived && idle !== null && isUpToDate(read, params)) {
+    else if (isFirstRead && idle !== null && isUpToDate(read, params)) {
       idle.add(partition, read.source!, read.source!.follower(params.replicaId));
     }
     reads.push(read);
@@ -127,7 +130,7 @@ function isUpToDate(
     partition.fetchOffset >= source!.upperOffset(params.isolation) && partition.knowsOffsets(info!);
 }
 
-/** The answer must not wait, be there records or not. */
+/** Whether to respond immediately, even without records. */
 function isUrgent({ partition, info, preferredReplica }: PartitionRead): boolean {
   return info === null || info.divergingEpoch !== null || info.slice?.continues === true ||
     preferredReplica >= 0 || info.highWatermark > partition.knownWatermark;
@@ -135,44 +138,51 @@ function isUrgent({ partition, info, preferredReplica }: PartitionRead): boolean
 
 function readPartition(
   replicas: ReplicaManager,
-  wanted: FetchPartition,
+  requested: FetchPartition,
   params: FetchParams,
   limits: Pick<ReadOptions, "bytesMax" | "minOneBatch">,
   report: ReportError,
-  hasArrived: boolean,
+  isFirstRead: boolean,
 ): PartitionRead {
   try {
-    const partition = replicas.require(wanted.topic!, wanted.index);
-    requireSameTopic(partition, wanted);
-    if (params.replicaId >= 0) requireFollower(partition, wanted, params.replicaId);
+    const partition = replicas.require(requested.topic!, requested.index);
+    requireSameTopic(partition, requested);
+    if (params.replicaId >= 0) requireFollower(partition, requested, params.replicaId);
     else partition.requireInTouch();
-    const { fetchOffset } = wanted;
+    const { fetchOffset } = requested;
     const { changeCount } = partition;
     const preferredReplica = params.preferredReplica?.(partition, fetchOffset) ??
       NO_PREFERRED_REPLICA;
     const info = partition.read({
       offset: fetchOffset,
-      ...(preferredReplica >= 0 || isHeld(partition, params) ? NOTHING : limits),
+      ...(preferredReplica >= 0 || isThrottled(partition, params) ? EMPTY_READ_LIMITS : limits),
       isolation: params.isolation,
-      currentLeaderEpoch: wanted.currentLeaderEpoch,
-      lastFetchedEpoch: wanted.lastFetchedEpoch,
+      currentLeaderEpoch: requested.currentLeaderEpoch,
+      lastFetchedEpoch: requested.lastFetchedEpoch,
       leaderOnly: params.leaderOnly,
     });
-    // One whose log went another way has less than it says (KAFKA-13141).
-    if (hasArrived && params.replicaId >= 0 && info.divergingEpoch === null) {
+    // A diverged follower does not have the leader's records up to its fetch offset (KAFKA-13141).
+    if (isFirstRead && params.replicaId >= 0 && info.divergingEpoch === null) {
       partition.followerFetched(params.replicaId, {
         offset: fetchOffset,
-        logStartOffset: wanted.followerStartOffset,
+        logStartOffset: requested.followerStartOffset,
         brokerEpoch: params.replicaEpoch,
       });
     }
     const errorCode = ErrorCode.NONE;
-    return { partition: wanted, errorCode, info, source: partition, changeCount, preferredReplica };
+    return {
+      partition: requested,
+      errorCode,
+      info,
+      source: partition,
+      changeCount,
+      preferredReplica,
+    };
   } catch (error) {
-    if (!(error instanceof KafkaError)) report(error, wanted.topic!);
+    if (!(error instanceof KafkaError)) report(error, requested.topic!);
     const preferredReplica = NO_PREFERRED_REPLICA;
     return {
-      partition: wanted,
+      partition: requested,
       errorCode: codeOf(error),
       info: null,
       source: null,
@@ -182,20 +192,22 @@ function readPartition(
   }
 }
 
-function isHeld(partition: Partition, { throttle, replicaId }: FetchParams): boolean {
+function isThrottled(partition: Partition, { throttle, replicaId }: FetchParams): boolean {
   return throttle !== null &&
     throttle.holds(partition, partition.image!.isr.includes(replicaId));
 }
 
-/** A topic may have been deleted and made anew since the client or its session learned its id. */
+/**
+ * The topic may have been deleted and re-created since the client or its session learned the ID.
+ */
 function requireSameTopic(partition: Partition, { topicId }: FetchPartition): void {
   if (topicId === ZERO_UUID || topicId === partition.topicId) return;
   throw new KafkaError("INCONSISTENT_TOPIC_ID");
 }
 
-/** A follower must be among the partition's replicas, and is never the leader itself. */
-function requireFollower(partition: Partition, wanted: FetchPartition, replicaId: number): void {
-  const { currentLeaderEpoch } = wanted;
+/** A follower must be a replica of the partition other than the leader. */
+function requireFollower(partition: Partition, requested: FetchPartition, replicaId: number): void {
+  const { currentLeaderEpoch } = requested;
   partition.requireServing(currentLeaderEpoch, true);
   const isFollower = replicaId !== partition.leaderId &&
     partition.image?.replicas.includes(replicaId) === true;

@@ -34,49 +34,49 @@ async function topicWith(sizes: readonly (readonly number[])[]) {
 const all = (partitions: number, bytesMax?: number) =>
   Array.from({ length: partitions }, (_, partition) => ({ topic: "t", partition, bytesMax }));
 
-const sizes = (answers: readonly { records: Uint8Array | null }[]) =>
-  answers.map(({ records }) => records!.length);
+const sizes = (results: readonly { records: Uint8Array | null }[]) =>
+  results.map(({ records }) => records!.length);
 
-Deno.test("reading partitions: the limit of the whole answer counts over all of them", async () => {
-  await using made = await topicWith([[1000], [1000], [1000], [1000]]);
-  const answers = await fetchPartitions(made.client, all(4), { maxBytes: 2000 });
-  assertEquals(sizes(answers), [1000, 1000, 0, 0]);
-  assertEquals(answers.map(({ errorCode }) => errorCode), [0, 0, 0, 0]);
-  assertEquals(answers.map(({ highWatermark }) => highWatermark), [1, 1, 1, 1]);
+Deno.test("fetch: the response size limit applies across partitions", async () => {
+  await using fixture = await topicWith([[1000], [1000], [1000], [1000]]);
+  const results = await fetchPartitions(fixture.client, all(4), { maxBytes: 2000 });
+  assertEquals(sizes(results), [1000, 1000, 0, 0]);
+  assertEquals(results.map(({ errorCode }) => errorCode), [0, 0, 0, 0]);
+  assertEquals(results.map(({ highWatermark }) => highWatermark), [1, 1, 1, 1]);
 });
 
-Deno.test("reading partitions: the limit of each partition counts for it alone", async () => {
-  await using made = await topicWith([[1000, 1000, 1000], [1000, 1000, 1000]]);
-  const answers = await fetchPartitions(made.client, all(2, 2000));
-  assertEquals(sizes(answers), [2000, 2000]);
+Deno.test("fetch: the partition size limit applies to each partition separately", async () => {
+  await using fixture = await topicWith([[1000, 1000, 1000], [1000, 1000, 1000]]);
+  const results = await fetchPartitions(fixture.client, all(2, 2000));
+  assertEquals(sizes(results), [2000, 2000]);
 });
 
-Deno.test("reading partitions: the first batch comes whole, however small the limits are (KIP-74)", async () => {
-  await using made = await topicWith([[], [5000, 100], [5000]]);
+Deno.test("fetch: the first batch is returned even if it exceeds the limits (KIP-74)", async () => {
+  await using fixture = await topicWith([[], [5000, 100], [5000]]);
   for (const limits of [{ maxBytes: 1 }, { maxBytes: 0 }, {}]) {
-    const answers = await fetchPartitions(made.client, all(3, 10), limits);
-    assertEquals(sizes(answers), [0, 5000, 0]);
+    const results = await fetchPartitions(fixture.client, all(3, 10), limits);
+    assertEquals(sizes(results), [0, 5000, 0]);
   }
 });
 
-Deno.test("reading partitions: a later batch may be cut off, a first one that does not fit is left out", async () => {
-  await using made = await topicWith([[1000, 1000], [1000]]);
-  const answers = await fetchPartitions(made.client, all(2), { maxBytes: 1500 });
-  assertEquals(sizes(answers)[1], 0);
-  const [first] = sizes(answers);
+Deno.test("fetch: a trailing batch may be partial, and a partition whose first batch does not fit is empty", async () => {
+  await using fixture = await topicWith([[1000, 1000], [1000]]);
+  const results = await fetchPartitions(fixture.client, all(2), { maxBytes: 1500 });
+  assertEquals(sizes(results)[1], 0);
+  const [first] = sizes(results);
   assert(first >= 1000 && first <= 1500);
-  const tight = await fetchPartitions(made.client, all(2), { maxBytes: 2900 });
+  const tight = await fetchPartitions(fixture.client, all(2), { maxBytes: 2900 });
   assertEquals(sizes(tight), [2000, 0]);
 });
 
-Deno.test("reading partitions: reading goes on where the last answer ended", async () => {
-  await using made = await topicWith([[]]);
-  const { client } = made;
+Deno.test("fetch: starts at the batch that contains the offset, and rejects offsets out of range", async () => {
+  await using fixture = await topicWith([[]]);
+  const { client } = fixture;
   for (const values of [["a", "b"], ["c"], ["d", "e", "f"]]) {
     await produceBatch(client, "t", batchOf(values));
   }
   const [middle] = await fetchPartitions(client, [{ topic: "t", offset: 1, bytesMax: 1 }]);
-  assertEquals(valuesIn(middle.records), ["a", "b"], "whole batches: the client skips what it has");
+  assertEquals(valuesIn(middle.records), ["a", "b"], "the whole batch is returned");
   const [end] = await fetchPartitions(client, [{ topic: "t", offset: 6 }]);
   assertEquals([end.errorCode, end.records!.length], [ErrorCode.NONE, 0]);
   for (const offset of [7, -1]) {
@@ -86,7 +86,7 @@ Deno.test("reading partitions: reading goes on where the last answer ended", asy
   }
 });
 
-Deno.test("reading partitions: what is large comes from the files as it was written", async () => {
+Deno.test("fetch: large records are returned intact from segment files", async () => {
   await using node = await TestBroker.start({ "log.segment.bytes": "1500000" });
   const client = await node.connect();
   await createTopic(client, "t", { partitions: 2 });
@@ -97,9 +97,9 @@ Deno.test("reading partitions: what is large comes from the files as it was writ
   for (const [partition, values] of written.entries()) {
     for (const value of values) await produceBatch(client, "t", batchOf([value]), { partition });
   }
-  const wanted = [0, 1].map((partition) => ({ topic: "t", partition, offset: 3 }));
-  const found = await fetchPartitions(client, wanted);
-  // An answer has what one segment has of a partition.
+  const requested = [0, 1].map((partition) => ({ topic: "t", partition, offset: 3 }));
+  const found = await fetchPartitions(client, requested);
+  // A response has records from only one segment per partition.
   for (const [partition, { records }] of found.entries()) {
     const values = valuesIn(records);
     assert(values.length >= 4, `${values.length} records`);
@@ -107,16 +107,16 @@ Deno.test("reading partitions: what is large comes from the files as it was writ
   }
 });
 
-Deno.test("reading partitions: errors are told by partition, the others are read", async () => {
-  await using made = await topicWith([[1000]]);
-  const answers = await fetchPartitions(made.client, [
+Deno.test("fetch: an error in one partition does not affect the others", async () => {
+  await using fixture = await topicWith([[1000]]);
+  const results = await fetchPartitions(fixture.client, [
     { topic: "unknown" },
     { topic: "t", partition: 3 },
     { topic: "t" },
   ]);
-  const told = answers.map(({ partitionIndex, errorCode }) => [partitionIndex, errorCode]);
+  const returned = results.map(({ partitionIndex, errorCode }) => [partitionIndex, errorCode]);
   assertEquals(
-    told.toSorted(),
+    returned.toSorted(),
     [
       [0, ErrorCode.NONE],
       [0, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
@@ -125,10 +125,10 @@ Deno.test("reading partitions: errors are told by partition, the others are read
   );
 });
 
-Deno.test("reading partitions: epochs that do not agree are told (KIP-320)", async () => {
-  await using made = await topicWith([[1000]]);
-  await made.node.restart(); // So that there is an earlier epoch.
-  const client = await made.node.connect();
+Deno.test("fetch: a mismatched leader epoch is rejected (KIP-320)", async () => {
+  await using fixture = await topicWith([[1000]]);
+  await fixture.node.restart(); // Bump the leader epoch.
+  const client = await fixture.node.connect();
   const [{ partitions: [{ leaderEpoch }] }] = await describeTopics(client, "t");
   const errorFor = async (currentLeaderEpoch: number) => {
     const partitions = [{ partition: 0, currentLeaderEpoch, partitionMaxBytes: 1000 }];
@@ -141,10 +141,10 @@ Deno.test("reading partitions: epochs that do not agree are told (KIP-320)", asy
   assertEquals(await errorFor(leaderEpoch - 1), ErrorCode.FENCED_LEADER_EPOCH);
 });
 
-Deno.test("reading partitions: who has missed an election is told the leader (KIP-951)", async () => {
-  await using made = await topicWith([[1000]]);
-  await made.node.restart();
-  const client = await made.node.connect();
+Deno.test("fetch: a client with a stale leader epoch gets the current leader (KIP-951)", async () => {
+  await using fixture = await topicWith([[1000]]);
+  await fixture.node.restart();
+  const client = await fixture.node.connect();
   const [{ topicId, partitions: [{ leaderEpoch }] }] = await describeTopics(client, "t");
   const currentLeaderEpoch = leaderEpoch - 1;
   const partitions = [{ partition: 0, currentLeaderEpoch, partitionMaxBytes: 1000 }];
@@ -154,15 +154,15 @@ Deno.test("reading partitions: who has missed an election is told the leader (KI
   assertEquals(errorCode, ErrorCode.FENCED_LEADER_EPOCH);
   assertEquals([currentLeader.leaderId, currentLeader.leaderEpoch], [1, leaderEpoch]);
   assertEquals(nodeEndpoints.map(({ nodeId, host, port }) => [nodeId, host, port]), [
-    [1, "127.0.0.1", made.node.port],
+    [1, "127.0.0.1", fixture.node.port],
   ]);
 });
 
-Deno.test("reading partitions: topics are found by id; an unknown or an old id is told", async () => {
-  await using made = await topicWith([[1000]]);
-  const [{ topicId }] = await describeTopics(made.client, "t");
+Deno.test("fetch: resolves topic IDs, and returns UNKNOWN_TOPIC_ID for an unknown one", async () => {
+  await using fixture = await topicWith([[1000]]);
+  const [{ topicId }] = await describeTopics(fixture.client, "t");
   const unknown = "AAAAAAAAAAAAAAAAAAAAQA";
-  const { responses } = await made.client.request(Fetch, 13, {
+  const { responses } = await fixture.client.request(Fetch, 13, {
     maxBytes: 10_000,
     sessionEpoch: -1,
     topics: [unknown, topicId].map((id) => ({
@@ -170,16 +170,16 @@ Deno.test("reading partitions: topics are found by id; an unknown or an old id i
       partitions: [{ partition: 0, partitionMaxBytes: 10_000 }],
     })),
   });
-  const told = new Map(
+  const returned = new Map(
     responses.map(({ topicId, partitions: [partition] }) => [topicId, partition]),
   );
-  assertEquals(told.get(unknown)!.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
-  assertEquals(told.get(topicId)!.records!.length, 1000);
+  assertEquals(returned.get(unknown)!.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
+  assertEquals(returned.get(topicId)!.records!.length, 1000);
 });
 
-Deno.test("reading partitions: a session does not read a new topic of an old one's name", async () => {
-  await using made = await topicWith([[1000]]);
-  const { client } = made;
+Deno.test("fetch: a session does not read a re-created topic of the same name", async () => {
+  await using fixture = await topicWith([[1000]]);
+  const { client } = fixture;
   const [{ topicId }] = await describeTopics(client, "t");
   const topics = [{ topicId, partitions: [{ partition: 0, partitionMaxBytes: 10_000 }] }];
   const { sessionId } = await client.request(Fetch, 13, { sessionEpoch: 0, topics });
@@ -192,7 +192,7 @@ Deno.test("reading partitions: a session does not read a new topic of an old one
   assertEquals(records!.length, 0);
 });
 
-Deno.test("reading partitions: what no client can cause is reported", () => {
+Deno.test("fetch: an unexpected error is reported", () => {
   const replicas = {
     require(): never {
       throw new TypeError("disk on fire");
@@ -223,6 +223,6 @@ Deno.test("reading partitions: what no client can cause is reported", () => {
   const report = (error: unknown) => logger.error(String(error));
   const { reads, urgent } = atOnce(readPartitions(replicas, [partition], params, report));
   assertEquals(reads[0].errorCode, ErrorCode.UNKNOWN_SERVER_ERROR);
-  assert(urgent, "an error is answered at once");
+  assert(urgent, "an error completes the fetch immediately");
   assertEquals(logger.lines.map(({ message }) => message), ["TypeError: disk on fire"]);
 });

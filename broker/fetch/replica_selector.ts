@@ -1,4 +1,4 @@
-/** Which replica a consumer is to read from: one in its own rack, where there is one (KIP-392). */
+/** Selects a replica in the consumer's rack to fetch from, if there is one (KIP-392). */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Partition } from "../../cluster/replicas/partition.ts";
 import type { Follower } from "../../cluster/replication/follower.ts";
@@ -6,19 +6,19 @@ import { nodeEndpoint } from "../handlers/shared/leader_hints.ts";
 
 export const RACK_AWARE_SELECTOR = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-/** The consumer reads from whom it asks. */
+/** The consumer keeps fetching from the current broker. */
 export const NO_PREFERRED_REPLICA = -1;
 
-/** A consumer as the selector sees it. */
+/** The properties of a consumer that the selector uses. */
 export interface ReaderPlace {
   readonly rack: string;
-  /** The listener that it came to, where it must reach the replica, too. */
+  /** The listener that the consumer connected to. The selected replica must have it too. */
   readonly listener: string;
 }
 
 /**
- * The replica that a consumer had better read from than from this leader: of those in its rack that are in sync and
- * have the offset, the one that is furthest. -1 where there is none (`RackAwareReplicaSelector`).
+ * Returns the most caught-up in-sync follower in the consumer's rack that has the offset. Returns
+ * -1 if there is none, or if the leader is in that rack (`RackAwareReplicaSelector`).
  */
 export function preferredReplica(
   partition: Partition,

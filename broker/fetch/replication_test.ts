@@ -1,6 +1,6 @@
 /**
- * Partitions on several nodes: what is written to the leader gets to the others, and ways in which clusters have lost
- * data, each with the fault that it is about done on purpose.
+ * Replication from a leader to its followers, and known data loss scenarios. Each scenario also
+ * runs with its bug injected, to show that it detects the bug.
  */
 import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
@@ -14,10 +14,10 @@ import { REPLICATION_BUGS } from "../../tests/sim/bugs/replication_bugs.ts";
 
 const ACKS_ALL = -1;
 
-/** Three nodes with a partition on all of them, which the first one leads. */
-class Three extends ReplicaCluster {
-  static async started(configs: Record<string, string> = {}): Promise<Three> {
-    const cluster = await new Three().startAll();
+/** Three nodes that replicate one partition. Node 1 is the initial leader. */
+class ThreeNodeCluster extends ReplicaCluster {
+  static async started(configs: Record<string, string> = {}): Promise<ThreeNodeCluster> {
+    const cluster = await new ThreeNodeCluster().startAll();
     cluster.createTopic("t", [[1, 2, 3]], configs);
     await cluster.settle();
     return cluster;
@@ -27,7 +27,7 @@ class Three extends ReplicaCluster {
     return this.nodes.get(id)!.partition("t")!;
   }
 
-  /** Appends on a node that leads, by its own word. Returns the offset after it. */
+  /** Appends on a node that considers itself the leader. Returns the next offset. */
   append(id: number, ...values: string[]): number {
     return this.of(id).append(textBatch(values), "client", ACKS_ALL).lastOffset + 1;
   }
@@ -49,7 +49,7 @@ class Three extends ReplicaCluster {
     return this.controller.partition("t");
   }
 
-  /** The controller takes the leader for gone, and then for back; another one leads. */
+  /** Fences and unfences a broker, so that another one becomes the leader. */
   depose(id: number): void {
     this.controller.fence(id);
     this.controller.heartbeat(id);
@@ -57,8 +57,8 @@ class Three extends ReplicaCluster {
   }
 }
 
-Deno.test("replication: followers have what the leader has, without any time going by", async () => {
-  const cluster = await Three.started();
+Deno.test("replication: followers replicate a write without waiting for a timer", async () => {
+  const cluster = await ThreeNodeCluster.started();
   const end = cluster.append(1, "a", "b");
   await cluster.settle();
   assertEquals(cluster.all, Array(3).fill(["a", "b"]));
@@ -68,8 +68,8 @@ Deno.test("replication: followers have what the leader has, without any time goi
   assert(cluster.logger.lines.every(({ level }) => level !== "error" && level !== "warn"));
 });
 
-Deno.test("replication: a follower that was killed holds up nobody, and comes in again", async () => {
-  const cluster = await Three.started();
+Deno.test("replication: a killed follower does not block writes, and rejoins the ISR after a restart", async () => {
+  const cluster = await ThreeNodeCluster.started();
   cluster.kill(3);
   const end = cluster.append(1, "a");
   await cluster.settle();
@@ -80,8 +80,8 @@ Deno.test("replication: a follower that was killed holds up nobody, and comes in
   assertEquals([cluster.partition.isr, cluster.values(3)], [[1, 2, 3], ["a"]]);
 });
 
-Deno.test("replication: a follower that hangs leaves the in-sync set soon, unless it is needed there", async () => {
-  const cluster = await Three.started({ "min.insync.replicas": "2" });
+Deno.test("replication: a hung follower is soon removed from the ISR, unless min.insync.replicas needs it", async () => {
+  const cluster = await ThreeNodeCluster.started({ "min.insync.replicas": "2" });
   await cluster.run(1000, 100);
   cluster.isolate(3);
   const end = cluster.append(1, "a");
@@ -98,8 +98,8 @@ Deno.test("replication: a follower that hangs leaves the in-sync set soon, unles
   assertEquals([cluster.partition.isr, cluster.values(3)], [[1, 2, 3], ["a", "b"]]);
 });
 
-Deno.test("replication: another leader goes on at once with all that is committed", async () => {
-  const cluster = await Three.started({ "min.insync.replicas": "2" });
+Deno.test("replication: a new leader has all committed records and accepts writes immediately", async () => {
+  const cluster = await ThreeNodeCluster.started({ "min.insync.replicas": "2" });
   cluster.append(1, "a");
   await cluster.settle();
   cluster.kill(1);
@@ -112,8 +112,8 @@ Deno.test("replication: another leader goes on at once with all that is committe
   assertEquals([cluster.all, cluster.partition.isr], [Array(3).fill(["a", "b"]), [2, 3, 1]]);
 });
 
-Deno.test("replication: a log that begins later is taken over from there", async () => {
-  const cluster = await Three.started();
+Deno.test("replication: a follower adopts the leader's higher log start offset", async () => {
+  const cluster = await ThreeNodeCluster.started();
   cluster.append(1, "a", "b");
   cluster.append(1, "c", "d");
   await cluster.run(1000);
@@ -128,14 +128,18 @@ Deno.test("replication: a log that begins later is taken over from there", async
   }
 });
 
-Deno.test("replication: a leader that hears nobody sends its clients to look for another one", async () => {
-  const cluster = await Three.started({ "min.insync.replicas": "2" });
+Deno.test("replication: an isolated leader returns NOT_LEADER_OR_FOLLOWER", async () => {
+  const cluster = await ThreeNodeCluster.started({ "min.insync.replicas": "2" });
   cluster.createTopic("alone", [[1]]);
   const errorOf = (run: () => unknown) => assertThrows(run, KafkaError).errorName;
   cluster.isolate(1);
   const end = cluster.append(1, "lost");
   await cluster.run(9000, 500);
-  assertEquals(cluster.of(1).replicationResult(end), null, "the controller may still hear it");
+  assertEquals(
+    cluster.of(1).replicationResult(end),
+    null,
+    "the leader can still reach the controller",
+  );
   cluster.silent.add(1);
   await cluster.run(1000, 500);
   const code = cluster.of(1).replicationResult(end)!;
@@ -145,43 +149,45 @@ Deno.test("replication: a leader that hears nobody sends its clients to look for
   assertEquals([replicas.leadsInVain("t", 0), replicas.leadsInVain("alone", 0)], [true, false]);
   cluster.heal();
   await cluster.run(1000);
-  assertEquals(cluster.of(1).replicationResult(end), ErrorCode.NONE, "nobody else was elected");
+  assertEquals(cluster.of(1).replicationResult(end), ErrorCode.NONE, "no other leader was elected");
   cluster.append(1, "next");
 });
 
-Deno.test("replication: deleted records are gone once no replica has them any more", async () => {
-  const cluster = await Three.started();
+Deno.test("replication: deleting records completes once all replicas have deleted them", async () => {
+  const cluster = await ThreeNodeCluster.started();
   cluster.append(1, "a", "b");
   await cluster.run(1000);
   cluster.cut(1, 3);
   const partition = cluster.of(1);
   const offset = partition.deleteRecords(1);
-  let isOver = false;
-  const over = deletedEverywhere([{ partition, offset }], 5000, cluster.clock)
-    .then(() => isOver = true);
+  let isDone = false;
+  const deleted = deletedEverywhere([{ partition, offset }], 5000, cluster.clock)
+    .then(() => isDone = true);
   await cluster.run(2000);
-  assertEquals([partition.lowWatermark, cluster.of(2).log.logStartOffset, isOver], [0, 1, false]);
+  assertEquals([partition.lowWatermark, cluster.of(2).log.logStartOffset, isDone], [0, 1, false]);
   cluster.heal();
   await cluster.run(1500);
-  assertEquals([partition.lowWatermark, cluster.of(3).log.logStartOffset, isOver], [1, 1, true]);
-  await over;
+  assertEquals([partition.lowWatermark, cluster.of(3).log.logStartOffset, isDone], [1, 1, true]);
+  await deleted;
 });
 
 for (const side of ["leader", "follower"]) {
-  Deno.test(`replication: a replica that is named for it is copied no faster than the ${side} may`, async () => {
+  Deno.test(`replication: a throttled replica catches up no faster than the ${side} throttle allows`, async () => {
     const configs = {
       [`${side}.replication.throttled.rate`]: "1000",
-      "replica.fetch.max.bytes": "1000", // An answer brings one batch.
+      "replica.fetch.max.bytes": "1000", // One batch per response.
     };
-    const cluster = await new Three({ configs }).startAll();
-    const named = side === "leader" ? "0:1" : "0:3";
-    cluster.createTopic("t", [[1, 2, 3]], { [`${side}.replication.throttled.replicas`]: named });
+    const cluster = await new ThreeNodeCluster({ configs }).startAll();
+    const throttledReplicas = side === "leader" ? "0:1" : "0:3";
+    cluster.createTopic("t", [[1, 2, 3]], {
+      [`${side}.replication.throttled.replicas`]: throttledReplicas,
+    });
     await cluster.settle();
     const files = cluster.kill(3);
     for (let i = 0; i < 30; i++) cluster.append(1, "x".repeat(1000));
     await cluster.run(100);
     assertEquals(cluster.of(2).log.logEndOffset, 30, "it is in sync");
-    await cluster.run(12_000, 500); // What has gone to the second one does not count any more.
+    await cluster.run(12_000, 500); // Let the bytes sent to node 2 leave the quota window.
     await cluster.start(3, files);
     const seen: number[] = [];
     for (let i = 0; i < 3; i++) {
@@ -194,28 +200,28 @@ for (const side of ["leader", "follower"]) {
   });
 }
 
-/** Whether a fetch's answer has a partition whose log went another way. */
-function saysWhereToCut(answer: unknown): boolean {
-  const { responses = [] } = answer as FetchResponse;
+/** Whether a Fetch response has a partition with a diverging epoch. */
+function hasDivergingEpoch(response: unknown): boolean {
+  const { responses = [] } = response as FetchResponse;
   return responses.some(({ partitions = [] }) =>
     partitions.some(({ divergingEpoch }) => (divergingEpoch?.epoch ?? -1) >= 0)
   );
 }
 
-/** What must come out well, and does not with something made wrong on purpose. */
+/** Each scenario must pass, and must fail when its bug is injected. */
 const SCENARIOS: readonly [
   name: string,
   fault: keyof typeof REPLICATION_BUGS,
   run: () => Promise<void>,
 ][] = [
   [
-    "a broker without its data does not get in by what it was before",
+    "a broker that lost its data cannot join the ISR with its previous broker epoch",
     "a broker with an empty disk joins the ISR by its previous broker epoch (KIP-903)",
     async () => {
-      const cluster = await Three.started();
+      const cluster = await ThreeNodeCluster.started();
       cluster.append(1, "a");
       await cluster.settle();
-      cluster.cut(1, 0); // What the leader proposes is on its way for long.
+      cluster.cut(1, 0); // Delay the leader's AlterPartition request.
       cluster.depose(3);
       await cluster.run(1000);
       assertEquals(cluster.partition.isr, [1, 2]);
@@ -229,10 +235,10 @@ const SCENARIOS: readonly [
     },
   ],
   [
-    "a follower has nothing for committed that it is about to cut",
+    "a follower does not commit records that it is about to truncate",
     "a follower raises its high watermark before it truncates (KAFKA-14704)",
     async () => {
-      const cluster = await Three.started();
+      const cluster = await ThreeNodeCluster.started();
       cluster.append(1, "a");
       await cluster.run(1000);
       cluster.isolate(1);
@@ -255,20 +261,20 @@ const SCENARIOS: readonly [
     },
   ],
   [
-    "an answer that comes late cuts nothing that another leader has committed",
+    "a delayed fetch response does not truncate records that a later leader committed",
     "a follower applies a fetch response from an earlier leader epoch (KAFKA-18991)",
     async () => {
-      const cluster = await Three.started();
-      cluster.createTopic("other", [[2, 1, 3]]); // So that there is a session with the second one.
+      const cluster = await ThreeNodeCluster.started();
+      cluster.createTopic("other", [[2, 1, 3]]); // Keeps a fetch session with node 2 open.
       cluster.append(1, "a");
       await cluster.run(1000);
       cluster.isolate(1);
       cluster.append(1, "lost");
-      // The second one says where to cut, and that is on its way for long.
+      // Delay node 2's response with the diverging epoch.
       const late = Promise.withResolvers<void>();
       let held = 0;
-      cluster.holdAnswer = (from, to, answer) => {
-        const isHeld = from === 2 && to === 1 && held === 0 && saysWhereToCut(answer);
+      cluster.holdAnswer = (from, to, response) => {
+        const isHeld = from === 2 && to === 1 && held === 0 && hasDivergingEpoch(response);
         if (!isHeld) return null;
         held++;
         return late.promise;
@@ -288,10 +294,10 @@ const SCENARIOS: readonly [
     },
   ],
   [
-    "a follower that is fenced stays out of the in-sync set, though it fetches",
+    "a fenced follower stays out of the ISR even if it fetches",
     "fenced and shutting-down brokers can join the ISR (KIP-841)",
     async () => {
-      const cluster = await Three.started();
+      const cluster = await ThreeNodeCluster.started();
       cluster.fence(3);
       cluster.append(1, "a");
       await cluster.run(1000, 100);
@@ -299,10 +305,10 @@ const SCENARIOS: readonly [
     },
   ],
   [
-    "a follower that stops in order holds up no write",
+    "a follower in controlled shutdown does not block writes",
     "a leader waits for a follower that is not eligible for the ISR (KAFKA-15021)",
     async () => {
-      const cluster = await Three.started();
+      const cluster = await ThreeNodeCluster.started();
       cluster.append(1, "a");
       await cluster.run(500, 100);
       cluster.controller.heartbeat(3, { wantShutDown: true });
@@ -314,16 +320,16 @@ const SCENARIOS: readonly [
     },
   ],
   [
-    "a follower does not lead before it has what the leader began with",
+    "a follower does not join the ISR before it reaches the leader's epoch start offset",
     "a follower joins the ISR before it reaches the leader's epoch start offset",
     async () => {
-      const cluster = await Three.started({ "min.insync.replicas": "2" });
+      const cluster = await ThreeNodeCluster.started({ "min.insync.replicas": "2" });
       cluster.isolate(3);
       cluster.fence(3);
       const end = cluster.append(1, "a");
       await cluster.settle();
       assertEquals(cluster.of(1).replicationResult(end), ErrorCode.NONE);
-      // The second one does not know that it is committed, and the third one has nothing of it.
+      // Node 2 does not know that the record is committed, and node 3 does not have it.
       cluster.kill(1);
       cluster.fence(1);
       assertEquals(cluster.of(2).log.highWatermark, 0);
@@ -336,10 +342,10 @@ const SCENARIOS: readonly [
     },
   ],
   [
-    "what a follower has that went another way does not count",
+    "the fetch offset of a diverged follower is ignored",
     "a leader counts the fetch offset of a diverged follower (KAFKA-13141)",
     async () => {
-      const cluster = await Three.started();
+      const cluster = await ThreeNodeCluster.started();
       cluster.append(1, "a");
       await cluster.run(1000);
       cluster.isolate(1);
@@ -358,7 +364,7 @@ const SCENARIOS: readonly [
 
 for (const [name, fault, run] of SCENARIOS) {
   Deno.test(`replication: ${name}`, run);
-  Deno.test(`replication: it is seen when ${fault}`, async () => {
+  Deno.test(`replication: detects the injected bug: ${fault}`, async () => {
     const undo = REPLICATION_BUGS[fault]();
     try {
       await assertRejects(run);

@@ -36,7 +36,7 @@ class IdleCluster extends ReplicaCluster {
     return this.replica(1, index).append(textBatch([value]), "client", ACKS_ALL).lastOffset + 1;
   }
 
-  /** Sends a fetch to node 1 on a connection of its own. */
+  /** Sends a fetch to node 1 on a separate connection. */
   fetch(fields: Draft<typeof Fetch.request>, connection = CONSUMER) {
     const request = requestOf(Fetch.request, { minBytes: 1, ...fields }, BY_NAME);
     return this.nodes.get(1)!
@@ -45,7 +45,10 @@ class IdleCluster extends ReplicaCluster {
 
   /** Opens a consumer's session in which all partitions are idle. Returns a function that sends its next fetch. */
   async openSession(count: number) {
-    const partitions = Array.from({ length: count }, (_, partition) => wanted(partition, 0));
+    const partitions = Array.from(
+      { length: count },
+      (_, partition) => fetchPartition(partition, 0),
+    );
     const { sessionId } = await this.fetch({ sessionEpoch: 0, topics: topicOf(partitions) });
     let sessionEpoch = 1;
     const next = async (fields: Draft<typeof Fetch.request> = {}) => {
@@ -57,11 +60,11 @@ class IdleCluster extends ReplicaCluster {
   }
 }
 
-function wanted(partition: number, fetchOffset: number) {
+function fetchPartition(partition: number, fetchOffset: number) {
   return { partition, fetchOffset, partitionMaxBytes: 1000 };
 }
 
-function topicOf(partitions: ReturnType<typeof wanted>[]) {
+function topicOf(partitions: ReturnType<typeof fetchPartition>[]) {
   return [{ topic: "t", partitions }];
 }
 
@@ -111,7 +114,7 @@ Deno.test("idle partitions: a follower stays in the ISR when a write follows a l
   assertEquals(cluster.controller.partition("t").partitionEpoch, 0);
 });
 
-Deno.test("idle partitions: a leader without a controller is cut off only if fetches stop", async () => {
+Deno.test("idle partitions: a leader without a controller is isolated only if fetches stop", async () => {
   const cluster = await IdleCluster.withPartitions(2, { "min.insync.replicas": "3" });
   await cluster.idle(10_000);
   cluster.silent.add(1);
@@ -146,7 +149,7 @@ Deno.test("idle partitions: the session corrects the offset that a delayed fetch
   const cluster = await IdleCluster.withPartitions(2);
   cluster.append(0);
   await cluster.idle();
-  await cluster.fetch({ replicaId: 2, topics: topicOf([wanted(0, 0)]) });
+  await cluster.fetch({ replicaId: 2, topics: topicOf([fetchPartition(0, 0)]) });
   assertEquals(cluster.replica(1).follower(2)!.endOffset, 0);
   await cluster.idle(1000);
   assertEquals(cluster.replica(1).follower(2)!.endOffset, 1);
@@ -184,9 +187,9 @@ Deno.test("idle partitions: a consumer that seeks back in an idle partition gets
   const { next } = await cluster.openSession(2);
   cluster.append(0);
   await cluster.settle();
-  await next({ topics: topicOf([wanted(0, 1)]) });
+  await next({ topics: topicOf([fetchPartition(0, 1)]) });
   assertEquals(await next(), []);
-  const [data] = await next({ topics: topicOf([wanted(0, 0)]) });
+  const [data] = await next({ topics: topicOf([fetchPartition(0, 0)]) });
   assert(data.records!.byteLength > 0);
 });
 

@@ -1,6 +1,6 @@
 /**
- * Fetches that wait for data (`fetch.min.bytes`, `fetch.max.wait.ms`): woken by the append itself,
- * by anything that makes waiting pointless, or by the end of their time.
+ * Delayed fetches (`fetch.min.bytes`, `fetch.max.wait.ms`). A fetch completes when enough records
+ * are appended, when an event such as an error makes waiting pointless, or when it times out.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
@@ -10,7 +10,7 @@ import type { FetchPartition } from "./fetch_partition.ts";
 import { type FetchParams, type FetchReads, probePartition } from "./read_partitions.ts";
 import type { ActivationListener, IdlePartitions } from "./session_partitions.ts";
 
-/** All fetches that wait, so that a node that stops can answer them. */
+/** Tracks all waiting fetches, so that they can be completed at shutdown. */
 export class WaitingFetches {
   private readonly waiting = new Set<WaitingFetch>();
   private stopped = false;
@@ -38,7 +38,7 @@ export class WaitingFetches {
     return fetch;
   }
 
-  /** Has all of them answered; later ones do not wait. */
+  /** Completes all waiting fetches. Later fetches do not wait. */
   stop(): void {
     this.stopped = true;
     for (const fetch of this.waiting) fetch.complete();
@@ -73,7 +73,9 @@ class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, A
     private readonly onComplete: () => void,
   ) {}
 
-  /** A follower tells more of what it follows. */
+  /**
+   * A follower's next request updates the partitions that it follows, so it must not be delayed.
+   */
   get yieldsToNext(): boolean {
     return this.params.replicaId >= 0;
   }
@@ -110,7 +112,7 @@ class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, A
     source.watch(this);
   }
 
-  /** Reads the partition anew; the others have what they had. */
+  /** Checks only the changed partition; the byte counts of the others still apply. */
   partitionChanged(source: Partition): void {
     const watched = this.watched.get(source);
     if (watched === undefined || this.done) return;

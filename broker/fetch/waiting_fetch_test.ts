@@ -17,42 +17,42 @@ import type { WireClient } from "../../tests/support/wire_client.ts";
 import type { FetchParams } from "./read_partitions.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 
-/** A node whose clock stands still, so that only what the test does ends a wait. */
-class StillNode implements AsyncDisposable {
+/** A node on a manual clock, so that only the test can end a wait. */
+class ManualClockNode implements AsyncDisposable {
   private constructor(
     readonly node: TestBroker,
     readonly clock: ManualClock,
-    /** Waits. */
+    /** Sends the fetches that wait. */
     readonly consumer: WireClient,
-    /** Has something happen. */
+    /** Sends the requests that wake them. */
     readonly other: WireClient,
   ) {}
 
-  static async start(): Promise<StillNode> {
+  static async start(): Promise<ManualClockNode> {
     const clock = new ManualClock();
     const node = await TestBroker.start({}, { clock });
     const other = await node.connect();
     await createTopic(other, "t", { partitions: 2 });
-    return new StillNode(node, clock, await node.connect(), other);
+    return new ManualClockNode(node, clock, await node.connect(), other);
   }
 
   get waiting(): number {
     return this.node.broker["waitingFetches"].size;
   }
 
-  /** Lets the event loop turn until so many fetches wait. */
+  /** Resolves when exactly this many fetches are waiting. */
   async reaches(waiting: number): Promise<void> {
     await waitUntil(() => this.waiting === waiting, `${waiting} waiting fetches`);
   }
 
-  /** Sends a fetch and returns once it waits; `answer` is what it gets in the end. */
+  /** Sends a fetch and returns once it is waiting. `response` resolves when it completes. */
   async wait(
-    wanted: readonly Wanted[] = [{ topic: "t" }],
+    partitions: readonly Wanted[] = [{ topic: "t" }],
     limits: FetchLimits = {},
     client = this.consumer,
   ) {
     const before = this.waiting;
-    const answer = fetchPartitions(client, wanted, { maxWaitMs: 30_000, ...limits });
+    const answer = fetchPartitions(client, partitions, { maxWaitMs: 30_000, ...limits });
     await this.reaches(before + 1);
     return { answer };
   }
@@ -62,91 +62,91 @@ class StillNode implements AsyncDisposable {
   }
 }
 
-Deno.test("waiting fetch: an append wakes it at once", async () => {
-  await using still = await StillNode.start();
-  const { answer } = await still.wait();
-  await produceBatch(still.other, "t", batchOf(["now"]));
+Deno.test("waiting fetch: an append completes it immediately", async () => {
+  await using fixture = await ManualClockNode.start();
+  const { answer } = await fixture.wait();
+  await produceBatch(fixture.other, "t", batchOf(["now"]));
   const [{ records, highWatermark }] = await answer;
   assertEquals(valuesIn(records), ["now"]);
   assertEquals(highWatermark, 1);
-  assertEquals(still.waiting, 0);
+  assertEquals(fixture.waiting, 0);
 });
 
-Deno.test("waiting fetch: an append to any of its partitions counts, one to others does not", async () => {
-  await using still = await StillNode.start();
-  await createTopic(still.other, "unwatched");
-  const { answer } = await still.wait([{ topic: "t" }, { topic: "t", partition: 1 }]);
-  await produceBatch(still.other, "unwatched", batchOf(["not for us"]));
-  assertEquals(still.waiting, 1);
-  await produceBatch(still.other, "t", batchOf(["second"]), { partition: 1 });
+Deno.test("waiting fetch: only an append to one of its partitions completes it", async () => {
+  await using fixture = await ManualClockNode.start();
+  await createTopic(fixture.other, "unwatched");
+  const { answer } = await fixture.wait([{ topic: "t" }, { topic: "t", partition: 1 }]);
+  await produceBatch(fixture.other, "unwatched", batchOf(["not for us"]));
+  assertEquals(fixture.waiting, 1);
+  await produceBatch(fixture.other, "t", batchOf(["second"]), { partition: 1 });
   assertEquals((await answer).map(({ records }) => valuesIn(records)), [[], ["second"]]);
 });
 
-Deno.test("waiting fetch: it waits until there are min.bytes over all its partitions", async () => {
-  await using still = await StillNode.start();
-  await produceBatch(still.other, "t", batchOfSize(300));
+Deno.test("waiting fetch: waits until its partitions have minBytes in total", async () => {
+  await using fixture = await ManualClockNode.start();
+  await produceBatch(fixture.other, "t", batchOfSize(300));
   const both = [{ topic: "t" }, { topic: "t", partition: 1 }];
-  const { answer } = await still.wait(both, { minBytes: 1000 });
-  await produceBatch(still.other, "t", batchOfSize(300), { partition: 1 });
-  assertEquals(still.waiting, 1, "600 bytes are there");
-  await produceBatch(still.other, "t", batchOfSize(399));
-  assertEquals(still.waiting, 1, "999 bytes are there");
-  await produceBatch(still.other, "t", batchOfSize(100), { partition: 1 });
+  const { answer } = await fixture.wait(both, { minBytes: 1000 });
+  await produceBatch(fixture.other, "t", batchOfSize(300), { partition: 1 });
+  assertEquals(fixture.waiting, 1, "600 bytes are available");
+  await produceBatch(fixture.other, "t", batchOfSize(399));
+  assertEquals(fixture.waiting, 1, "999 bytes are available");
+  await produceBatch(fixture.other, "t", batchOfSize(100), { partition: 1 });
   assertEquals((await answer).map(({ records }) => records!.length), [699, 400]);
 });
 
-Deno.test("waiting fetch: when its time is over it is answered with what there is", async () => {
-  await using still = await StillNode.start();
-  await produceBatch(still.other, "t", batchOf(["a little"]));
-  const { answer } = await still.wait([{ topic: "t" }], { minBytes: 1000 });
-  still.clock.advance(29_999);
-  assertEquals(still.waiting, 1);
-  still.clock.advance(1);
+Deno.test("waiting fetch: returns the available records when it times out", async () => {
+  await using fixture = await ManualClockNode.start();
+  await produceBatch(fixture.other, "t", batchOf(["a little"]));
+  const { answer } = await fixture.wait([{ topic: "t" }], { minBytes: 1000 });
+  fixture.clock.advance(29_999);
+  assertEquals(fixture.waiting, 1);
+  fixture.clock.advance(1);
   const [{ records, errorCode }] = await answer;
   assertEquals(errorCode, ErrorCode.NONE);
   assertEquals(valuesIn(records), ["a little"]);
 });
 
-Deno.test("waiting fetch: it does not wait with enough data, without time, or with an error", async () => {
-  await using still = await StillNode.start();
-  await produceBatch(still.other, "t", batchOf(["there"]));
+Deno.test("waiting fetch: does not wait if it has enough data, no wait time, or an error", async () => {
+  await using fixture = await ManualClockNode.start();
+  await produceBatch(fixture.other, "t", batchOf(["there"]));
   const limits = { maxWaitMs: 30_000 };
-  const enough = await fetchPartitions(still.consumer, [{ topic: "t" }], limits);
+  const enough = await fetchPartitions(fixture.consumer, [{ topic: "t" }], limits);
   assertEquals(valuesIn(enough[0].records), ["there"]);
-  const hurried = await fetchPartitions(still.consumer, [{ topic: "t", offset: 1 }]);
-  assertEquals(hurried[0].errorCode, ErrorCode.NONE);
+  const noWait = await fetchPartitions(fixture.consumer, [{ topic: "t", offset: 1 }]);
+  assertEquals(noWait[0].errorCode, ErrorCode.NONE);
   const failing = [{ topic: "t", offset: 1 }, { topic: "t", partition: 1, offset: 5 }];
-  const failed = await fetchPartitions(still.consumer, failing, limits);
+  const failed = await fetchPartitions(fixture.consumer, failing, limits);
   assertEquals(failed.map(({ errorCode }) => errorCode), [
     ErrorCode.NONE,
     ErrorCode.OFFSET_OUT_OF_RANGE,
   ]);
 });
 
-Deno.test("waiting fetch: deleting the topic ends it with an error", async () => {
-  await using still = await StillNode.start();
-  const { answer } = await still.wait();
+Deno.test("waiting fetch: deleting the topic completes it with an error", async () => {
+  await using fixture = await ManualClockNode.start();
+  const { answer } = await fixture.wait();
   const topics = [{ name: "t" }];
-  await still.other.request(DeleteTopics, 6, { topics, timeoutMs: 1000 });
+  await fixture.other.request(DeleteTopics, 6, { topics, timeoutMs: 1000 });
   const [{ errorCode }] = await answer;
   assertEquals(errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  assertEquals(still.waiting, 0);
+  assertEquals(fixture.waiting, 0);
 });
 
-Deno.test("waiting fetch: one whose client has gone is forgotten", async () => {
-  await using still = await StillNode.start();
-  const leaving = await still.node.connect();
-  const { answer } = await still.wait([{ topic: "t" }], {}, leaving);
-  const gone = answer.then(() => false, () => true);
+Deno.test("waiting fetch: is removed when its client disconnects", async () => {
+  await using fixture = await ManualClockNode.start();
+  const leaving = await fixture.node.connect();
+  const { answer } = await fixture.wait([{ topic: "t" }], {}, leaving);
+  const failed = answer.then(() => false, () => true);
   leaving.close();
-  await still.reaches(0);
-  assert(await gone);
+  await fixture.reaches(0);
+  assert(await failed);
 });
 
-Deno.test("waiting fetch: a node that stops answers it first", async () => {
-  await using still = await StillNode.start();
-  const { answer } = await still.wait();
-  const closed = still.node.broker.close();
+Deno.test("waiting fetch: completes before the node shuts down", async () => {
+  await using fixture = await ManualClockNode.start();
+  const { answer } = await fixture.wait();
+  const closed = fixture.node.broker.close();
   const [{ errorCode, records }] = await answer;
   assertEquals(errorCode, ErrorCode.NONE);
   assertEquals(valuesIn(records), []);
@@ -154,10 +154,10 @@ Deno.test("waiting fetch: a node that stops answers it first", async () => {
 });
 
 Deno.test("waiting fetch: it does not wait if its client disconnected while it was decoded", async () => {
-  await using still = await StillNode.start();
+  await using fixture = await ManualClockNode.start();
   const client = new Client("127.0.0.1", 1, "PLAINTEXT", "broker");
   client.left();
   const params = { replicaId: -1, maxWaitMs: 60_000 } as FetchParams;
-  still.node.broker["waitingFetches"].begin(params, null, client);
-  assertEquals(still.waiting, 0);
+  fixture.node.broker["waitingFetches"].begin(params, null, client);
+  assertEquals(fixture.waiting, 0);
 });

@@ -1,6 +1,6 @@
 /**
- * When a write is acknowledged: with acks=1 once it is on file here, with acks=all once every
- * replica in sync has it, or when its time is over.
+ * Decides when a write is acknowledged: with acks=1 once it is written to the local log, and with
+ * acks=all once all in-sync replicas have it. Otherwise it times out.
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import {
@@ -11,7 +11,7 @@ import {
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 
-/** A write that waits. */
+/** A write that waits for acknowledgment. */
 export interface Write {
   readonly partition: Partition;
   readonly endOffset: number;
@@ -19,9 +19,7 @@ export interface Write {
   readonly leaderEpoch?: number;
 }
 
-/**
- * Fulfils with an error code per write, in order.
- */
+/** Resolves with one error code per write, in order. */
 export function acknowledged(
   writes: readonly Write[],
   acks: number,
@@ -35,7 +33,7 @@ export function acknowledged(
   });
 }
 
-/** What has become of a write so far: an error code, or null where it is not decided. */
+/** Returns the error code of a write, or null if it is still pending. */
 type ResultOf = (write: Write) => number | null;
 
 /** If this node has been a follower since the append, other records may have replaced the write. */

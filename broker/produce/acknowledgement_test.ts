@@ -5,8 +5,8 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 import { acknowledged } from "./acknowledgement.ts";
 
-/** A partition with several replicas, as far as acknowledgements look at it. */
-class Replicated {
+/** A fake replicated partition with only the members that `acknowledged` uses. */
+class FakePartition {
   highWatermark = 0;
   flushedOffset = 0;
   failure: number | null = null;
@@ -30,13 +30,13 @@ class Replicated {
     return this.failure ?? (this.highWatermark >= offset ? ErrorCode.NONE : null);
   }
 
-  /** The followers have caught up to here. */
+  /** Simulates the followers catching up to `highWatermark`. */
   advance(highWatermark: number): void {
     this.highWatermark = highWatermark;
     for (const watcher of this.watchers) watcher.partitionChanged(this.partition);
   }
 
-  /** What was appended before it is on file, and on the device where it must be. */
+  /** Simulates writing the log up to `offset`, including an fsync if the topic requires one. */
   flushed(offset: number): void {
     this.flushedOffset = offset;
     for (const watcher of this.watchers) watcher.partitionChanged(this.partition);
@@ -54,8 +54,12 @@ class Replicated {
 
 const ACKS_ALL = -1;
 
-/** Writes that end at the given offsets, and what they come to. */
-function write(partitions: readonly Replicated[], endOffsets: readonly number[], acks = ACKS_ALL) {
+/** Starts waiting for writes that end at the given offsets. */
+function write(
+  partitions: readonly FakePartition[],
+  endOffsets: readonly number[],
+  acks = ACKS_ALL,
+) {
   const clock = new ManualClock();
   const flushes: (() => void)[] = [];
   const logs = { whenFlushed: (then: () => void) => flushes.push(then) } as unknown as LogManager;
@@ -72,9 +76,9 @@ function write(partitions: readonly Replicated[], endOffsets: readonly number[],
   };
 }
 
-Deno.test("acknowledgement: acks=1 comes once the write is on file", async () => {
-  const partition = new Replicated();
-  const offline = new Replicated();
+Deno.test("acknowledgement: acks=1 completes once the write is in the local log", async () => {
+  const partition = new FakePartition();
+  const offline = new FakePartition();
   offline.log.isOffline = true;
   const waiting = write([partition, offline], [5, 5], 1);
   partition.flushed(5);
@@ -83,8 +87,8 @@ Deno.test("acknowledgement: acks=1 comes once the write is on file", async () =>
   assertEquals(await waiting.codes(), [ErrorCode.NONE, ErrorCode.KAFKA_STORAGE_ERROR]);
 });
 
-Deno.test("acknowledgement: acks=1 waits for the device where the topic wants that", async () => {
-  const partition = new Replicated();
+Deno.test("acknowledgement: acks=1 waits for fsync if the topic requires it", async () => {
+  const partition = new FakePartition();
   const waiting = write([partition], [5], 1);
   waiting.flush();
   partition.flushed(4);
@@ -94,8 +98,8 @@ Deno.test("acknowledgement: acks=1 waits for the device where the topic wants th
   assertEquals(partition.watchers.size, 0);
 });
 
-Deno.test("acknowledgement: acks=all comes once every partition is replicated up to the write", async () => {
-  const [a, b] = [new Replicated(), new Replicated()];
+Deno.test("acknowledgement: acks=all completes once every partition has replicated its write", async () => {
+  const [a, b] = [new FakePartition(), new FakePartition()];
   const waiting = write([a, b], [5, 9]);
   waiting.flush();
   a.advance(5);
@@ -106,16 +110,16 @@ Deno.test("acknowledgement: acks=all comes once every partition is replicated up
   assertEquals([a.watchers.size, b.watchers.size], [0, 0]);
 });
 
-Deno.test("acknowledgement: what is replicated already does not wait", async () => {
-  const partition = new Replicated();
+Deno.test("acknowledgement: a write that is already replicated does not wait", async () => {
+  const partition = new FakePartition();
   partition.advance(7);
   const waiting = write([partition], [7]);
   waiting.flush();
   assertEquals(await waiting.codes(), [ErrorCode.NONE]);
 });
 
-Deno.test("acknowledgement: when its time is over, only what is not replicated has timed out", async () => {
-  const [a, b] = [new Replicated(), new Replicated()];
+Deno.test("acknowledgement: only unreplicated writes time out", async () => {
+  const [a, b] = [new FakePartition(), new FakePartition()];
   const waiting = write([a, b], [5, 5]);
   waiting.flush();
   b.advance(5);
@@ -126,20 +130,20 @@ Deno.test("acknowledgement: when its time is over, only what is not replicated h
   assertEquals([a.watchers.size, b.watchers.size], [0, 0]);
 });
 
-Deno.test("acknowledgement: a partition that loses its leader has failed, the others go on", async () => {
-  const [a, b] = [new Replicated(), new Replicated()];
+Deno.test("acknowledgement: losing leadership fails only that partition", async () => {
+  const [a, b] = [new FakePartition(), new FakePartition()];
   const waiting = write([a, b], [5, 5]);
   waiting.flush();
   a.fail(ErrorCode.NOT_LEADER_OR_FOLLOWER);
   assertEquals(await waiting.codes(), null);
-  a.failure = null; // It stays failed, whatever happens afterwards.
+  a.failure = null; // The first result is final.
   b.advance(5);
   assertEquals(await waiting.codes(), [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE]);
 });
 
 Deno.test("acknowledgement: a change of one partition checks only that partition", async () => {
   let checks = 0;
-  class Counted extends Replicated {
+  class Counted extends FakePartition {
     override replicationResult(offset: number): number | null {
       checks++;
       return super.replicationResult(offset);

@@ -1,6 +1,6 @@
 /**
- * Appending what one Produce request brings, partition by partition, with the checks that Kafka
- * makes before and around the log.
+ * Appends the records of a Produce request partition by partition, with the checks that Kafka
+ * performs outside the log.
  */
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
 import type { Partition } from "../../cluster/replicas/partition.ts";
@@ -18,12 +18,12 @@ import { CloseConnectionError } from "../network/connection.ts";
 import type { Write } from "./acknowledgement.ts";
 import type { PartitionRecords, Verification, Verifications } from "./partition_records.ts";
 
-/** From this version on batches may be compressed with zstd (KIP-110). */
+/** The first Produce version that allows zstd (KIP-110). */
 const ZSTD_VERSION = 7;
-/** From this version on topics are named by id. */
+/** The first Produce version that identifies topics by ID. */
 const TOPIC_IDS_VERSION = 13;
 
-/** The client id with which tools may write to internal topics. */
+/** The client ID with which admin tools may write to internal topics. */
 const ADMIN_CLIENT_ID = "__admin_client";
 
 /** Duplicates among this many partitions are found without yielding. */
@@ -31,20 +31,23 @@ const UNPACED_PARTITIONS_MAX = 1000;
 
 const NO_RECORDS = new Uint8Array(0);
 
-type TopicAnswer = NonNullable<ProduceResponse["responses"]>[number];
-export type PartitionAnswer = NonNullable<TopicAnswer["partitionResponses"]>[number];
+type TopicResponse = NonNullable<ProduceResponse["responses"]>[number];
+export type PartitionAnswer = NonNullable<TopicResponse["partitionResponses"]>[number];
 
-/** What became of one partition of the request. */
+/** The result for one partition of the request. */
 export interface PartitionAppend {
   readonly topic: string;
   readonly topicId: string;
   readonly answer: PartitionAnswer;
-  /** Set where something was appended: the partition, and the offset after it. */
+  /** The write to acknowledge, or null if nothing was appended. */
   readonly appended: Write | null;
 }
 
-/** Errors that say all by their code; others come with where the log begins. */
-const PLAIN_ERRORS: ReadonlySet<ErrorName> = new Set([
+/**
+ * Expected errors, whose responses have only the error code. Other responses include the log start
+ * offset.
+ */
+const EXPECTED_ERRORS: ReadonlySet<ErrorName> = new Set([
   "UNKNOWN_TOPIC_OR_PARTITION",
   "NOT_LEADER_OR_FOLLOWER",
   "MESSAGE_TOO_LARGE",
@@ -55,13 +58,14 @@ const PLAIN_ERRORS: ReadonlySet<ErrorName> = new Set([
 ]);
 
 /**
- * Refuses a request as a whole: transactional records without a transactional id, bytes that begin
- * with no batch. Throws `KafkaError`; where records are null there is no answer that says so.
+ * Throws `KafkaError` to reject the whole request if it has a corrupt batch, or transactional
+ * records without a transactional ID. Null records have no error response, so they close the
+ * connection.
  */
 export function checkWholeRequest({ topicData, transactionalId }: ProduceRequest): void {
   for (const { partitionData } of topicData) {
     for (const { records } of partitionData) {
-      if (records === null) throw new CloseConnectionError("Produce with null records");
+      if (records === null) throw new CloseConnectionError("Produce request has null records");
     }
   }
   for (const { partitionData } of topicData) {
@@ -87,9 +91,18 @@ function wholeSize(batch: BatchView): number {
 function requireOneBatch(records: Uint8Array, version: number): BatchView {
   const batch = new BatchView(records);
   const size = wholeSize(batch);
-  if (size < 0) throw new KafkaError("INVALID_RECORD", "There must be one batch");
+  if (size < 0) {
+    throw new KafkaError(
+      "INVALID_RECORD",
+      "Produce requests must have at least one record batch per partition",
+    );
+  }
   if (batch.magic !== MAGIC_V2) {
-    throw new KafkaError("INVALID_RECORD", `Batches of magic ${batch.magic} are not accepted`);
+    throw new KafkaError(
+      "INVALID_RECORD",
+      "Produce requests are only allowed to contain record batches with magic version 2, got " +
+        `${batch.magic}`,
+    );
   }
   if (version < ZSTD_VERSION) {
     if (batch.compression === Compression.ZSTD) {
@@ -98,27 +111,31 @@ function requireOneBatch(records: Uint8Array, version: number): BatchView {
     if (batch.compression > MAX_COMPRESSION_ID) throw new KafkaError("UNKNOWN_SERVER_ERROR");
   }
   if (wholeSize(batch.moveTo(size)) >= 0) {
-    throw new KafkaError("INVALID_RECORD", "There must be only one batch");
+    throw new KafkaError(
+      "INVALID_RECORD",
+      "Produce requests are only allowed to contain exactly one record batch per partition",
+    );
   }
   return batch.moveTo(0);
 }
 
-/** The answer where nothing was appended. */
+/** The response for a partition to which nothing was appended. */
 export function plainAnswer(index: number, errorCode: number): PartitionAnswer {
   return { index, errorCode, baseOffset: -1 };
 }
 
 /**
- * Appends everything; errors are told by partition. Of a partition named twice the later counts, but
- * a refusal is told even where something was appended, as in Kafka.
+ * Appends all records and returns a result per partition. If a partition is listed twice, the last
+ * entry is appended. As in Kafka, a rejection of any entry is reported even if another was
+ * appended.
  */
 export function* appendAll(
-  wanted: readonly PartitionRecords[],
+  requested: readonly PartitionRecords[],
   verified: Verifications,
   request: ProduceRequest,
   context: RequestContext,
 ): Steps<PartitionAppend[]> {
-  const accepted = wanted.filter(({ refusal }) => refusal === ErrorCode.NONE);
+  const accepted = requested.filter(({ refusal: rejection }) => rejection === ErrorCode.NONE);
   const appends: PartitionAppend[] = [];
   for (const each of accepted.length < 2 ? accepted : yield* lastOfEach(accepted)) {
     if (appends.length > 0) yield;
@@ -126,74 +143,76 @@ export function* appendAll(
     if (append.appended !== null) {
       context.client.activity.produced.add(append.topic, each.records.length);
     }
-    each.records = NO_RECORDS; // `keepRecords` need not copy them.
+    each.records = NO_RECORDS; // `retainRecords` need not copy them.
     appends.push(append);
   }
-  if (accepted.length === wanted.length) return appends;
-  const refusals = yield* mapInSteps(
-    yield* lastOfEach(wanted.filter(({ refusal }) => refusal !== ErrorCode.NONE)),
+  if (accepted.length === requested.length) return appends;
+  const rejections = yield* mapInSteps(
+    yield* lastOfEach(requested.filter(({ refusal: rejection }) => rejection !== ErrorCode.NONE)),
     (each) => notAppended(each, plainAnswer(each.index, each.refusal)),
   );
-  if (appends.length === 0) return refusals;
-  const keyOf = ({ topic, answer }: PartitionAppend) =>
-    `${boundedTopicName(topic)}/${answer.index}`;
-  const refused = yield* setInSteps(refusals.values().map(keyOf));
-  return (yield* filterInSteps(appends, (append) => !refused.has(keyOf(append)))).concat(refusals);
+  if (appends.length === 0) return rejections;
+  const keyOf = ({ topic, answer: response }: PartitionAppend) =>
+    `${boundedTopicName(topic)}/${response.index}`;
+  const rejected = yield* setInSteps(rejections.values().map(keyOf));
+  return (yield* filterInSteps(appends, (append) => !rejected.has(keyOf(append)))).concat(
+    rejections,
+  );
 }
 
 function notAppended(
   { topic = "", topicId }: PartitionRecords,
-  answer: PartitionAnswer,
+  response: PartitionAnswer,
 ): PartitionAppend {
-  return { topic, topicId, answer, appended: null };
+  return { topic, topicId, answer: response, appended: null };
 }
 
-/** Takes the records out of the request's frame, which is only valid until its handler returns. */
-export function keepRecords(wanted: readonly PartitionRecords[]): void {
-  for (const each of wanted) {
+/** Copies the records out of the request frame, which is valid only until the handler returns. */
+export function keepRecords(requested: readonly PartitionRecords[]): void {
+  for (const each of requested) {
     each.records = each.refusal === ErrorCode.NONE ? each.records.slice() : NO_RECORDS;
   }
 }
 
-/**
- * Looks at all records of the request before the first are appended. Throws what fails it as a whole.
- */
+/** Validates all partitions before any is appended. Throws errors that fail the whole request. */
 export function sortOut(
   { topicData }: ProduceRequest,
   { services: { image }, version }: RequestContext,
 ): PartitionRecords[] {
-  const wanted: PartitionRecords[] = [];
+  const requested: PartitionRecords[] = [];
   const producers = new Set<string>();
   for (const { name, topicId, partitionData } of topicData) {
     const topic = topicOf(image, name, topicId, version);
     for (const data of partitionData) {
-      wanted.push(inspect(image, topic, topicId, data, version, producers));
+      requested.push(validatePartition(image, topic, topicId, data, version, producers));
     }
   }
   requireOneProducer(producers);
-  return wanted;
+  return requested;
 }
 
-/** Like `sortOut`, for a large request. An ordinary one does not pay for the generator. */
+/**
+ * Like `validatePartitions`, for a large request. An ordinary one does not pay for the generator.
+ */
 export function* sortOutInSteps(
   { topicData }: ProduceRequest,
   { services: { image }, version }: RequestContext,
 ): Steps<PartitionRecords[]> {
-  const wanted: PartitionRecords[] = [];
+  const requested: PartitionRecords[] = [];
   const producers = new Set<string>();
   for (const { name, topicId, partitionData } of topicData) {
     const topic = topicOf(image, name, topicId, version);
     for (const data of partitionData) {
-      wanted.push(inspect(image, topic, topicId, data, version, producers));
+      requested.push(validatePartition(image, topic, topicId, data, version, producers));
       yield;
     }
   }
   requireOneProducer(producers);
-  return wanted;
+  return requested;
 }
 
 /** Validates the records of one partition, and adds their producer to `producers` if they are transactional. */
-function inspect(
+function validatePartition(
   image: MetadataImage,
   topic: string | undefined,
   topicId: string,
@@ -202,21 +221,21 @@ function inspect(
   producers: Set<string>,
 ): PartitionRecords {
   let isTransactional = false;
-  let refusal: number = ErrorCode.NONE;
-  if (topic === undefined) refusal = ErrorCode.UNKNOWN_TOPIC_ID;
+  let rejection: number = ErrorCode.NONE;
+  if (topic === undefined) rejection = ErrorCode.UNKNOWN_TOPIC_ID;
   else if (partitionOf(image, topic, index) === undefined) {
-    refusal = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+    rejection = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   } else {
     try {
       const batch = requireOneBatch(records!, version);
       isTransactional = batch.isTransactional && batch.hasProducerId;
       if (isTransactional) producers.add(`${batch.producerId}/${batch.producerEpoch}`);
     } catch (error) {
-      refusal = codeOf(error);
-      if (refusal === ErrorCode.UNKNOWN_SERVER_ERROR) throw error;
+      rejection = codeOf(error);
+      if (rejection === ErrorCode.UNKNOWN_SERVER_ERROR) throw error;
     }
   }
-  return { topic, topicId, index, records: records!, isTransactional, refusal };
+  return { topic, topicId, index, records: records!, isTransactional, refusal: rejection };
 }
 
 function requireOneProducer(producers: ReadonlySet<string>): void {
@@ -227,11 +246,11 @@ function requireOneProducer(producers: ReadonlySet<string>): void {
   );
 }
 
-function* lastOfEach(wanted: readonly PartitionRecords[]): Steps<Iterable<PartitionRecords>> {
+function* lastOfEach(requested: readonly PartitionRecords[]): Steps<Iterable<PartitionRecords>> {
   const last = new Map<string, PartitionRecords>();
-  for (const each of wanted) {
+  for (const each of requested) {
     last.set(`${boundedTopicName(each.topic ?? each.topicId)}/${each.index}`, each);
-    if (wanted.length > UNPACED_PARTITIONS_MAX) yield;
+    if (requested.length > UNPACED_PARTITIONS_MAX) yield;
   }
   return last.values();
 }
@@ -247,33 +266,33 @@ function topicOf(
 }
 
 function appendPartition(
-  wanted: PartitionRecords,
+  requested: PartitionRecords,
   verification: Verification | undefined,
   { acks }: ProduceRequest,
   { services, clientId }: RequestContext,
 ): PartitionAppend {
-  const { topicId, index, records } = wanted;
-  const topic = wanted.topic!;
-  const refused = (code: number) => notAppended(wanted, plainAnswer(index, code));
+  const { topicId, index, records } = requested;
+  const topic = requested.topic!;
+  const rejected = (code: number) => notAppended(requested, plainAnswer(index, code));
   if (verification !== undefined && "refusal" in verification) {
-    const { refusal, message: errorMessage } = verification;
-    return notAppended(wanted, { ...plainAnswer(index, refusal), errorMessage });
+    const { refusal: rejection, message: errorMessage } = verification;
+    return notAppended(requested, { ...plainAnswer(index, rejection), errorMessage });
   }
-  if (acks < -1 || acks > 1) return refused(ErrorCode.INVALID_REQUIRED_ACKS);
+  if (acks < -1 || acks > 1) return rejected(ErrorCode.INVALID_REQUIRED_ACKS);
   if (isInternalTopic(topic) && clientId !== ADMIN_CLIENT_ID) {
-    return refused(ErrorCode.INVALID_TOPIC_EXCEPTION);
+    return rejected(ErrorCode.INVALID_TOPIC_EXCEPTION);
   }
   let partition: Partition | undefined;
   try {
     partition = services.replicas.require(topic, index);
     // The topic may have been re-created under the same name while the request was waiting.
     if (topicId !== ZERO_UUID && topicId !== partition.topicId) {
-      return refused(ErrorCode.UNKNOWN_TOPIC_ID);
+      return rejected(ErrorCode.UNKNOWN_TOPIC_ID);
     }
     if (verification !== undefined && "error" in verification) throw verification.error;
     const transaction = verification && { guard: verification.guard, markerVersion: 0 };
     const info = partition.append(records, "client", acks, transaction);
-    const answer: PartitionAnswer = {
+    const response: PartitionAnswer = {
       index,
       baseOffset: info.firstOffset,
       logAppendTimeMs: info.logAppendTimeMs,
@@ -281,7 +300,7 @@ function appendPartition(
     };
     const { leaderEpoch } = partition;
     const appended = { partition, endOffset: info.lastOffset + 1, leaderEpoch };
-    return { topic, topicId, answer, appended };
+    return { topic, topicId, answer: response, appended };
   } catch (error) {
     if (codeOf(error) === ErrorCode.UNKNOWN_SERVER_ERROR) {
       const level = error instanceof KafkaError ? "warn" : "error";
@@ -293,35 +312,36 @@ function appendPartition(
       });
     }
     const traffic = services.counts.topics.of(topic);
-    if (partition === undefined) traffic.producing(); // Otherwise it has counted that itself.
+    // Otherwise the partition has already counted the request.
+    if (partition === undefined) traffic.producing();
     countFailure(error, records.length, traffic);
-    return notAppended(wanted, failedAnswer(index, error, partition));
+    return notAppended(requested, failureResponse(index, error, partition));
   }
 }
 
-/** What sound nodes and clients meet now and then is no failure (`ReplicaManager.appendToLocalLog`). */
+/** Expected errors do not count as failed produce requests (`ReplicaManager.appendToLocalLog`). */
 function countFailure(error: unknown, bytes: number, traffic: TopicTraffic): void {
-  const isPlain = error instanceof KafkaError && PLAIN_ERRORS.has(error.errorName);
-  if (!isPlain) traffic.produceFailed();
+  const isExpected = error instanceof KafkaError && EXPECTED_ERRORS.has(error.errorName);
+  if (!isExpected) traffic.produceFailed();
   if (codeOf(error) === ErrorCode.MESSAGE_TOO_LARGE) traffic.rejected(bytes);
 }
 
-function failedAnswer(
+function failureResponse(
   index: number,
   error: unknown,
   partition: Partition | undefined,
 ): PartitionAnswer {
-  const answer = plainAnswer(index, codeOf(error));
-  if (error instanceof KafkaError && PLAIN_ERRORS.has(error.errorName)) return answer;
+  const response = plainAnswer(index, codeOf(error));
+  if (error instanceof KafkaError && EXPECTED_ERRORS.has(error.errorName)) return response;
   const logStartOffset = partition?.log.logStartOffset ?? -1;
   if (!(error instanceof RecordValidationError)) {
-    // This code alone says nothing of what is wrong with the batch.
-    const isUnnamed = error instanceof KafkaError && error.errorName === "UNKNOWN_SERVER_ERROR";
-    return { ...answer, logStartOffset, errorMessage: isUnnamed ? error.detail : null };
+    // This code does not say what is wrong with the batch, so include the detail.
+    const isGeneric = error instanceof KafkaError && error.errorName === "UNKNOWN_SERVER_ERROR";
+    return { ...response, logStartOffset, errorMessage: isGeneric ? error.detail : null };
   }
   const recordErrors = error.recordErrors.map(({ batchIndex, message }) => ({
     batchIndex,
     batchIndexErrorMessage: message,
   }));
-  return { ...answer, logStartOffset, recordErrors, errorMessage: error.message };
+  return { ...response, logStartOffset, recordErrors, errorMessage: error.message };
 }

@@ -33,70 +33,70 @@ async function nodeWithTopic(configs: Configs = {}) {
   return { node, client, [Symbol.asyncDispose]: () => node[Symbol.asyncDispose]() };
 }
 
-/** The error code that a batch gets. */
+/** Produces a batch and returns the error code. */
 async function codeFor(client: WireClient, records: Uint8Array, version?: number): Promise<number> {
   return (await produceBatch(client, "t", records, { version })).errorCode;
 }
 
-Deno.test("produce: acks=1 and acks=all tell where the records are", async () => {
-  await using made = await nodeWithTopic();
+Deno.test("produce: acks=1 and acks=all return the base offset", async () => {
+  await using fixture = await nodeWithTopic();
   for (const [i, acks] of [1, -1, 1].entries()) {
-    const answer = await produceBatch(made.client, "t", batchOf(["a", "b"]), { acks });
-    assertEquals(answer.errorCode, ErrorCode.NONE);
-    assertEquals(answer.baseOffset, 2 * i);
-    assertEquals(answer.logAppendTimeMs, -1);
-    assertEquals(answer.logStartOffset, 0);
+    const response = await produceBatch(fixture.client, "t", batchOf(["a", "b"]), { acks });
+    assertEquals(response.errorCode, ErrorCode.NONE);
+    assertEquals(response.baseOffset, 2 * i);
+    assertEquals(response.logAppendTimeMs, -1);
+    assertEquals(response.logStartOffset, 0);
   }
-  assertEquals(await readValues(made.client, "t"), ["a", "b", "a", "b", "a", "b"]);
+  assertEquals(await readValues(fixture.client, "t"), ["a", "b", "a", "b", "a", "b"]);
 });
 
-Deno.test("produce: acks=0 gets no answer, and what follows gets its own", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("produce: acks=0 gets no response, and the next request does", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   const partitionData = [{ index: 0, records: batchOf(["silent"]) }];
   for (let i = 0; i < 3; i++) {
     await client.send(Produce, 12, { acks: 0, topicData: [{ name: "t", partitionData }] });
   }
-  const answer = await produceBatch(client, "t", batchOf(["loud"]));
-  assertEquals(answer.baseOffset, 3);
+  const response = await produceBatch(client, "t", batchOf(["loud"]));
+  assertEquals(response.baseOffset, 3);
   assertEquals(await readValues(client, "t"), ["silent", "silent", "silent", "loud"]);
 });
 
 Deno.test("produce: an error with acks=0 closes the connection, which is logged", async () => {
-  await using made = await nodeWithTopic();
+  await using fixture = await nodeWithTopic();
   const partitionData = [{ index: 5, records: batchOf(["lost"]) }];
-  await made.client.send(Produce, 12, { acks: 0, topicData: [{ name: "t", partitionData }] });
-  assert(await made.client.isClosed());
-  const [reason] = made.node.logger.closeReasons;
+  await fixture.client.send(Produce, 12, { acks: 0, topicData: [{ name: "t", partitionData }] });
+  assert(await fixture.client.isClosed());
+  const [reason] = fixture.node.logger.closeReasons;
   assert(String(reason).includes("t-5"), String(reason));
 });
 
-Deno.test("produce: acks that there are not are refused", async () => {
-  await using made = await nodeWithTopic();
+Deno.test("produce: an invalid acks value is rejected", async () => {
+  await using fixture = await nodeWithTopic();
   for (const acks of [2, -2, 32767]) {
-    const answer = await produceBatch(made.client, "t", batchOf(["a"]), { acks });
-    assertEquals(answer.errorCode, ErrorCode.INVALID_REQUIRED_ACKS);
-    assertEquals(answer.baseOffset, -1);
+    const response = await produceBatch(fixture.client, "t", batchOf(["a"]), { acks });
+    assertEquals(response.errorCode, ErrorCode.INVALID_REQUIRED_ACKS);
+    assertEquals(response.baseOffset, -1);
   }
-  assertEquals(await readValues(made.client, "t"), []);
+  assertEquals(await readValues(fixture.client, "t"), []);
 });
 
-Deno.test("produce: why a compressed batch cannot be read is told and logged", async () => {
-  await using made = await nodeWithTopic();
-  const sound = new BatchView(batchOf(["a"], { compression: Compression.LZ4 }));
-  sound.bytes[sound.recordsStart + 4] &= ~0x20; // The frame's blocks depend on each other.
-  sound.updateCrc();
-  const answer = await produceBatch(made.client, "t", sound.bytes);
-  assertEquals(answer.errorCode, ErrorCode.UNKNOWN_SERVER_ERROR);
-  assert(answer.errorMessage?.includes("dependent blocks"), String(answer.errorMessage));
-  assertEquals(made.node.logger.of("append failed").map(({ level }) => level), ["warn"]);
-  assertEquals(await readValues(made.client, "t"), []);
+Deno.test("produce: a decompression failure is returned and logged", async () => {
+  await using fixture = await nodeWithTopic();
+  const batch = new BatchView(batchOf(["a"], { compression: Compression.LZ4 }));
+  batch.bytes[batch.recordsStart + 4] &= ~0x20; // Clear the LZ4 block independence flag.
+  batch.updateCrc();
+  const response = await produceBatch(fixture.client, "t", batch.bytes);
+  assertEquals(response.errorCode, ErrorCode.UNKNOWN_SERVER_ERROR);
+  assert(response.errorMessage?.includes("dependent blocks"), String(response.errorMessage));
+  assertEquals(fixture.node.logger.of("append failed").map(({ level }) => level), ["warn"]);
+  assertEquals(await readValues(fixture.client, "t"), []);
 });
 
 Deno.test("produce: each partition has its own result", async () => {
-  await using made = await nodeWithTopic();
+  await using fixture = await nodeWithTopic();
   const records = batchOf(["a"]);
-  const { responses } = await made.client.request(Produce, 12, {
+  const { responses } = await fixture.client.request(Produce, 12, {
     acks: -1,
     timeoutMs: 1000,
     topicData: [
@@ -104,20 +104,20 @@ Deno.test("produce: each partition has its own result", async () => {
       { name: "t", partitionData: [{ index: 1, records }, { index: 0, records }] },
     ],
   });
-  const told = responses.flatMap(({ name, partitionResponses }) =>
+  const results = responses.flatMap(({ name, partitionResponses }) =>
     partitionResponses.map((each) => `${name}-${each.index}: ${each.errorCode}`)
   );
   const unknown = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-  assertEquals(told.toSorted(), [`t-0: 0`, `t-1: ${unknown}`, `unknown-0: ${unknown}`]);
-  assertEquals(await readValues(made.client, "t"), ["a"]);
+  assertEquals(results.toSorted(), [`t-0: 0`, `t-1: ${unknown}`, `unknown-0: ${unknown}`]);
+  assertEquals(await readValues(fixture.client, "t"), ["a"]);
 });
 
-Deno.test("produce: from version 13 on topics are found by id", async () => {
-  await using made = await nodeWithTopic();
-  const [{ topicId }] = await describeTopics(made.client, "t");
+Deno.test("produce: version 13 resolves topics by ID", async () => {
+  await using fixture = await nodeWithTopic();
+  const [{ topicId }] = await describeTopics(fixture.client, "t");
   const codes = async (id: string) => {
     const partitionData = [{ index: 0, records: batchOf(["a"]) }];
-    const { responses } = await made.client.request(Produce, 13, {
+    const { responses } = await fixture.client.request(Produce, 13, {
       acks: 1,
       topicData: [{ topicId: id, partitionData }],
     });
@@ -128,9 +128,9 @@ Deno.test("produce: from version 13 on topics are found by id", async () => {
   assertEquals(await codes("AAAAAAAAAAAAAAAAAAAAQA"), ErrorCode.UNKNOWN_TOPIC_ID);
 });
 
-Deno.test("produce: a repeated batch of an idempotent producer is written once", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("produce: a duplicate batch from an idempotent producer is written once", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   const { producerId, producerEpoch } = await client.request(InitProducerId, 4, {
     transactionalId: null,
   });
@@ -140,11 +140,11 @@ Deno.test("produce: a repeated batch of an idempotent producer is written once",
       producerEpoch: epoch,
       baseSequence,
     });
-  const answers = [];
+  const responses = [];
   for (const sequence of [0, 2, 0, 2]) {
-    answers.push(await produceBatch(client, "t", batch(sequence)));
+    responses.push(await produceBatch(client, "t", batch(sequence)));
   }
-  assertEquals(answers.map(({ errorCode, baseOffset }) => [errorCode, baseOffset]), [
+  assertEquals(responses.map(({ errorCode, baseOffset }) => [errorCode, baseOffset]), [
     [0, 0],
     [0, 2],
     [0, 0],
@@ -156,43 +156,43 @@ Deno.test("produce: a repeated batch of an idempotent producer is written once",
   assertEquals(await readValues(client, "t"), ["0", "1", "2", "3", "0", "1"]);
 });
 
-Deno.test("produce: producer ids are never given twice, also after restarts", async () => {
-  await using made = await nodeWithTopic();
+Deno.test("produce: producer IDs are unique across restarts", async () => {
+  await using fixture = await nodeWithTopic();
   const ids: number[] = [];
   for (let start = 0; start < 3; start++) {
-    const clients = await Promise.all([1, 2, 3].map(() => made.node.connect()));
-    const answers = clients.map((each) =>
+    const clients = await Promise.all([1, 2, 3].map(() => fixture.node.connect()));
+    const responses = clients.map((each) =>
       each.request(InitProducerId, 4, { transactionalId: null })
     );
-    for (const { errorCode, producerId, producerEpoch } of await Promise.all(answers)) {
+    for (const { errorCode, producerId, producerEpoch } of await Promise.all(responses)) {
       assertEquals([errorCode, producerEpoch], [ErrorCode.NONE, 0]);
       ids.push(producerId);
     }
-    await made.node.restart({ crash: start === 1 });
+    await fixture.node.restart({ crash: start === 1 });
   }
   assertEquals(new Set(ids).size, 9);
 });
 
-Deno.test("produce: a compacted topic refuses records without a key, telling which (KIP-467)", async () => {
-  await using made = await nodeWithTopic({ "cleanup.policy": "compact" });
+Deno.test("produce: a compacted topic rejects records without a key and identifies them (KIP-467)", async () => {
+  await using fixture = await nodeWithTopic({ "cleanup.policy": "compact" });
   const value = Uint8Array.of(1);
   const keys = [Uint8Array.of(7), null, Uint8Array.of(8), null];
   const records = buildBatch(keys.map((key) => ({ timestamp: RECORD_TIME_MS, key, value })));
-  const answer = await produceBatch(made.client, "t", records);
-  assertEquals(answer.errorCode, ErrorCode.INVALID_RECORD);
-  assertEquals(answer.recordErrors.map(({ batchIndex }) => batchIndex), [1, 3]);
-  assert(answer.recordErrors.every(({ batchIndexErrorMessage }) => batchIndexErrorMessage));
-  assert(answer.errorMessage);
-  assertEquals(await readValues(made.client, "t"), [], "the whole batch is refused");
+  const response = await produceBatch(fixture.client, "t", records);
+  assertEquals(response.errorCode, ErrorCode.INVALID_RECORD);
+  assertEquals(response.recordErrors.map(({ batchIndex }) => batchIndex), [1, 3]);
+  assert(response.recordErrors.every(({ batchIndexErrorMessage }) => batchIndexErrorMessage));
+  assert(response.errorMessage);
+  assertEquals(await readValues(fixture.client, "t"), [], "the whole batch is rejected");
 });
 
-Deno.test("produce: bytes that are not one good batch are refused", async () => {
-  await using made = await nodeWithTopic();
-  const { client } = made;
+Deno.test("produce: anything other than one valid batch is rejected", async () => {
+  await using fixture = await nodeWithTopic();
+  const { client } = fixture;
   const good = batchOf(["a"]);
-  const damaged = good.slice();
-  damaged[damaged.length - 1] ^= 1;
-  assertEquals(await codeFor(client, damaged), ErrorCode.CORRUPT_MESSAGE);
+  const corrupt = good.slice();
+  corrupt[corrupt.length - 1] ^= 1;
+  assertEquals(await codeFor(client, corrupt), ErrorCode.CORRUPT_MESSAGE);
   assertEquals(await codeFor(client, new Uint8Array(0)), ErrorCode.INVALID_RECORD);
   const two = new Uint8Array([...good, ...good]);
   assertEquals(await codeFor(client, two), ErrorCode.INVALID_RECORD);
@@ -201,44 +201,44 @@ Deno.test("produce: bytes that are not one good batch are refused", async () => 
   assertEquals(await codeFor(client, old), ErrorCode.INVALID_RECORD, "magic 1");
   const control = batchOf(["a"], { control: true });
   assertEquals(await codeFor(client, control), ErrorCode.INVALID_RECORD);
-  const countless = new BatchView(good.slice());
-  countless.view.setInt32(57, 2);
-  countless.updateCrc();
-  assertEquals(await codeFor(client, countless.bytes), ErrorCode.INVALID_RECORD);
+  const wrongCount = new BatchView(good.slice());
+  wrongCount.view.setInt32(57, 2);
+  wrongCount.updateCrc();
+  assertEquals(await codeFor(client, wrongCount.bytes), ErrorCode.INVALID_RECORD);
   assertEquals(await readValues(client, "t"), []);
 });
 
-Deno.test("produce: batches beyond max.message.bytes are refused", async () => {
-  await using made = await nodeWithTopic({ "max.message.bytes": "1000" });
-  assertEquals(await codeFor(made.client, batchOfSize(1000)), ErrorCode.NONE);
-  assertEquals(await codeFor(made.client, batchOfSize(1001)), ErrorCode.MESSAGE_TOO_LARGE);
+Deno.test("produce: a batch larger than max.message.bytes is rejected", async () => {
+  await using fixture = await nodeWithTopic({ "max.message.bytes": "1000" });
+  assertEquals(await codeFor(fixture.client, batchOfSize(1000)), ErrorCode.NONE);
+  assertEquals(await codeFor(fixture.client, batchOfSize(1001)), ErrorCode.MESSAGE_TOO_LARGE);
 });
 
-Deno.test("produce: zstd is accepted from version 7 on (KIP-110)", async () => {
-  await using made = await nodeWithTopic();
+Deno.test("produce: zstd requires version 7 (KIP-110)", async () => {
+  await using fixture = await nodeWithTopic();
   const batch = batchOf(["a"], { compression: Compression.ZSTD });
-  assertEquals(await codeFor(made.client, batch, 6), ErrorCode.UNSUPPORTED_COMPRESSION_TYPE);
-  assertEquals(await codeFor(made.client, batch, 7), ErrorCode.NONE);
+  assertEquals(await codeFor(fixture.client, batch, 6), ErrorCode.UNSUPPORTED_COMPRESSION_TYPE);
+  assertEquals(await codeFor(fixture.client, batch, 7), ErrorCode.NONE);
   for (const compression of [Compression.GZIP, Compression.SNAPPY, Compression.LZ4]) {
-    assertEquals(await codeFor(made.client, batchOf(["a"], { compression }), 3), ErrorCode.NONE);
+    assertEquals(await codeFor(fixture.client, batchOf(["a"], { compression }), 3), ErrorCode.NONE);
   }
-  assertEquals(await readValues(made.client, "t"), ["a", "a", "a", "a"]);
+  assertEquals(await readValues(fixture.client, "t"), ["a", "a", "a", "a"]);
 });
 
-Deno.test("produce: with LogAppendTime the node's time counts and is told", async () => {
+Deno.test("produce: LogAppendTime uses and returns the broker's time", async () => {
   const clock = new ManualClock(RECORD_TIME_MS + 5000);
   await using node = await TestBroker.start({}, { clock });
   const client = await node.connect();
   await createTopic(client, "t", { configs: { "message.timestamp.type": "LogAppendTime" } });
-  const answer = await produceBatch(client, "t", batchOf(["a"]));
-  assertEquals(answer.logAppendTimeMs, RECORD_TIME_MS + 5000);
+  const response = await produceBatch(client, "t", batchOf(["a"]));
+  assertEquals(response.logAppendTimeMs, RECORD_TIME_MS + 5000);
   const [{ records }] = await fetchPartitions(client, [{ topic: "t" }]);
   const batch = new BatchView(records!);
   assert(batch.isLogAppendTime && batch.isValid);
   assertEquals(batch.maxTimestamp, RECORD_TIME_MS + 5000);
 });
 
-Deno.test("produce: only administrators may write to internal topics", async () => {
+Deno.test("produce: only the admin client ID may write to internal topics", async () => {
   await using node = await TestBroker.start({ "offsets.topic.num.partitions": "1" });
   const client = await node.connect();
   const request = { topics: [{ name: "__consumer_offsets" }], allowAutoTopicCreation: true };
@@ -246,8 +246,8 @@ Deno.test("produce: only administrators may write to internal topics", async () 
     const { topics } = await client.request(Metadata, 9, request);
     return topics[0].errorCode === ErrorCode.NONE;
   }, "the internal topic to be created");
-  const answer = await produceBatch(client, "__consumer_offsets", batchOf(["a"]));
-  assertEquals(answer.errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
+  const response = await produceBatch(client, "__consumer_offsets", batchOf(["a"]));
+  assertEquals(response.errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
   const admin = await node.connect("__admin_client");
   const key = Uint8Array.of(1);
   const records = buildBatch([{ timestamp: RECORD_TIME_MS, key, value: key }]);
@@ -255,19 +255,19 @@ Deno.test("produce: only administrators may write to internal topics", async () 
   assertEquals(allowed.errorCode, ErrorCode.NONE);
 });
 
-Deno.test("produce: transactional records without a transactional id are refused as a whole", async () => {
-  await using made = await nodeWithTopic();
+Deno.test("produce: transactional records without a transactional ID fail the request", async () => {
+  await using fixture = await nodeWithTopic();
   const records = batchOf(["a"], {
     transactional: true,
     producerId: 1,
     producerEpoch: 0,
     baseSequence: 0,
   });
-  const code = await codeFor(made.client, records);
+  const code = await codeFor(fixture.client, records);
   assertEquals(code, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
 });
 
-Deno.test("produce: a log that cannot be written is KAFKA_STORAGE_ERROR, the others are not", async () => {
+Deno.test("produce: a write failure returns KAFKA_STORAGE_ERROR for that log only", async () => {
   const files = new MemoryFiles();
   await using node = await TestBroker.start({}, { files });
   const client = await node.connect();
@@ -275,10 +275,10 @@ Deno.test("produce: a log that cannot be written is KAFKA_STORAGE_ERROR, the oth
   await createTopic(client, "other");
   assertEquals(await codeFor(client, batchOf(["before"])), ErrorCode.NONE);
   files.failure = (operation, path) =>
-    operation === "write" && path.includes("/t-0/") ? new Error("a mistake") : null;
+    operation === "write" && path.includes("/t-0/") ? new Error("injected write failure") : null;
   for (const acks of [1, -1]) {
-    const answer = await produceBatch(client, "t", batchOf(["lost"]), { acks });
-    assertEquals(answer.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+    const response = await produceBatch(client, "t", batchOf(["lost"]), { acks });
+    assertEquals(response.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
   }
   const [{ errorCode }] = await fetchPartitions(client, [{ topic: "t" }]);
   assertEquals(errorCode, ErrorCode.KAFKA_STORAGE_ERROR);

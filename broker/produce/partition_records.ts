@@ -1,25 +1,25 @@
-/** The partitions of a Produce request, as the checks before the append see them. */
+/** The partitions of a Produce request, and the results of the checks that precede the append. */
 import type { KafkaError } from "../../protocol/errors.ts";
 import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 
-/** One partition of the request, and what is wrong with it before its log is asked. */
+/** The records for one partition of the request. */
 export interface PartitionRecords {
-  /** As the image knows it, or undefined. */
+  /** Undefined if the topic ID is unknown. */
   readonly topic: string | undefined;
   readonly topicId: string;
   readonly index: number;
-  /** Valid as long as the request's frame is: see `keepRecords`. */
+  /** Valid only as long as the request frame is: see `retainRecords`. */
   records: Uint8Array;
-  /** Whether they would have to belong to a producer's transaction. */
+  /** Whether the batch is transactional and has a producer ID. */
   readonly isTransactional: boolean;
-  /** An error code; NONE where the log is asked. */
+  /** The error code from validation, or NONE if the records may be appended. */
   readonly refusal: number;
 }
 
-/** What is found out about one partition's records before they are appended. */
+/** The result of verifying one partition's records before the append. */
 export type Verification =
   | { readonly guard: VerificationGuard | null }
-  /** What the log would say if it looked at that itself. */
+  /** Handled as if the log had thrown it. */
   | { readonly error: KafkaError }
   | { readonly refusal: number; readonly message: string | null };
 

@@ -1,4 +1,7 @@
-/** Topics that take records only with the ids of registered schemas, as Confluent Server has them. */
+/**
+ * Broker-side schema ID validation, as in Confluent Server: a topic accepts only records with
+ * registered schema IDs.
+ */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import {
   configResourceOf,
@@ -21,13 +24,13 @@ import type {
 } from "../../protocol/records/schema_validator.ts";
 import type { PartitionRecords, Verification } from "./partition_records.ts";
 
-/** How long records wait until it is known which schemas there are, in milliseconds. */
-const SCHEMAS_MS_MAX = 10_000;
+/** How long records wait for schema lookups. */
+const LOOKUP_MS_MAX = 10_000;
 
 export interface ValidatedTopicsOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
-  /** Called once it is needed; null where the node knows nothing of schemas. */
+  /** Called on first use. Returns null if the node has no schema registry. */
   readonly open: () => Promise<SchemaValidator> | null;
 }
 
@@ -38,7 +41,7 @@ export class ValidatedTopics {
 
   constructor(private readonly options: ValidatedTopicsOptions) {}
 
-  /** Of the metadata, with every image. */
+  /** Must be called for every metadata image. */
   follow(image: MetadataImage, { configs }: Pick<ImageChanges, "configs">): void {
     for (const key of configs) {
       const { type, name } = configResourceOf(key);
@@ -49,29 +52,32 @@ export class ValidatedTopics {
     }
   }
 
-  /** Whether there are records of which it is not known at once that their topics take them. */
-  haveToAsk(wanted: readonly PartitionRecords[]): boolean {
-    return this.rules.size > 0 && wanted.some((each) => this.rulesFor(each) !== null);
+  /** Whether any of the records need an asynchronous schema lookup. */
+  haveToAsk(requested: readonly PartitionRecords[]): boolean {
+    return this.rules.size > 0 && requested.some((each) => this.rulesFor(each) !== null);
   }
 
-  /** Null where nothing has to be asked about these records. */
+  /** Returns null if these records need no further validation. */
   private rulesFor({ topic, records, refusal }: PartitionRecords): SchemaRules | null {
     const rules = refusal === ErrorCode.NONE ? this.rules.get(topic!) : undefined;
     if (rules === undefined) return null;
     return this.validator?.accepts(new BatchView(records), topic!, rules) ? null : rules;
   }
 
-  /** What speaks against records that their topics do not take. */
-  async verify(wanted: readonly PartitionRecords[]): Promise<Map<PartitionRecords, Verification>> {
-    const refused = new Map<PartitionRecords, Verification>();
-    if (this.rules.size === 0) return refused;
-    // All together: the request waits once for what cannot be looked up, and not for each partition.
-    await Promise.all(wanted.map(async (each) => {
+  /** Returns the errors for the partitions whose records fail validation. */
+  async verify(
+    requested: readonly PartitionRecords[],
+  ): Promise<Map<PartitionRecords, Verification>> {
+    const rejected = new Map<PartitionRecords, Verification>();
+    if (this.rules.size === 0) return rejected;
+    // Validate concurrently, so that the timeout applies once per request rather than per
+    // partition.
+    await Promise.all(requested.map(async (each) => {
       const rules = this.rulesFor(each);
       const refusal = rules && await this.refusalOf(each, rules);
-      if (refusal !== null) refused.set(each, refusal);
+      if (refusal !== null) rejected.set(each, refusal);
     }));
-    return refused;
+    return rejected;
   }
 
   private async refusalOf(
@@ -80,16 +86,17 @@ export class ValidatedTopics {
   ): Promise<Verification | null> {
     this.opening ??= this.options.open();
     if (this.opening === null) {
-      const message = `${topic} takes records with registered schemas only, and this node has no ` +
-        "schema registry: switch confluent.*.schema.validation of the topic off";
+      const message =
+        `Topic ${topic} requires schema validation, but this node has no schema registry; ` +
+        "disable confluent.*.schema.validation for the topic";
       return { refusal: ErrorCode.INVALID_RECORD, message };
     }
-    const ask = async () => {
+    const lookUp = async () => {
       this.validator = await this.opening!;
       return await this.validator.refusals(new BatchView(records), topic!, rules);
     };
     try {
-      return verdictOn(await atMost(this.options.clock, SCHEMAS_MS_MAX, ask()));
+      return toVerification(await atMost(this.options.clock, LOOKUP_MS_MAX, lookUp()));
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       return { refusal: codeOf(error), message: error.message };
@@ -97,21 +104,23 @@ export class ValidatedTopics {
   }
 }
 
-/** Null stands for what could not be found out in time: as nothing was appended, clients try again. */
-function verdictOn(refused: readonly RefusedRecord[] | null): Verification | null {
-  if (refused === null) {
-    const message = `Schemas could not be looked up within ${SCHEMAS_MS_MAX} ms`;
+/** Null means that the lookup timed out. Nothing was appended, so the error is retriable. */
+function toVerification(rejected: readonly RefusedRecord[] | null): Verification | null {
+  if (rejected === null) {
+    const message = `Schema lookup timed out after ${LOOKUP_MS_MAX} ms`;
     return { refusal: ErrorCode.NOT_ENOUGH_REPLICAS, message };
   }
-  if (refused.length === 0) return null;
-  const message = `${refused.length} records of the batch are refused: ${refused[0].message}`;
-  return { error: new RecordValidationError("INVALID_RECORD", message, refused) };
+  if (rejected.length === 0) return null;
+  const message = `${rejected.length} records in the batch failed schema validation: ${
+    rejected[0].message
+  }`;
+  return { error: new RecordValidationError("INVALID_RECORD", message, rejected) };
 }
 
-function rulesOf(own: ConfigsOfResource, broker: BrokerConfig): SchemaRules | null {
-  const config = new TopicConfig(own, broker);
+function rulesOf(overrides: ConfigsOfResource, broker: BrokerConfig): SchemaRules | null {
+  const config = new TopicConfig(overrides, broker);
   const of = (part: "key" | "value") => {
-    if (!own.has(`confluent.${part}.schema.validation`)) return null;
+    if (!overrides.has(`confluent.${part}.schema.validation`)) return null;
     if (!config.boolean(`confluent.${part}.schema.validation`)) return null;
     const className = config.text(`confluent.${part}.subject.name.strategy`)!;
     return className.slice(className.lastIndexOf(".") + 1) as SubjectNameStrategy;

@@ -15,7 +15,7 @@ import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { PartitionRecords } from "./partition_records.ts";
 import { ValidatedTopics } from "./validated_topics.ts";
 
-Deno.test("schemas that cannot be looked up hold a request up once, however many partitions it has", async () => {
+Deno.test("schema validation: the lookup timeout applies once per request, not per partition", async () => {
   const clock = new ManualClock();
   const never = new Promise<never>(() => {});
   const topics = new ValidatedTopics({
@@ -27,7 +27,7 @@ Deno.test("schemas that cannot be looked up hold a request up once, however many
   const configs = new Map([[key, new Map([["confluent.value.schema.validation", "true"]])]]);
   topics.follow({ ...EMPTY_IMAGE, configs }, { configs: new Set([key]) });
   const records = buildBatch([{ timestamp: 0, key: null, value: Uint8Array.of(0, 0, 0, 0, 1) }]);
-  const wanted = Array.from({ length: 12 }, (_, index): PartitionRecords => ({
+  const requested = Array.from({ length: 12 }, (_, index): PartitionRecords => ({
     topic: "t",
     topicId: ZERO_UUID,
     index,
@@ -35,25 +35,25 @@ Deno.test("schemas that cannot be looked up hold a request up once, however many
     isTransactional: false,
     refusal: ErrorCode.NONE,
   }));
-  assertEquals(topics.haveToAsk(wanted), true);
+  assertEquals(topics.haveToAsk(requested), true);
 
-  const verifying = topics.verify(wanted);
+  const verifying = topics.verify(requested);
   clock.advance(10_000);
-  const refused = await verifying;
-  const codes = wanted.map((each) => {
-    const verdict = refused.get(each)!;
+  const rejected = await verifying;
+  const codes = requested.map((each) => {
+    const verdict = rejected.get(each)!;
     return "refusal" in verdict && verdict.refusal;
   });
-  assertEquals(codes, wanted.map(() => ErrorCode.NOT_ENOUGH_REPLICAS));
+  assertEquals(codes, requested.map(() => ErrorCode.NOT_ENOUGH_REPLICAS));
 });
 
-Deno.test("requests that follow each other wait for schemas together, and append in their order", async () => {
+Deno.test("schema validation: pipelined requests look up schemas concurrently and append in order", async () => {
   const all = Promise.withResolvers<void>();
-  let asked = 0;
+  let lookups = 0;
   const validator = {
     accepts: () => false,
     async refusals() {
-      if (++asked === 3) all.resolve();
+      if (++lookups === 3) all.resolve();
       await all.promise;
       return [];
     },

@@ -1,6 +1,7 @@
 /**
- * Before the first records of a transaction are written to partitions, its coordinator has to know
- * that they belong to it; else nobody would ever end what is written (KIP-890).
+ * Before a transaction first writes to a partition, the coordinator must confirm that the partition
+ * is part of it. Otherwise no marker would ever be written, and the transaction would hang
+ * (KIP-890).
  */
 import {
   partitionsByTopic,
@@ -18,7 +19,9 @@ import {
 import { verifyInRounds } from "../transactions/verification_rounds.ts";
 import type { PartitionRecords, Verification, Verifications } from "./partition_records.ts";
 
-/** From these versions on clients know more of transactions. */
+/**
+ * The first Produce versions that support TRANSACTION_ABORTABLE, and adding partitions implicitly.
+ */
 const ABORTABLE_VERSION = 11;
 const ADD_VERSION = 12;
 
@@ -33,15 +36,15 @@ function isSkipped(support: TransactionSupport, { services: { config } }: Reques
   return support !== "add" && !config.boolean("transaction.partition.verification.enable");
 }
 
-/** Whether a coordinator has to be asked before these records can be appended. */
+/** Whether the coordinator must be contacted before these records can be appended. */
 export function needsVerification(
-  wanted: readonly PartitionRecords[],
+  requested: readonly PartitionRecords[],
   context: RequestContext,
 ): boolean {
   const { replicas } = context.services;
-  if (!wanted.some(({ isTransactional }) => isTransactional)) return false;
+  if (!requested.some(({ isTransactional }) => isTransactional)) return false;
   if (isSkipped(supportOf(context.version), context)) return false;
-  return wanted.some(({ topic, index, records, isTransactional }) => {
+  return requested.some(({ topic, index, records, isTransactional }) => {
     if (!isTransactional) return false;
     const { producerId, producerEpoch } = new BatchView(records);
     const partition = replicas.find(topic!, index);
@@ -49,9 +52,11 @@ export function needsVerification(
   });
 }
 
-/** Asks the coordinator about partitions in which the transaction is not known to be open. */
+/**
+ * Verifies with the coordinator the partitions in which the transaction is not known to be open.
+ */
 export async function verifyTransactions(
-  wanted: readonly PartitionRecords[],
+  requested: readonly PartitionRecords[],
   { transactionalId }: ProduceRequest,
   context: RequestContext,
 ): Promise<Verifications> {
@@ -59,27 +64,28 @@ export async function verifyTransactions(
   const { services } = context;
   const verified = new Map<PartitionRecords, Verification>();
   await verifyInRounds(support, services, async () => {
-    const asked = new Map<PartitionRecords, VerificationGuard>();
-    for (const each of wanted) {
-      const begun = begin(each, support, context);
-      if (begun === null) continue;
-      if ("guard" in begun && begun.guard !== null) asked.set(each, begun.guard);
-      else verified.set(each, begun);
+    const pending = new Map<PartitionRecords, VerificationGuard>();
+    for (const each of requested) {
+      const started = startVerification(each, support, context);
+      if (started === null) continue;
+      if ("guard" in started && started.guard !== null) pending.set(each, started.guard);
+      else verified.set(each, started);
     }
-    if (asked.size === 0) return "final";
-    const [first] = asked.keys();
+    if (pending.size === 0) return "final";
+    const [first] = pending.keys();
     const partitions: TopicPartitions = partitionsByTopic(
-      Array.from(asked.keys(), ({ topic, index }) => ({ topic: topic!, partition: index })),
+      Array.from(pending.keys(), ({ topic, index }) => ({ topic: topic!, partition: index })),
     );
     const { producerId, producerEpoch } = new BatchView(first.records);
     const producer = { producerId, producerEpoch };
     const { txnPartitions } = services;
     const codes = await txnPartitions.addOrVerify(transactionalId!, producer, partitions, support);
     let isOutdated = false;
-    for (const [each, guard] of asked) {
+    for (const [each, guard] of pending) {
       const code = codes(each.topic!, each.index);
-      verified.set(each, code === ErrorCode.NONE ? { guard } : refusalOf(code, support));
-      isOutdated ||= code === ErrorCode.NONE && !isGood(guard, begin(each, support, context));
+      verified.set(each, code === ErrorCode.NONE ? { guard } : rejectionOf(code, support));
+      isOutdated ||= code === ErrorCode.NONE &&
+        !isGuardValid(guard, startVerification(each, support, context));
     }
     if (codes(first.topic!, first.index) === ErrorCode.CONCURRENT_TRANSACTIONS) return "busy";
     return isOutdated ? "outdated" : "final";
@@ -87,13 +93,13 @@ export async function verifyTransactions(
   return verified;
 }
 
-/** A guard is good as long as one gets the same. */
-function isGood(guard: VerificationGuard, now: Verification | null): boolean {
+/** A guard is valid unless the partition now returns a different one. */
+function isGuardValid(guard: VerificationGuard, now: Verification | null): boolean {
   return now === null || !("guard" in now) || now.guard === null || now.guard === guard;
 }
 
-/** Null where there is nothing to be asked of these records. */
-function begin(
+/** Returns null if these records need no verification. */
+function startVerification(
   { topic, index, records, isTransactional }: PartitionRecords,
   support: TransactionSupport,
   { services: { replicas } }: RequestContext,
@@ -110,7 +116,7 @@ function begin(
   }
 }
 
-/** Errors that clients of Produce do not know, but may get over by trying again. */
+/** Producers do not expect these errors, so they are converted to a retriable one. */
 const RETRIABLE: ReadonlySet<ErrorName> = new Set([
   "NETWORK_EXCEPTION",
   "COORDINATOR_LOAD_IN_PROGRESS",
@@ -118,7 +124,7 @@ const RETRIABLE: ReadonlySet<ErrorName> = new Set([
   "NOT_COORDINATOR",
 ]);
 
-function refusalOf(code: number, support: TransactionSupport): Verification {
+function rejectionOf(code: number, support: TransactionSupport): Verification {
   const name = errorName(code);
   if (name === "INVALID_TXN_STATE") {
     return { refusal: code, message: "Partition was not added to the transaction" };

@@ -1,35 +1,35 @@
-/** A connection in memory, whose other end is the test. */
+/** An in-memory transport. The test acts as the client. */
 import { decode } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { ResponseHeader } from "../../protocol/headers.ts";
 import type { Transport } from "../network/connection.ts";
 
 export class FakeTransport implements Transport {
-  /** What was written, one entry a write. */
+  /** One entry per write. */
   readonly writes: Uint8Array[] = [];
   closed = false;
-  /** While set, the client does not read: writes do not come to an end. */
+  /** While set, writes block as if the client had stopped reading. */
   stalled = false;
   private incoming: Uint8Array[] = [];
   private ended = false;
   private onRead: (() => void) | null = null;
   private onWrite: (() => void) | null = null;
-  /** How many bytes were taken from the client. */
+  /** The number of bytes that the server has read. */
   taken = 0;
 
-  /** The client sends something. */
+  /** Sends bytes from the client. */
   deliver(...chunks: Uint8Array[]): void {
     this.incoming.push(...chunks);
     this.onRead?.();
   }
 
-  /** The client sends nothing more. */
+  /** Closes the client's side. */
   end(): void {
     this.ended = true;
     this.onRead?.();
   }
 
-  /** The client reads on. */
+  /** Unblocks writes. */
   resume(): void {
     this.stalled = false;
     this.onWrite?.();
@@ -65,7 +65,7 @@ export class FakeTransport implements Transport {
     this.onWrite?.();
   }
 
-  /** The correlation ids of the answers, write by write; answers must not be cut. */
+  /** The correlation IDs of the responses in each write. No response may span writes. */
   get answers(): number[][] {
     return this.writes.map((bytes) => {
       const ids: number[] = [];

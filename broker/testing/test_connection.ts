@@ -1,4 +1,4 @@
-/** A connection over a transport in memory, whose requests the test answers. */
+/** A connection over an in-memory transport, whose requests the test completes. */
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import { HeartbeatResponse } from "../../protocol/messages/12_heartbeat.ts";
@@ -13,7 +13,7 @@ import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 export const PRODUCE = 0;
 export const OTHER = 3;
 
-/** A request: key, version, correlation id, and nothing else. */
+/** Builds a request with only an API key, a version and a correlation ID. */
 export function request(key: number, correlationId: number): Uint8Array {
   const bytes = new Uint8Array(12);
   const view = new DataView(bytes.buffer);
@@ -33,7 +33,7 @@ export function answerTo(correlationId: number): Outcome {
   };
 }
 
-/** An answer with so many bytes of records. */
+/** Builds a response with `bytes` of records. */
 export function largeAnswerTo(correlationId: number, bytes: number): Outcome {
   const records = new Uint8Array(bytes);
   return {
@@ -45,14 +45,17 @@ export function largeAnswerTo(correlationId: number, bytes: number): Outcome {
   };
 }
 
-/** A request that the connection has handed on and that the test answers. */
-interface Handed {
+/** A request that the connection has dispatched, and that the test must complete. */
+interface DispatchedRequest {
   readonly id: number;
   answer(outcome?: Outcome): void;
   fail(error: Error): void;
 }
 
-/** Runs a connection; `process` may answer at once, else the test answers what is in `handed`. */
+/**
+ * Runs a connection. If `process` returns undefined, the request is added to `dispatched` for the
+ * test to complete.
+ */
 export function connect(
   process?: (id: number, client: Client) => Outcome | Promise<Outcome> | undefined,
   { mayPipeline = true, unanswered }: { mayPipeline?: boolean; unanswered?: RequestTimes } = {},
@@ -64,7 +67,7 @@ export function connect(
   client.requestBytesMax = 1 << 20;
   const inputPool = new RequestBuffers(1 << 24);
   const outputPool = new BufferPool(1 << 20);
-  const handed: Handed[] = [];
+  const handed: DispatchedRequest[] = [];
   const connection = new Connection({
     transport: wire,
     client,
@@ -73,8 +76,8 @@ export function connect(
       const outcome = process?.(id, client);
       if (outcome !== undefined) return outcome;
       return new Promise((resolve, reject) => {
-        const answer = (outcome: Outcome = answerTo(id)) => resolve(outcome);
-        handed.push({ id, answer, fail: reject });
+        const respond = (outcome: Outcome = answerTo(id)) => resolve(outcome);
+        handed.push({ id, answer: respond, fail: reject });
       });
     },
     inputPool,
@@ -88,9 +91,9 @@ export function connect(
   return { wire, logger, clock, client, inputPool, outputPool, handed, connection, ended };
 }
 
-/** Lets everything that can go on without the test go on. */
+/** Runs pending microtasks. */
 export async function settle(): Promise<void> {
   for (let i = 0; i < 200; i++) await Promise.resolve();
 }
 
-export const ids = (handed: readonly Handed[]) => handed.map(({ id }) => id);
+export const ids = (handed: readonly DispatchedRequest[]) => handed.map(({ id }) => id);

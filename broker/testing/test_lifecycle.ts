@@ -17,17 +17,20 @@ import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import { BrokerLifecycle } from "../lifecycle/lifecycle.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 
-/** A controller that notes what it is asked, and lets the broker in or out after some heartbeats. */
+/**
+ * A fake controller that records requests, and unfences the broker or lets it shut down after a
+ * number of heartbeats.
+ */
 export class NotingController {
   id = 1;
-  /** Whether there is one to be reached. */
+  /** Whether there is an active controller. */
   isActive = true;
-  /** What heartbeats are answered with, until it is null. */
+  /** If set, heartbeats fail with this error. */
   failure: Error | null = null;
-  /** Heartbeats are not answered. */
+  /** If set, heartbeats get no response. */
   isSilent = false;
   readonly registrations: BrokerRegistrationRequest[] = [];
-  /** What the next registrations are answered with. */
+  /** The error codes for the next registrations. */
   readonly registrationErrors: number[] = [];
   readonly heartbeats: BrokerHeartbeatRequest[] = [];
 
@@ -38,8 +41,8 @@ export class NotingController {
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
     const request = completed(api.request, body) as unknown;
-    const answer = await this.answer(api.key, request);
-    return completed(api.response, answer as Draft<Message<S>>);
+    const respond = await this.answer(api.key, request);
+    return completed(api.response, respond as Draft<Message<S>>);
   }
 
   private answer(key: number, request: unknown): unknown {
@@ -68,19 +71,19 @@ export interface Folder {
 export const TIMEOUT_MS = 30_000;
 /** `broker.session.timeout.ms`. */
 export const SESSION_MS = 9_000;
-/** So rare that none comes by itself but where a test waits for it. */
+/** Long enough that no periodic heartbeat is sent unless a test advances the clock for it. */
 export const HEARTBEAT_MS = 100_000;
 
 export const turn = () => new Promise<void>((resolve) => inLaterTurn(resolve));
 
 export function lifecycle(
   controller: NotingController,
-  folders: readonly Folder[] = [],
+  directoryStates: readonly Folder[] = [],
 ): BrokerLifecycle {
-  return new Node(controller, folders).lifecycle;
+  return new Node(controller, directoryStates).lifecycle;
 }
 
-/** A broker, its directories, and what came of it. */
+/** A broker's lifecycle and log directories, and the callbacks that it has invoked. */
 export class Node {
   readonly clock = new ManualClock();
   readonly logger = new LogRecorder();
@@ -90,7 +93,7 @@ export class Node {
   readonly directories: { id: string; isOffline: boolean; isCordoned: boolean }[];
   readonly lifecycle: BrokerLifecycle;
 
-  /** Lets time go on until something is done. */
+  /** Advances the clock until `work` settles. */
   async within<T>(work: Promise<T>, stepMs = 10): Promise<T> {
     let isDone = false;
     const end = () => void (isDone = true);
@@ -102,8 +105,8 @@ export class Node {
   hasQuorum = true;
   informedMs = -Infinity;
 
-  constructor(controller: NotingController, folders: readonly Folder[]) {
-    this.directories = folders.map((state, i) => ({
+  constructor(controller: NotingController, directoryStates: readonly Folder[]) {
+    this.directories = directoryStates.map((state, i) => ({
       id: `directory${i}`,
       isOffline: false,
       isCordoned: false,

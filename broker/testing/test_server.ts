@@ -1,4 +1,4 @@
-/** A server over the machine's own network, and clients at the level of frames. */
+/** A server on loopback, and clients that exchange raw frames with it. */
 import { type Clock, systemClock, type Timer } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ConnectionRates } from "../../quota/connection_rates.ts";
@@ -11,7 +11,7 @@ import { listenerSpecs } from "../network/listeners.ts";
 import { type ConnectionSecurity, Server } from "../network/server.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 
-/** A request: a key that is not Produce's, a version, a correlation id. */
+/** Builds a non-Produce request with only an API key, a version and a correlation ID. */
 export function request(correlationId: number): Uint8Array {
   const bytes = new Uint8Array(12);
   const view = new DataView(bytes.buffer);
@@ -21,7 +21,7 @@ export function request(correlationId: number): Uint8Array {
   return bytes;
 }
 
-/** A client's end of a connection. */
+/** The client side of a connection. */
 export class Peer implements Disposable {
   private constructor(readonly socket: Deno.TcpConn) {}
 
@@ -33,7 +33,9 @@ export class Peer implements Disposable {
     for (let sent = 0; sent < bytes.length;) sent += await this.socket.write(bytes.subarray(sent));
   }
 
-  /** The correlation id of the next answer, or null where the server ends the connection. */
+  /**
+   * Returns the correlation ID of the next response, or null if the server closes the connection.
+   */
   async answer(): Promise<number | null> {
     const bytes = new Uint8Array(10);
     for (let at = 0; at < bytes.length;) {
@@ -68,13 +70,13 @@ export function heartbeat(correlationId: number): Outcome {
   return { message: HeartbeatResponse, version: 0, headerVersion: 0, correlationId, body: {} };
 }
 
-/** Limits of connections, which count those of the last two seconds. */
+/** Creates connection rate limits with a two-second window. */
 export function newRates(): ConnectionRates {
   const windows = { windows: 2, windowMs: 1000 };
   return new ConnectionRates({ windows, protectedListener: null }, 0);
 }
 
-/** A clock that stands still, and knows for how long somebody waits. */
+/** A manual clock that records the delay of each timer. */
 export class AwaitedClock extends ManualClock {
   private readonly delaysMs: number[] = [];
 
@@ -83,7 +85,7 @@ export class AwaitedClock extends ManualClock {
     return super.schedule(delayMs, run);
   }
 
-  /** Fulfils once so many have begun to wait for so long. */
+  /** Resolves once `times` timers with this delay have been scheduled. */
   async awaited(delayMs: number, times: number): Promise<void> {
     await waitUntil(
       () => this.delaysMs.filter((each) => each === delayMs).length >= times,
@@ -92,7 +94,7 @@ export class AwaitedClock extends ManualClock {
   }
 }
 
-/** A server that listens, and stops with the test. */
+/** A bound server that stops when it is disposed. */
 export class Served implements AsyncDisposable {
   readonly logger = new LogRecorder();
   readonly config: BrokerConfig;
@@ -101,9 +103,10 @@ export class Served implements AsyncDisposable {
   readonly rates = newRates();
 
   constructor(settings: Settings = {}) {
-    const { configs = {}, clock = systemClock, descriptors = 1000, answer = heartbeat } = settings;
-    const given = Object.entries({ ...ONE_LISTENER, ...configs });
-    this.config = new BrokerConfig(checkBrokerConfigs(given));
+    const { configs = {}, clock = systemClock, descriptors = 1000, answer: response = heartbeat } =
+      settings;
+    const entries = Object.entries({ ...ONE_LISTENER, ...configs });
+    this.config = new BrokerConfig(checkBrokerConfigs(entries));
     this.server = new Server({
       config: this.config,
       clock,
@@ -113,7 +116,7 @@ export class Served implements AsyncDisposable {
       security: settings.security,
       mayPipeline: () => true,
       process: (frame, start, _end, client) =>
-        answer(new DataView(frame.buffer, frame.byteOffset).getInt32(start + 4), client),
+        response(new DataView(frame.buffer, frame.byteOffset).getInt32(start + 4), client),
     });
     this.ports = this.server.bind(listenerSpecs(this.config)).map(({ port }) => port);
   }
@@ -127,7 +130,7 @@ export class Served implements AsyncDisposable {
     return Peer.connect(this.ports[0]);
   }
 
-  /** Fulfils once so many connections are open. */
+  /** Resolves when exactly this many connections are open. */
   async reaches(connections: number): Promise<void> {
     await waitUntil(
       () => this.server.connectionCount === connections,
