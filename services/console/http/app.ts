@@ -1,6 +1,7 @@
 /** What the console serves by HTTP: routes of the REST API, its document, and the page's files. */
 import { type Context, Hono } from "hono";
 import { type Mounted, pathOf, type Place, type ServiceHost, type Visit } from "../../host.ts";
+import { addOperations } from "../../http/router.ts";
 import { API_DOCS_FOLDER, ASSETS_FOLDER } from "../assets.ts";
 import { Assets } from "./assets.ts";
 import type { GrpcHandlers } from "../grpc/handlers.ts";
@@ -9,7 +10,7 @@ import { importsOf } from "../records/imports.ts";
 import { closeSearches } from "../search/searches.ts";
 import { closeState, stateOf } from "../state/cluster_state.ts";
 import { ApiContext } from "./context.ts";
-import { openApiDocument } from "./openapi.ts";
+import { consoleDocument } from "./openapi.ts";
 import type { Operation } from "./operation.ts";
 import { errorBody, Problem, toldProblem } from "./problem.ts";
 import { jsonOf, queryOf } from "./request.ts";
@@ -31,11 +32,6 @@ export interface ConsoleOptions {
   readonly onAnswer?: (operation: Operation, answer: unknown) => void;
 }
 
-/** `/topics/{topic}` as hono writes it. */
-function routeOf(path: string): string {
-  return API + path.replace(/\{(\w+)\}/g, ":$1");
-}
-
 class ConsoleApp implements Mounted {
   private readonly app = new Hono<Env>({ getPath: (_, options) => pathOf(options!.env as Visit) });
   private readonly assets = new Assets(ASSETS_FOLDER);
@@ -51,16 +47,17 @@ class ConsoleApp implements Mounted {
 
   constructor(private readonly surface: ServiceHost, private readonly options: ConsoleOptions) {
     const { app } = this;
-    app.get(`${API}/openapi.json`, (c) => c.json(openApiDocument(OPERATIONS, c.env.base + API)));
+    app.get(`${API}/openapi.json`, (c) => c.json(consoleDocument(OPERATIONS, c.env.base + API)));
     const docs = async (c: Context<Env>, next: () => Promise<void>) =>
       await this.apiDocs.serve(c.req.raw, `/${c.req.param("file") ?? ""}`) ?? await next();
     app.get(`${API}/docs`, docs).get(`${API}/docs/:file`, docs);
     // The page's links are relative to the address without a slash.
     app.get(`${API}/docs/`, (c) => c.redirect(`${c.env.base}${API}/docs`, 308));
-    for (const operation of OPERATIONS) this.serve(operation);
-    for (const [path, own] of Map.groupBy(OPERATIONS, ({ path }) => path)) {
-      this.refuseOthers(path, own.map(({ method }) => method.toUpperCase()));
-    }
+    addOperations(app, OPERATIONS, {
+      prefix: API,
+      run: (operation, c) => this.run(operation, c),
+      otherMethod: (allowed, c) => this.otherMethod(allowed, c),
+    });
     app.get(`${API}/live`, async (c) => {
       const { connectLive, openLive } = await import("./open_live.ts");
       this.live ??= openLive(surface, OPERATIONS);
@@ -81,36 +78,30 @@ class ConsoleApp implements Mounted {
     app.onError((error, c) => this.answerError(c, error));
   }
 
-  private serve(operation: Operation): void {
-    const { method, path, status = 200 } = operation;
-    const { surface, options } = this;
-    this.app.on(method.toUpperCase(), routeOf(path), async (c) => {
-      using context = new ApiContext(surface, c.env.asker, c.req.raw);
-      const given = {
-        params: c.req.param(),
-        query: queryOf(c.env.url),
-        body: () => jsonOf(c.req.raw),
-      };
-      const answer = await runOperation(operation, given, context);
-      if (answer instanceof Response) {
-        // Nobody reads the body of an answer to HEAD: an export would wait for that for ever.
-        if (c.req.method === "HEAD") await answer.body?.cancel();
-        return answer;
-      }
-      options.onAnswer?.(operation, answer);
-      return c.json(answer as object, status, { "cache-control": CACHE_CONTROL });
-    });
+  private async run(operation: Operation, c: Context<Env>): Promise<Response> {
+    using context = new ApiContext(this.surface, c.env.asker, c.req.raw);
+    const given = {
+      params: c.req.param(),
+      query: queryOf(c.env.url),
+      body: () => jsonOf(c.req.raw),
+    };
+    const result = await runOperation(operation, given, context);
+    if (result instanceof Response) {
+      // The body of a HEAD response is never read, so an export would otherwise wait forever.
+      if (c.req.method === "HEAD") await result.body?.cancel();
+      return result;
+    }
+    this.options.onAnswer?.(operation, result);
+    return c.json(result as object, operation.status ?? 200, { "cache-control": CACHE_CONTROL });
   }
 
-  /** Says which methods a path has, where it is asked by another one. */
-  private refuseOthers(path: string, methods: readonly string[]): void {
+  /** Responds to OPTIONS, or with 405, and lists the path's methods. */
+  private otherMethod(methods: readonly string[], c: Context<Env>): Response {
     const allow = [...(methods.includes("GET") ? ["HEAD"] : []), "OPTIONS", ...methods].join(", ");
-    this.app.all(routeOf(path), (c) => {
-      c.header("allow", allow);
-      if (c.req.method === "OPTIONS") return c.body(null, 204);
-      const message = `${c.req.method} is not for this path; it takes ${methods.join(", ")}.`;
-      return this.answerError(c, new Problem(405, "INVALID_REQUEST", message));
-    });
+    c.header("allow", allow);
+    if (c.req.method === "OPTIONS") return c.body(null, 204);
+    const message = `${c.req.method} is not for this path; it takes ${methods.join(", ")}.`;
+    return this.answerError(c, new Problem(405, "INVALID_REQUEST", message));
   }
 
   private answerError(c: Context<Env>, error: unknown): Response {

@@ -4,6 +4,7 @@
  */
 import type { z } from "zod";
 import type { Role } from "../../host.ts";
+import type { Operation as HttpOperation } from "../../http/operation.ts";
 import type { ApiContext } from "./context.ts";
 
 type Nothing = z.ZodObject<Record<never, never>>;
@@ -12,29 +13,16 @@ interface Declared<
   Params extends z.ZodObject,
   Query extends z.ZodObject,
   Body extends z.ZodType,
-  Answer extends z.ZodType,
-> {
-  readonly method: "get" | "post" | "put" | "patch" | "delete";
-  /** Below `/api/v1`, such as `/topics/{topic}`. */
-  readonly path: string;
-  /** The heading under which it is documented. */
+  Result extends z.ZodType,
+> extends HttpOperation<Params, Query, Body, Result> {
   readonly tag: string;
   readonly summary: string;
-  readonly description?: string;
   /** The least role that may ask for it. Rights of the cluster may allow less. */
   readonly role: Role;
-  readonly params?: Params;
-  readonly query?: Query;
-  readonly body?: Body;
-  /** What a body is that is no JSON; the operation reads it itself. */
-  readonly bodyTypes?: readonly string[];
-  /** 200 unless given. */
   readonly status?: 200 | 201;
-  readonly answer: Answer;
+  readonly response: Result;
   /** A more detailed body that some error responses have in place of `ApiError`. */
   readonly failure?: z.ZodType;
-  /** The media types of the response, if it is not JSON. */
-  readonly contentTypes?: readonly string[];
   /** May throw `Problem`, `KafkaError` and `ConnectionError`. */
   run(
     input: {
@@ -43,7 +31,7 @@ interface Declared<
       readonly body: z.output<Body>;
     },
     context: ApiContext,
-  ): Promise<z.input<Answer> | Response> | z.input<Answer> | Response;
+  ): Promise<z.input<Result> | Response> | z.input<Result> | Response;
 }
 
 export type Operation = Declared<z.ZodObject, z.ZodObject, z.ZodType, z.ZodType>;
@@ -53,7 +41,7 @@ export function operation<
   Params extends z.ZodObject = Nothing,
   Query extends z.ZodObject = Nothing,
   Body extends z.ZodType = z.ZodUndefined,
-  Answer extends z.ZodType = z.ZodType,
->(declared: Declared<Params, Query, Body, Answer>): Operation {
+  Result extends z.ZodType = z.ZodType,
+>(declared: Declared<Params, Query, Body, Result>): Operation {
   return declared as unknown as Operation;
 }

@@ -1,4 +1,5 @@
 /** What a request brings: its query, and its body as JSON. */
+import { readBody } from "../../http/body.ts";
 import { Problem } from "./problem.ts";
 
 /** A request's body may have so many bytes. */
@@ -10,26 +11,15 @@ function tooLarge(): Problem {
 }
 
 async function textOf(request: Request): Promise<string> {
-  if (Number(request.headers.get("content-length")) > BODY_BYTES_MAX) throw tooLarge();
-  const decoder = new TextDecoder("utf-8", { fatal: true });
-  const decode = (chunk?: Uint8Array) => {
-    try {
-      return decoder.decode(chunk, { stream: chunk !== undefined });
-    } catch (error) {
-      if (!(error instanceof TypeError)) throw error;
-      const message = "The request body is not valid UTF-8. Convert it to UTF-8, and send " +
-        "binary record data as hex or base64.";
-      throw new Problem(400, "INVALID_REQUEST", message);
-    }
-  };
-  let text = "";
-  let bytes = 0;
-  for await (const piece of request.body ?? []) {
-    bytes += piece.length;
-    if (bytes > BODY_BYTES_MAX) throw tooLarge();
-    text += decode(piece);
+  const bytes = await readBody(request, { bytesMax: BODY_BYTES_MAX, tooLarge });
+  try {
+    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    const message = "The request body is not valid UTF-8. Convert it to UTF-8, and send " +
+      "binary record data as hex or base64.";
+    throw new Problem(400, "INVALID_REQUEST", message);
   }
-  return text + decode();
 }
 
 /** Throws `Problem`. */

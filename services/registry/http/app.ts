@@ -3,17 +3,44 @@ import { Hono } from "hono";
 import type { Mounted, ServiceHost } from "../../host.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { VERSION } from "../../../lib/version.ts";
+import { JSON_TYPE, requestType, responseType } from "../../http/media_types.ts";
+import { addOperations } from "../../http/router.ts";
 import { RegistryError } from "../core/errors.ts";
 import { sharedRegistry } from "../registry.ts";
-import { answerType, DEFAULT_TYPE, isTaken } from "./negotiation.ts";
 import { placeOf } from "./place.ts";
-import { answer, answering, type Bindings } from "./routing.ts";
-import { addSchemaRoutes } from "./schema_routes.ts";
-import { addSettingRoutes } from "./setting_routes.ts";
-import { addSubjectRoutes } from "./subject_routes.ts";
+import { answer, type Bindings, type RegistryOperation } from "./routing.ts";
+import { SCHEMA_OPERATIONS } from "./schema_routes.ts";
+import { SETTING_OPERATIONS } from "./setting_routes.ts";
+import { SUBJECT_OPERATIONS } from "./subject_routes.ts";
 
 /** What other registries that share the topic are called together. */
 const GROUP = "schema-registry";
+
+const DEFAULT_TYPE = "application/vnd.schemaregistry.v1+json";
+
+/** In order of preference. */
+const RESPONSE_TYPES = [DEFAULT_TYPE, "application/vnd.schemaregistry+json", JSON_TYPE];
+
+/** Some clients label every body as `application/octet-stream`. */
+const BODY_TYPES = [...RESPONSE_TYPES, "application/octet-stream"];
+
+const OPERATIONS: readonly RegistryOperation[] = [
+  { method: "get", path: "/", run: (c) => answer(c, {}) },
+  { method: "post", path: "/", run: (c) => answer(c, {}) },
+  ...SUBJECT_OPERATIONS,
+  ...SCHEMA_OPERATIONS,
+  ...SETTING_OPERATIONS,
+  {
+    method: "get",
+    path: "/v1/metadata/id",
+    run(c, { surface }) {
+      const clusters = { "kafka-cluster": surface.clusterId, "schema-registry-cluster": GROUP };
+      return answer(c, { scope: { path: [], clusters } });
+    },
+  },
+  { method: "get", path: "/v1/metadata/version", run: (c) => answer(c, { version: VERSION }) },
+  { method: "get", path: "/v1/metadata/deployment", run: (c) => answer(c, { attributes: [] }) },
+];
 
 function refusal(error: RegistryError, type: string | null): Response {
   const body = JSON.stringify({ error_code: error.code, message: error.message });
@@ -33,30 +60,13 @@ export function openRegistryApp(surface: ServiceHost): RegistryApp {
   const app = new Hono<{ Bindings: Bindings }>({
     getPath: (_, options) => (options?.env as Bindings).path,
   });
-  const service = answering({ surface, registry });
-  app.get("/", (c) => answer(c, {}));
-  app.post("/", (c) => answer(c, {}));
-  addSubjectRoutes(app, service);
-  addSchemaRoutes(app, service);
-  addSettingRoutes(app, service);
-  app.get("/v1/metadata/id", (c) => {
-    const clusters = { "kafka-cluster": surface.clusterId, "schema-registry-cluster": GROUP };
-    return answer(c, { scope: { path: [], clusters } });
+  const service = { surface, registry };
+  addOperations(app, OPERATIONS, {
+    run: (operation, c) => operation.run(c, service),
+    otherMethod: (_, c) =>
+      refusal(new RegistryError(405, "HTTP 405 Method Not Allowed"), c.env.type),
   });
-  app.get("/v1/metadata/version", (c) => answer(c, { version: VERSION }));
-  app.get("/v1/metadata/deployment", (c) => answer(c, { attributes: [] }));
-
-  app.notFound((c) => {
-    const others = ["GET", "POST", "PUT", "DELETE"].filter((method) =>
-      method !== c.req.method && app.router.match(method, c.env.path)[0].length > 0
-    );
-    return refusal(
-      others.length > 0
-        ? new RegistryError(405, "HTTP 405 Method Not Allowed")
-        : new RegistryError(404, "HTTP 404 Not Found"),
-      c.env.type,
-    );
-  });
+  app.notFound((c) => refusal(new RegistryError(404, "HTTP 404 Not Found"), c.env.type));
   app.onError((error, c) => {
     if (error instanceof RegistryError) return refusal(error, c.env.type);
     if (error instanceof BodyAbortedError) {
@@ -70,14 +80,14 @@ export function openRegistryApp(surface: ServiceHost): RegistryApp {
   });
 
   return {
-    routes: app.routes,
+    routes: app.routes.filter(({ method }) => method !== "ALL"),
     async handle(request, { asker, base, url }) {
-      const type = answerType(request.headers.get("accept"));
+      const type = responseType(request.headers.get("accept"), RESPONSE_TYPES, "server");
       try {
         if (type === null) throw new RegistryError(406, "HTTP 406 Not Acceptable");
         const place = placeOf(url.pathname.slice(base.length) || "/");
         const hasBody = request.method === "POST" || request.method === "PUT";
-        if (hasBody && !isTaken(request.headers.get("content-type"))) {
+        if (hasBody && requestType(request.headers.get("content-type"), BODY_TYPES) === null) {
           throw new RegistryError(415, "HTTP 415 Unsupported Media Type");
         }
         return await app.fetch(request, { asker, type, ...place });

@@ -1,6 +1,7 @@
 /** What clients send, checked. Unknown fields are passed over, null is as good as nothing. */
 import { z } from "zod";
 import { charsetOf, decodeText, TextEncodingError } from "../../../lib/text/text_encoding.ts";
+import { readBody } from "../../http/body.ts";
 import { invalidLevel, invalidMode, RegistryError } from "../core/errors.ts";
 import { checkRuleSet, normalMetadata, normalRuleSet, type RuleSet } from "../core/metadata.ts";
 import type { SchemaRequest, TagChange } from "../core/registering.ts";
@@ -116,7 +117,7 @@ const tagsBody = z.object({
 });
 
 async function textOf(request: Request): Promise<string> {
-  const bytes = new Uint8Array(await request.arrayBuffer());
+  const bytes = await readBody(request);
   try {
     return decodeText(bytes, charsetOf(request.headers.get("content-type")));
   } catch (error) {

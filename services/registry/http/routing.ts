@@ -1,6 +1,7 @@
 /** What the routes of the registry have in common: a request, its place and who sends it. */
-import type { Context, Hono } from "hono";
+import type { Context } from "hono";
 import type { Caller, ServiceHost } from "../../host.ts";
+import type { Operation } from "../../http/operation.ts";
 import { invalidVersion, RegistryError } from "../core/errors.ts";
 import { withoutAlias } from "../core/queries.ts";
 import type { Decision } from "../core/registering.ts";
@@ -16,7 +17,11 @@ export interface Bindings extends Place {
 }
 
 export type RegistryContext = Context<{ Bindings: Bindings }>;
-export type Routes = Hono<{ Bindings: Bindings }>;
+
+export interface RegistryOperation extends Operation {
+  /** May throw `RegistryError`. */
+  run(c: RegistryContext, service: Service): Response | Promise<Response>;
+}
 
 const VERSION_MAX = 0x7fffffff;
 
@@ -64,30 +69,28 @@ export interface Service {
   readonly registry: Registry;
 }
 
-export interface Answering extends Service {
-  /** Answers what the registry says, with the right to read. */
-  reads(
-    answer: (view: RegistryView, c: RegistryContext) => unknown,
-  ): (c: RegistryContext) => Promise<Response>;
-  /** Changes the registry, and audits that in the caller's name. */
-  change<T>(c: RegistryContext, decide: (view: RegistryView) => Decision<T>): Promise<T>;
-}
-
 /** JSON in the type that was asked for. */
 export function answer(c: RegistryContext, value: unknown): Response {
   return c.body(JSON.stringify(value), 200, { "content-type": c.env.type });
 }
 
-export function answering(service: Service): Answering {
-  const { surface, registry } = service;
-  return {
-    ...service,
-    change: (c, decide) => registry.change(decide, surface.auditOf(c.env.asker)),
-    reads: (make) => async (c) => {
-      await requireRight(surface, c.env.asker, "Read");
-      return answer(c, await registry.read((view) => make(view, c)));
-    },
+/** Creates a handler that requires the Read permission and returns the result of `query` as JSON. */
+export function reads(
+  query: (view: RegistryView, c: RegistryContext) => unknown,
+): RegistryOperation["run"] {
+  return async (c, service) => {
+    await permit(service, c, "Read");
+    return answer(c, await service.registry.read((view) => query(view, c)));
   };
+}
+
+/** Changes the registry, and records the change in the audit log under the caller's name. */
+export function applyChange<T>(
+  { surface, registry }: Service,
+  c: RegistryContext,
+  decide: (view: RegistryView) => Decision<T>,
+): Promise<T> {
+  return registry.change(decide, surface.auditOf(c.env.asker));
 }
 
 export async function permit(

@@ -19,12 +19,12 @@ import { placed } from "./place.ts";
 import {
   aliasedIn,
   answer,
-  type Answering,
   isSet,
   paged,
   permit,
+  reads,
   type RegistryContext,
-  type Routes,
+  type RegistryOperation,
   versionIn,
 } from "./routing.ts";
 import { formatted, normalizes, tagsIn, withContexts } from "./subject_routes.ts";
@@ -59,12 +59,41 @@ function byGuid(c: RegistryContext, { state }: RegistryView): StoredSchema {
   return schema;
 }
 
-export function addSchemaRoutes(app: Routes, service: Answering): void {
-  const { registry, reads } = service;
+const NUMERIC_ID = { id: "-?[0-9]+" };
 
-  app.get(
-    "/schemas",
-    reads(({ state }, c) => {
+/** Creates a handler that checks a schema's compatibility with the versions from `previousOf`. */
+function compatibilityCheck(
+  previousOf: (c: RegistryContext, state: RegistryState, subject: string) => StoredSchema[],
+): RegistryOperation["run"] {
+  return async (c, service) => {
+    await permit(service, c, "Read");
+    const isVerbose = isSet(c, "verbose");
+    const check = async () => {
+      const request = await readSchema(c.req.raw);
+      return await service.registry.read(({ state, parser }) => {
+        const subject = aliasedIn(c, state);
+        const previous = previousOf(c, state, subject);
+        const isNormalized = normalizes(c, state, subject);
+        return new Registration(state, parser).check(subject, request, previous, isNormalized);
+      });
+    };
+    const reasons = await check().catch((error) => {
+      const isInvalid = error instanceof RegistryError && error.code === INVALID_SCHEMA;
+      if (!isVerbose || !isInvalid) throw error;
+      return [error.message];
+    });
+    return answer(c, {
+      is_compatible: reasons.length === 0,
+      ...(isVerbose && { messages: reasons }),
+    });
+  };
+}
+
+export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
+  {
+    method: "get",
+    path: "/schemas",
+    run: reads(({ state }, c) => {
       const schemas = listSchemas(state, {
         prefix: placed(c.req.query("subjectPrefix") ?? "", c.env.prefix),
         filter: isSet(c, "deleted") ? "with" : "without",
@@ -77,16 +106,17 @@ export function addSchemaRoutes(app: Routes, service: Answering): void {
         schemaAnswer(schema, { aliases: aliases?.get(schema.subject) })
       );
     }),
-  );
-
-  app.get(
-    "/schemas/types",
-    reads(() => SCHEMA_TYPES.toSorted((a, b) => TYPE_ORDER[a] - TYPE_ORDER[b])),
-  );
-
-  app.get(
-    "/schemas/ids/:id{-?[0-9]+}",
-    reads((view, c) => {
+  },
+  {
+    method: "get",
+    path: "/schemas/types",
+    run: reads(() => SCHEMA_TYPES.toSorted((a, b) => TYPE_ORDER[a] - TYPE_ORDER[b])),
+  },
+  {
+    method: "get",
+    path: "/schemas/ids/{id}",
+    pathPatterns: NUMERIC_ID,
+    run: reads((view, c) => {
       const schema = byId(c, view.state);
       const { id: _, ...found } = schemaAnswer(withContexts(c, schema), {
         text: formatted(view, schema, c.req.query("format")),
@@ -95,84 +125,67 @@ export function addSchemaRoutes(app: Routes, service: Answering): void {
       });
       return found;
     }),
-  );
-
-  app.get("/schemas/ids/:id{-?[0-9]+}/schema", async (c) => {
-    await permit(service, c, "Read");
-    const text = await registry.read((view) =>
-      formatted(view, byId(c, view.state), c.req.query("format"))
-    );
-    return c.body(text, 200, { "content-type": c.env.type });
-  });
-
-  app.get(
-    "/schemas/ids/:id{-?[0-9]+}/subjects",
-    reads(({ state }, c) => paged(c, withId(c, state).map(({ subject }) => subject))),
-  );
-
-  app.get(
-    "/schemas/ids/:id{-?[0-9]+}/versions",
-    reads(({ state }, c) =>
+  },
+  {
+    method: "get",
+    path: "/schemas/ids/{id}/schema",
+    pathPatterns: NUMERIC_ID,
+    async run(c, service) {
+      await permit(service, c, "Read");
+      const text = await service.registry.read((view) =>
+        formatted(view, byId(c, view.state), c.req.query("format"))
+      );
+      return c.body(text, 200, { "content-type": c.env.type });
+    },
+  },
+  {
+    method: "get",
+    path: "/schemas/ids/{id}/subjects",
+    pathPatterns: NUMERIC_ID,
+    run: reads(({ state }, c) => paged(c, withId(c, state).map(({ subject }) => subject))),
+  },
+  {
+    method: "get",
+    path: "/schemas/ids/{id}/versions",
+    pathPatterns: NUMERIC_ID,
+    run: reads(({ state }, c) =>
       paged(c, withId(c, state).map(({ subject, version }) => ({ subject, version })))
     ),
-  );
-
-  app.get(
-    "/schemas/guids/:guid",
-    reads((view, c) => {
+  },
+  {
+    method: "get",
+    path: "/schemas/guids/{guid}",
+    run: reads((view, c) => {
       const schema = byGuid(c, view);
       const { subject: _, version: _v, id: _i, ...found } = schemaAnswer(schema, {
         text: formatted(view, schema, c.req.query("format")),
       });
       return found;
     }),
-  );
-
-  app.get(
-    "/schemas/guids/:guid/ids",
-    reads(({ state }, c) => idsOfGuid(state, c.req.param("guid")!.toLowerCase())),
-  );
-
-  const check =
-    (previousOf: (c: RegistryContext, state: RegistryState, subject: string) => StoredSchema[]) =>
-    async (c: RegistryContext) => {
-      await permit(service, c, "Read");
-      const isVerbose = isSet(c, "verbose");
-      const check = async () => {
-        const request = await readSchema(c.req.raw);
-        return await registry.read(({ state, parser }) => {
-          const subject = aliasedIn(c, state);
-          const previous = previousOf(c, state, subject);
-          const isNormalized = normalizes(c, state, subject);
-          return new Registration(state, parser).check(subject, request, previous, isNormalized);
-        });
-      };
-      const reasons = await check().catch((error) => {
-        const isInvalid = error instanceof RegistryError && error.code === INVALID_SCHEMA;
-        if (!isVerbose || !isInvalid) throw error;
-        return [error.message];
-      });
-      return answer(c, {
-        is_compatible: reasons.length === 0,
-        ...(isVerbose && { messages: reasons }),
-      });
-    };
-
-  app.post(
-    "/compatibility/subjects/:subject/versions",
-    check((_, state, subject) => state.listed(subject).filter(({ isDeleted }) => !isDeleted)),
-  );
-
-  app.post(
-    "/compatibility/subjects/:subject/versions/:version",
-    check((c, state, subject) => {
+  },
+  {
+    method: "get",
+    path: "/schemas/guids/{guid}/ids",
+    run: reads(({ state }, c) => idsOfGuid(state, c.req.param("guid")!.toLowerCase())),
+  },
+  {
+    method: "post",
+    path: "/compatibility/subjects/{subject}/versions",
+    run: compatibilityCheck((_, state, subject) =>
+      state.listed(subject).filter(({ isDeleted }) => !isDeleted)
+    ),
+  },
+  {
+    method: "post",
+    path: "/compatibility/subjects/{subject}/versions/{version}",
+    run: compatibilityCheck((c, state, subject) => {
       const version = versionIn(c);
       const schema = state.version(subject, version);
       if (schema === null && version !== -1) throw versionNotFound(version);
       return schema === null ? [] : [schema];
     }),
-  );
-}
+  },
+];
 
 /** As Confluent's registry lists them. */
 const TYPE_ORDER = { JSON: 0, PROTOBUF: 1, AVRO: 2 } as const;

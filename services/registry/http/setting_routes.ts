@@ -14,12 +14,14 @@ import { readConfig, readMode } from "./bodies.ts";
 import { placed } from "./place.ts";
 import {
   answer,
-  type Answering,
+  applyChange,
   isSet,
   paged,
   permit,
+  reads,
   type RegistryContext,
-  type Routes,
+  type RegistryOperation,
+  type Service,
 } from "./routing.ts";
 
 /** The subject or context whose settings are meant; null for the default context. */
@@ -35,69 +37,81 @@ function newScopeIn(c: RegistryContext): string | null {
   return scopeIn(c);
 }
 
-export function addSettingRoutes(app: Routes, service: Answering): void {
-  const { reads } = service;
+const getConfig = reads(({ state }, c) => {
+  const scope = scopeIn(c);
+  const config = isSet(c, "defaultToGlobal") ? state.config(scope) : state.ownConfig(scope);
+  if (config === null) throw levelNotSet(scope!);
+  return config;
+});
 
-  const getConfig = reads(({ state }, c) => {
-    const scope = scopeIn(c);
-    const config = isSet(c, "defaultToGlobal") ? state.config(scope) : state.ownConfig(scope);
-    if (config === null) throw levelNotSet(scope!);
-    return config;
-  });
-  const putConfig = async (c: RegistryContext) => {
-    await permit(service, c, "AlterConfigs");
-    const [change, scope] = [await readConfig(c.req.raw), newScopeIn(c)];
-    return answer(
-      c,
-      changedConfigAnswer(await service.change(c, ({ state }) => setConfig(state, scope, change))),
-    );
-  };
-  const dropConfig = async (c: RegistryContext) => {
-    await permit(service, c, "AlterConfigs");
-    const scope = scopeIn(c);
-    return answer(c, await service.change(c, ({ state }) => deleteConfig(state, scope)));
-  };
+async function putConfig(c: RegistryContext, service: Service): Promise<Response> {
+  await permit(service, c, "AlterConfigs");
+  const [change, scope] = [await readConfig(c.req.raw), newScopeIn(c)];
+  return answer(
+    c,
+    changedConfigAnswer(
+      await applyChange(service, c, ({ state }) => setConfig(state, scope, change)),
+    ),
+  );
+}
 
-  const getMode = reads(({ state }, c) => {
-    const scope = scopeIn(c);
-    const mode = isSet(c, "defaultToGlobal") ? state.mode(scope) : state.ownMode(scope);
-    if (mode === null) throw modeNotSet(scope!);
-    return { mode };
-  });
-  const putMode = async (c: RegistryContext) => {
-    await permit(service, c, "AlterConfigs");
-    const [{ mode, text }, scope] = [await readMode(c.req.raw), newScopeIn(c)];
-    await service.change(c, ({ state }) => setMode(state, scope, mode, isSet(c, "force")));
-    return answer(c, { mode: text });
-  };
-  const dropMode = async (c: RegistryContext) => {
-    await permit(service, c, "AlterConfigs");
-    const [scope, recursive] = [scopeIn(c), isSet(c, "recursive")];
-    const mode = await service.change(c, ({ state }) => deleteMode(state, scope, recursive));
-    return answer(c, mode === null ? {} : { mode });
-  };
+async function dropConfig(c: RegistryContext, service: Service): Promise<Response> {
+  await permit(service, c, "AlterConfigs");
+  const scope = scopeIn(c);
+  return answer(c, await applyChange(service, c, ({ state }) => deleteConfig(state, scope)));
+}
 
-  for (const path of ["", "/:subject"]) {
-    app.get(`/config${path}`, getConfig).put(`/config${path}`, putConfig).delete(
-      `/config${path}`,
-      dropConfig,
-    );
-    app.get(`/mode${path}`, getMode).put(`/mode${path}`, putMode).delete(`/mode${path}`, dropMode);
-  }
+const getMode = reads(({ state }, c) => {
+  const scope = scopeIn(c);
+  const mode = isSet(c, "defaultToGlobal") ? state.mode(scope) : state.ownMode(scope);
+  if (mode === null) throw modeNotSet(scope!);
+  return { mode };
+});
 
-  app.get(
-    "/contexts",
-    reads(({ state }, c) => {
+async function putMode(c: RegistryContext, service: Service): Promise<Response> {
+  await permit(service, c, "AlterConfigs");
+  const [{ mode, text }, scope] = [await readMode(c.req.raw), newScopeIn(c)];
+  await applyChange(service, c, ({ state }) => setMode(state, scope, mode, isSet(c, "force")));
+  return answer(c, { mode: text });
+}
+
+async function dropMode(c: RegistryContext, service: Service): Promise<Response> {
+  await permit(service, c, "AlterConfigs");
+  const [scope, recursive] = [scopeIn(c), isSet(c, "recursive")];
+  const mode = await applyChange(service, c, ({ state }) => deleteMode(state, scope, recursive));
+  return answer(c, mode === null ? {} : { mode });
+}
+
+export const SETTING_OPERATIONS: readonly RegistryOperation[] = [
+  { method: "get", path: "/config", run: getConfig },
+  { method: "put", path: "/config", run: putConfig },
+  { method: "delete", path: "/config", run: dropConfig },
+  { method: "get", path: "/mode", run: getMode },
+  { method: "put", path: "/mode", run: putMode },
+  { method: "delete", path: "/mode", run: dropMode },
+  { method: "get", path: "/config/{subject}", run: getConfig },
+  { method: "put", path: "/config/{subject}", run: putConfig },
+  { method: "delete", path: "/config/{subject}", run: dropConfig },
+  { method: "get", path: "/mode/{subject}", run: getMode },
+  { method: "put", path: "/mode/{subject}", run: putMode },
+  { method: "delete", path: "/mode/{subject}", run: dropMode },
+  {
+    method: "get",
+    path: "/contexts",
+    run: reads(({ state }, c) => {
       const prefix = c.req.query("contextPrefix") ?? "";
       const contexts = [DEFAULT_CONTEXT, ...state.namedContexts];
       return paged(c, contexts.filter((context) => context.startsWith(prefix)));
     }),
-  );
-
-  app.delete("/contexts/:context", async (c) => {
-    await permit(service, c, "Delete");
-    const scope = contextPrefix(c.req.param("context"));
-    await service.change(c, ({ state }) => deleteContext(state, scope));
-    return c.body(null, 204);
-  });
-}
+  },
+  {
+    method: "delete",
+    path: "/contexts/{context}",
+    async run(c, service) {
+      await permit(service, c, "Delete");
+      const scope = contextPrefix(c.req.param("context")!);
+      await applyChange(service, c, ({ state }) => deleteContext(state, scope));
+      return c.body(null, 204);
+    },
+  },
+];

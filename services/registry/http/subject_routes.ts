@@ -25,12 +25,13 @@ import { placed } from "./place.ts";
 import {
   aliasedIn,
   answer,
-  type Answering,
+  applyChange,
   isSet,
   paged,
   permit,
+  reads,
   type RegistryContext,
-  type Routes,
+  type RegistryOperation,
   subjectIn,
   versionIn,
 } from "./routing.ts";
@@ -119,42 +120,51 @@ function findOrPass(find: () => FoundSchema | null): FoundSchema | null {
   }
 }
 
-export function addSubjectRoutes(app: Routes, service: Answering): void {
-  const { registry, reads } = service;
-
-  app.get(
-    "/subjects",
-    reads(({ state }, c) => {
+export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
+  {
+    method: "get",
+    path: "/subjects",
+    run: reads(({ state }, c) => {
       const prefix = c.req.query("subjectPrefix");
       const inPlace = prefix === undefined && !c.env.isContext
         ? ALL_CONTEXTS
         : placed(prefix ?? "", c.env.prefix);
       return paged(c, listSubjects(state, inPlace, filterIn(c)));
     }),
-  );
-
-  app.post("/subjects/:subject", async (c) => {
-    await permit(service, c, "Read");
-    const request = await readSchema(c.req.raw);
-    const found = await registry.read((view) => {
-      const schema = lookUp(c, view, request);
-      return schemaAnswer(schema, { text: formatted(view, schema, c.req.query("format")) });
-    });
-    return answer(c, found);
-  });
-
-  app.delete("/subjects/:subject", async (c) => {
-    await permit(service, c, "Delete");
-    const permanent = isSet(c, "permanent");
-    return answer(
-      c,
-      await service.change(c, ({ state }) => deleteSubject(state, aliasedIn(c, state), permanent)),
-    );
-  });
-
-  app.get(
-    "/subjects/:subject/metadata",
-    reads((view, c) => {
+  },
+  {
+    method: "post",
+    path: "/subjects/{subject}",
+    async run(c, service) {
+      await permit(service, c, "Read");
+      const request = await readSchema(c.req.raw);
+      const found = await service.registry.read((view) => {
+        const schema = lookUp(c, view, request);
+        return schemaAnswer(schema, { text: formatted(view, schema, c.req.query("format")) });
+      });
+      return answer(c, found);
+    },
+  },
+  {
+    method: "delete",
+    path: "/subjects/{subject}",
+    async run(c, service) {
+      await permit(service, c, "Delete");
+      const permanent = isSet(c, "permanent");
+      return answer(
+        c,
+        await applyChange(
+          service,
+          c,
+          ({ state }) => deleteSubject(state, aliasedIn(c, state), permanent),
+        ),
+      );
+    },
+  },
+  {
+    method: "get",
+    path: "/subjects/{subject}/metadata",
+    run: reads((view, c) => {
       const subject = aliasedIn(c, view.state);
       const [names, values] = [c.req.queries("key") ?? [], c.req.queries("value") ?? []];
       const properties = names.slice(0, values.length).map((name, i) => [name, values[i]] as const);
@@ -165,11 +175,11 @@ export function addSubjectRoutes(app: Routes, service: Answering): void {
       }
       throw view.state.has(subject, withDeleted) ? schemaNotFound() : subjectNotFound(subject);
     }),
-  );
-
-  app.get(
-    "/subjects/:subject/versions",
-    reads(({ state }, c) => {
+  },
+  {
+    method: "get",
+    path: "/subjects/{subject}/versions",
+    run: reads(({ state }, c) => {
       const subject = aliasedIn(c, state);
       const filter = filterIn(c);
       if (!state.has(subject, filter !== "without")) throw subjectNotFound(subject);
@@ -182,55 +192,65 @@ export function addSubjectRoutes(app: Routes, service: Answering): void {
       const versions = state.listed(subject).filter(({ isDeleted }) => passes(isDeleted, filter));
       return paged(c, versions.map(({ version }) => version));
     }),
-  );
-
-  app.post("/subjects/:subject/versions", async (c) => {
-    await permit(service, c, "Write");
-    const request = await readSchema(c.req.raw, { checksRules: true });
-    const sent = subjectIn(c);
-    if (!isValidSubject(sent)) throw invalidSubject(sent);
-    const schema = await service.change(c, ({ state, parser }) => {
-      const subject = aliasedIn(c, state);
-      const options = { normalize: normalizes(c, state, subject), force: isSet(c, "force") };
-      return new Registration(state, parser).register(subject, request, options);
-    });
-    const format = c.req.query("format") ?? formatOf(request);
-    const text = await registry.read((view) => formatted(view, schema, format));
-    return answer(c, registeredAnswer(schema, text));
-  });
-
-  app.get(
-    "/subjects/:subject/versions/:version",
-    reads((view, c) => {
+  },
+  {
+    method: "post",
+    path: "/subjects/{subject}/versions",
+    async run(c, service) {
+      await permit(service, c, "Write");
+      const request = await readSchema(c.req.raw, { checksRules: true });
+      const sent = subjectIn(c);
+      if (!isValidSubject(sent)) throw invalidSubject(sent);
+      const schema = await applyChange(service, c, ({ state, parser }) => {
+        const subject = aliasedIn(c, state);
+        const options = { normalize: normalizes(c, state, subject), force: isSet(c, "force") };
+        return new Registration(state, parser).register(subject, request, options);
+      });
+      const format = c.req.query("format") ?? formatOf(request);
+      const text = await service.registry.read((view) => formatted(view, schema, format));
+      return answer(c, registeredAnswer(schema, text));
+    },
+  },
+  {
+    method: "get",
+    path: "/subjects/{subject}/versions/{version}",
+    run: reads((view, c) => {
       const schema = versionOf(c, view);
       return schemaAnswer(withContexts(c, schema), {
         text: formatted(view, schema, c.req.query("format")),
         tags: tagsIn(c, view, schema),
       });
     }),
-  );
-
-  app.get("/subjects/:subject/versions/:version/schema", async (c) => {
-    await permit(service, c, "Read");
-    const text = await registry.read((view) =>
-      formatted(view, versionOf(c, view), c.req.query("format"))
-    );
-    return c.body(text, 200, { "content-type": c.env.type });
-  });
-
-  app.delete("/subjects/:subject/versions/:version", async (c) => {
-    await permit(service, c, "Delete");
-    const [version, permanent] = [versionIn(c), isSet(c, "permanent")];
-    const deleted = await service.change(
-      c,
-      ({ state }) => deleteVersion(state, aliasedIn(c, state), version, permanent),
-    );
-    return answer(c, deleted);
-  });
-
-  app.get(
-    "/subjects/:subject/versions/:version/referencedby",
-    reads(({ state }, c) => {
+  },
+  {
+    method: "get",
+    path: "/subjects/{subject}/versions/{version}/schema",
+    async run(c, service) {
+      await permit(service, c, "Read");
+      const text = await service.registry.read((view) =>
+        formatted(view, versionOf(c, view), c.req.query("format"))
+      );
+      return c.body(text, 200, { "content-type": c.env.type });
+    },
+  },
+  {
+    method: "delete",
+    path: "/subjects/{subject}/versions/{version}",
+    async run(c, service) {
+      await permit(service, c, "Delete");
+      const [version, permanent] = [versionIn(c), isSet(c, "permanent")];
+      const deleted = await applyChange(
+        service,
+        c,
+        ({ state }) => deleteVersion(state, aliasedIn(c, state), version, permanent),
+      );
+      return answer(c, deleted);
+    },
+  },
+  {
+    method: "get",
+    path: "/subjects/{subject}/versions/{version}/referencedby",
+    run: reads(({ state }, c) => {
       const [subject, version] = [aliasedIn(c, state), versionIn(c)];
       const schema = findVersion(state, subject, version, true);
       if (schema === null) {
@@ -239,16 +259,20 @@ export function addSubjectRoutes(app: Routes, service: Answering): void {
       const referrers = state.referrersOf(schema.subject, schema.version, isSet(c, "deleted"));
       return paged(c, referrers.map(({ id }) => id));
     }),
-  );
-
-  app.post("/subjects/:subject/versions/:version/tags", async (c) => {
-    await permit(service, c, "Write");
-    const [version, change] = [versionIn(c), await readTagChange(c.req.raw)];
-    const schema = await service.change(
-      c,
-      ({ state, parser }) =>
-        new Registration(state, parser).retag(aliasedIn(c, state), version, change),
-    );
-    return answer(c, registeredAnswer(schema));
-  });
-}
+  },
+  {
+    method: "post",
+    path: "/subjects/{subject}/versions/{version}/tags",
+    async run(c, service) {
+      await permit(service, c, "Write");
+      const [version, change] = [versionIn(c), await readTagChange(c.req.raw)];
+      const schema = await applyChange(
+        service,
+        c,
+        ({ state, parser }) =>
+          new Registration(state, parser).retag(aliasedIn(c, state), version, change),
+      );
+      return answer(c, registeredAnswer(schema));
+    },
+  },
+];

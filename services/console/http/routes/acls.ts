@@ -80,7 +80,7 @@ const list = operation({
   summary: "List access rights (ACLs)",
   role: "view",
   query: AclsQuery,
-  answer: Acls,
+  response: Acls,
   run: async (
     { query: { q = "", sort = "resourceName", order, limit = PAGE_LIMIT, after } },
     context,
@@ -108,7 +108,7 @@ const change = operation({
   role: "admin",
   query: AccessChangeQuery,
   body: AclsChange,
-  answer: AclsChanged,
+  response: AclsChanged,
   run: async ({ query: { dryRun = false }, body }, { cluster }) => {
     const known = await aclsOf(cluster);
     if (known === null) {

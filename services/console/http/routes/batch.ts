@@ -48,7 +48,7 @@ export function batchOf(operations: readonly Operation[]): Operation {
       "stays, and what comes after a failure is done, too.",
     role: "view",
     body: BatchRequest,
-    answer: BatchResponse,
+    response: BatchResponse,
     async run({ body }, { surface, asker }) {
       const results = [];
       for (const step of body.operations) {

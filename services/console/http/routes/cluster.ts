@@ -8,7 +8,7 @@ const me = operation({
   tag: "Cluster",
   summary: "Who you are, and what you may do",
   role: "view",
-  answer: Me,
+  response: Me,
   run: (_, { asker: { principal, role } }) => ({
     user: `${principal.type}:${principal.name}`,
     role,

@@ -33,7 +33,7 @@ const search = operation({
   description: "What is set for topics, groups and others, and all that brokers have.",
   role: "view",
   query: ConfigSearchQuery,
-  answer: FoundConfigs,
+  response: FoundConfigs,
   async run({ query }, { cluster, surface }) {
     const { q = "", kind = CONFIG_KINDS, set = false, limit = PAGE_LIMIT, order = "asc" } = query;
     const text = q.toLowerCase();
@@ -57,7 +57,7 @@ const read = operation({
   summary: "All settings of a topic, a broker, a group or another entity",
   role: "view",
   params,
-  answer: ConfigEntity,
+  response: ConfigEntity,
   run: async ({ params }, { cluster, surface }) => ({
     ...params,
     configs: await configsOf(cluster, params, surface.config),
@@ -73,7 +73,7 @@ const change = operation({
   params,
   query: ConfigPatchQuery,
   body: ConfigPatch,
-  answer: ConfigPlan,
+  response: ConfigPlan,
   run: async ({ params, query: { dryRun = false }, body: { configs } }, { cluster, surface }) => ({
     ...params,
     dryRun,

@@ -41,7 +41,7 @@ const list = operation({
   summary: "List groups, with how far they are behind",
   role: "view",
   query: GroupsQuery,
-  answer: Groups,
+  response: Groups,
   run: ({ query: { limit = PAGE_LIMIT, ...query } }, { surface, asker }) =>
     groupsPage(surface, asker, { ...query, limit }),
 });
@@ -54,7 +54,7 @@ const ofTopic = operation({
   role: "view",
   params: z.strictObject({ topic: z.string().min(1).max(249).meta({ example: "orders" }) }),
   query: GroupsQuery.omit({ topic: true }),
-  answer: Groups,
+  response: Groups,
   run({ params, query: { limit = PAGE_LIMIT, ...query } }, context) {
     const { name: topic } = requireTopic(context, params.topic);
     return groupsPage(context.surface, context.asker, { ...query, limit, topic });
@@ -68,7 +68,7 @@ const read = operation({
   summary: "A group with its members, its partitions, and why it stands still",
   role: "view",
   params,
-  answer: GroupDetails,
+  response: GroupDetails,
   run: ({ params: { group } }, context) => groupDetails(context, group),
 });
 
@@ -79,7 +79,7 @@ const history = operation({
   summary: "How far a group was behind in the last hour",
   role: "view",
   params,
-  answer: GroupHistory,
+  response: GroupHistory,
   run: ({ params: { group } }, context) => groupHistory(context, group),
 });
 
@@ -95,7 +95,7 @@ const set = operation({
   params,
   query: GroupChangeQuery,
   body: SetOffsets,
-  answer: OffsetsSet,
+  response: OffsetsSet,
   run: ({ params: { group }, query: { dryRun = false }, body: { targets } }, context) =>
     setOffsets(context, group, targets, dryRun),
 });
@@ -108,7 +108,7 @@ const forget = operation({
   role: "admin",
   params,
   query: DeleteOffsetsQuery,
-  answer: GroupDeleted,
+  response: GroupDeleted,
   run({ params: { group }, query: { dryRun = false, topic, partition: partitions } }, context) {
     return deleteOffsets(context, group, { topic, partitions }, dryRun);
   },
@@ -122,7 +122,7 @@ const remove = operation({
   role: "admin",
   params,
   query: GroupChangeQuery,
-  answer: GroupDeleted,
+  response: GroupDeleted,
   run: ({ params: { group }, query: { dryRun = false } }, context) =>
     removeGroup(context, group, dryRun),
 });

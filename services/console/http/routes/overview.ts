@@ -14,7 +14,7 @@ const cluster = operation({
   tag: "Cluster",
   summary: "Nodes, disks, amounts, and what is wrong",
   role: "view",
-  answer: Cluster,
+  response: Cluster,
   run: (_, { surface, asker, cluster }) => clusterOverview(surface, asker, cluster),
 });
 
@@ -24,7 +24,7 @@ const availability = operation({
   tag: "Cluster",
   summary: "Report unavailable brokers and partitions",
   role: "view",
-  answer: Availability,
+  response: Availability,
   run: (_, { surface, asker }) => availabilityOf(surface, asker),
 });
 
@@ -34,7 +34,7 @@ const history = operation({
   tag: "Cluster",
   summary: "What went through all brokers in the last hour",
   role: "view",
-  answer: History,
+  response: History,
   run: async (_, { surface, asker }) =>
     withFencedBrokers(surface, await surface.reports.history(asker)),
 });
@@ -48,7 +48,7 @@ const clients = operation({
   summary: "Who is connected, and what they write and read",
   role: "view",
   query: ClientsQuery,
-  answer: Clients,
+  response: Clients,
   run: async ({ query }, { surface, asker }) => {
     const { q = "", sort = "clientId", limit = PAGE_LIMIT, after } = query;
     const { clients, missingNodes } = await surface.reports.clients(asker, query.internal);

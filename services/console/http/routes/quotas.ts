@@ -57,7 +57,7 @@ const list = operation({
   summary: "List quotas",
   role: "view",
   query: QuotasQuery,
-  answer: Quotas,
+  response: Quotas,
   run: async ({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) =>
     await listPage(context.surface, await quotasOf(context.cluster), {
       q,
@@ -78,7 +78,7 @@ const change = operation({
   role: "admin",
   query: AccessChangeQuery,
   body: QuotaPatch,
-  answer: QuotaChanged,
+  response: QuotaChanged,
   run: async ({ query: { dryRun = false }, body: { entity, values } }, { cluster }) => {
     const parts = kafkaEntity(entity);
     if (parts.length === 0) {

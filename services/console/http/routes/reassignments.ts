@@ -30,7 +30,7 @@ const list = operation({
   summary: "Partitions that move to other nodes",
   role: "view",
   query: ReassignmentsQuery,
-  answer: Reassignments,
+  response: Reassignments,
   async run({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) {
     const request = context.cluster.ask(ListPartitionReassignments, { topics: null });
     const answer = await atMost(context.surface.clock, CONTROLLER_MS_MAX, request);
@@ -48,7 +48,10 @@ const list = operation({
       }))
     );
     return await listPage(context.surface, all, {
-      ...{ q, order, limit, after },
+      q,
+      order,
+      limit,
+      after,
       textOf: ({ topic }) => topic,
       valueOf: ({ topic }) => topic,
       nameOf: ({ partition }) => String(partition).padStart(10, "0"),
@@ -89,7 +92,7 @@ const change = operation({
   role: "admin",
   query: ActivityChangeQuery,
   body: Reassign,
-  answer: Reassigned,
+  response: Reassigned,
   async run({ query: { dryRun = false }, body: { partitions: wanted } }, context) {
     const partitions = await planned(wanted, context);
     if (!dryRun) {

@@ -40,7 +40,7 @@ const list = operation({
   role: "read",
   params,
   query: RecordsQuery,
-  answer: Records,
+  response: Records,
   run: ({ params: { topic }, query }, context) => recordsPage(context, topic, query),
 });
 
@@ -52,7 +52,7 @@ const read = operation({
   role: "read",
   params: recordParams,
   query: RecordQuery,
-  answer: Record,
+  response: Record,
   run: ({ params: { topic, partition, offset }, query }, context) =>
     wholeRecord(context, topic, partition, Number(offset), query),
 });
@@ -67,7 +67,7 @@ const download = operation({
   params: recordParams.extend({ part: RecordPart }),
   query: DownloadQuery,
   contentTypes: ["application/octet-stream"],
-  answer: z.string(),
+  response: z.string(),
   async run({ params: { topic, part, ...position }, query: { decoded = false } }, context) {
     const { bytes, extension } = await downloadPart(context, topic, position, part, decoded);
     const name = `${topic}-${position.partition}-${position.offset}-${part}.${extension}`;
@@ -94,7 +94,7 @@ const produce = operation({
   query: ProduceQuery,
   body: ProduceRequest,
   status: 201,
-  answer: Produced,
+  response: Produced,
   run: ({ params: { topic }, query: { dryRun = false }, body }, context) =>
     dryRun ? previewRecords(context, topic, body) : produceRecords(context, topic, body),
 });
@@ -111,7 +111,7 @@ const messages = operation({
       description: "The subject in whose context the ID is looked up",
     }),
   }),
-  answer: SchemaMessages,
+  response: SchemaMessages,
   run: async ({ params: { id }, query: { subject } }, { surface, asker }) => ({
     messages: [...await messageNames(surface, asker, id, subject)],
   }),

@@ -35,7 +35,7 @@ const begin = operation({
   params: z.object({ topic: TopicName }),
   body: SearchRequest,
   status: 201,
-  answer: Search,
+  response: Search,
   async run({ params: { topic }, body }, context) {
     const job = await searchesOf(context.surface).begin(context.asker, topic, body);
     return answerOf(job.answer(0), 201);
@@ -51,7 +51,7 @@ const read = operation({
   role: "read",
   params,
   query: SearchQuery,
-  answer: Search,
+  response: Search,
   run({ params: { id }, query: { after = 0 } }, context) {
     const { job } = searchesOf(context.surface).find(id, context.asker);
     return answerOf(job.answer(after));
@@ -66,7 +66,7 @@ const resume = operation({
   role: "read",
   params,
   query: SearchQuery,
-  answer: Search,
+  response: Search,
   run({ params: { id }, query: { after = 0 } }, context) {
     const searches = searchesOf(context.surface);
     const { job } = searches.find(id, context.asker);
@@ -82,7 +82,7 @@ const end = operation({
   summary: "End a search and forget it",
   role: "read",
   params,
-  answer: Search,
+  response: Search,
   run({ params: { id } }, context) {
     const searches = searchesOf(context.surface);
     const { job } = searches.find(id, context.asker);
@@ -121,7 +121,7 @@ const exportFound = operation({
   params,
   query: ExportQuery,
   contentTypes: ["application/jsonl", "text/csv"],
-  answer: z.string(),
+  response: z.string(),
   async run({ params: { id }, query }, context) {
     const { job, request } = searchesOf(context.surface).find(id, context.asker);
     const { limit: _, ...planned } = request;
@@ -143,7 +143,7 @@ const exportTopic = operation({
   query: ExportQuery,
   body: ExportRequest,
   contentTypes: ["application/jsonl", "text/csv"],
-  answer: z.string(),
+  response: z.string(),
   run: ({ params: { topic }, query, body }, context) => exported(context, topic, body, query),
 });
 

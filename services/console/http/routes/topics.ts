@@ -43,7 +43,7 @@ const list = operation({
   summary: "List topics",
   role: "view",
   query: TopicsQuery,
-  answer: Topics,
+  response: Topics,
   run: ({ query: { limit = PAGE_LIMIT, ...query } }, { surface, asker }) =>
     topicsPage(surface, asker, { ...query, limit }),
 });
@@ -57,7 +57,7 @@ const create = operation({
   query: ChangeQuery,
   body: NewTopic,
   status: 201,
-  answer: TopicCreated,
+  response: TopicCreated,
   run: ({ query: { dryRun = false }, body }, context) => createTopic(context, body, dryRun),
 });
 
@@ -68,7 +68,7 @@ const read = operation({
   summary: "A topic with its partitions and settings",
   role: "view",
   params,
-  answer: TopicDetails,
+  response: TopicDetails,
   run: ({ params: { topic } }, context) => topicDetails(context, topic),
 });
 
@@ -81,7 +81,7 @@ const change = operation({
   params,
   query: ChangeQuery,
   body: TopicPatch,
-  answer: TopicChanged,
+  response: TopicChanged,
   run: ({ params: { topic }, query: { dryRun = false }, body }, context) =>
     changeTopic(context, topic, body, dryRun),
 });
@@ -94,7 +94,7 @@ const remove = operation({
   role: "admin",
   params,
   query: ChangeQuery,
-  answer: TopicDeleted,
+  response: TopicDeleted,
   run: ({ params: { topic }, query: { dryRun = false } }, context) =>
     deleteTopic(context, topic, dryRun),
 });
@@ -107,7 +107,7 @@ const empty = operation({
   role: "admin",
   params,
   query: EmptyTopicQuery,
-  answer: TopicEmptied,
+  response: TopicEmptied,
   run({ params: { topic }, query: { dryRun = false, partition: partitions, before } }, context) {
     const emptying = { partitions, before: before === undefined ? before : Number(before) };
     return emptyTopic(context, topic, emptying, dryRun);
@@ -123,7 +123,7 @@ const producers = operation({
   role: "view",
   params,
   query: TopicProducersQuery,
-  answer: TopicProducers,
+  response: TopicProducers,
   async run({ params, query: { limit = PAGE_LIMIT, order = "asc", q = "", after } }, context) {
     const topic = requireTopic(context, params.topic);
     const text = q.toLowerCase();
@@ -146,7 +146,7 @@ const history = operation({
   description: "From the metadata log: its beginning is deleted after a while.",
   role: "view",
   params,
-  answer: TopicHistory,
+  response: TopicHistory,
   run({ params: { topic } }, context) {
     const { surface, asker } = context;
     return surface.reports.topicHistory(asker, requireTopic(context, topic));

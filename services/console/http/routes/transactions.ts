@@ -104,7 +104,7 @@ const list = operation({
   summary: "List transactions",
   role: "view",
   query: TransactionsQuery,
-  answer: Transactions,
+  response: Transactions,
   run: async ({ query }, { surface, cluster }) => {
     const { q = "", sort = "transactionalId", limit = PAGE_LIMIT, after } = query;
     const { transactions, unavailable } = await listed(surface, cluster);
@@ -131,7 +131,7 @@ const abort = operation({
   role: "admin",
   params: z.object({ transactionalId: z.string().min(1).max(1_000) }),
   query: ActivityChangeQuery,
-  answer: TransactionAborted,
+  response: TransactionAborted,
   run: async ({ params, query: { dryRun = false } }, { surface, asker, cluster }) => {
     const { transactionalId } = params;
     const { transactions: [found], unavailable } = await listed(surface, cluster, transactionalId);

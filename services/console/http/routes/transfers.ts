@@ -51,7 +51,7 @@ const importAll = operation({
   params,
   query: ImportQuery,
   bodyTypes: ["application/jsonl", "application/json", "text/csv", "application/octet-stream"],
-  answer: ImportReport,
+  response: ImportReport,
   failure: ImportFailure,
   async run({ params: { topic }, query }, { surface, asker, cluster, request }) {
     const headers = request?.headers ?? new Headers();
@@ -84,7 +84,7 @@ const listImports = operation({
   tag,
   summary: "List your running and recent imports on this node",
   role: "write",
-  answer: z.object({ items: z.array(ImportStatus) }),
+  response: z.object({ items: z.array(ImportStatus) }),
   run: (_, { surface, asker }) => ({ items: importsOf(surface).list(asker) }),
 });
 
@@ -95,7 +95,7 @@ const showImport = operation({
   summary: "Get the progress or the outcome of one of your imports on this node",
   role: "write",
   params: z.strictObject({ id: ImportId }),
-  answer: ImportStatus,
+  response: ImportStatus,
   run: ({ params: { id } }, { surface, asker }) => importsOf(surface).find(id, asker),
 });
 
@@ -109,7 +109,7 @@ const resend = operation({
   params,
   query: ResendQuery,
   body: ResendRequest,
-  answer: Resent,
+  response: Resent,
   async run({ params: { topic }, query: { dryRun = false }, body }, { surface, asker }) {
     using cluster = maskingClientOf(surface, asker);
     const masks = masksOf(surface, asker, topic);

@@ -63,7 +63,7 @@ const list = operation({
   description: "Those whose passwords the cluster keeps (SCRAM)",
   role: "admin",
   query: UsersQuery,
-  answer: Users,
+  response: Users,
   run: async ({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) =>
     await listPage(context.surface, await usersOf(context.cluster), {
       q,
@@ -86,7 +86,7 @@ const set = operation({
   params: UserName,
   query: AccessChangeQuery,
   body: UserPassword,
-  answer: UserChanged,
+  response: UserChanged,
   run: async ({ params: { user }, query: { dryRun = false }, body }, context) => {
     const { password, mechanism = DEFAULT_MECHANISM, iterations } = body;
     if (!dryRun) {
@@ -105,7 +105,7 @@ const remove = operation({
   role: "admin",
   params: UserName,
   query: AccessChangeQuery,
-  answer: UserChanged,
+  response: UserChanged,
   run: async ({ params: { user }, query: { dryRun = false } }, context) => {
     if (!dryRun) {
       using cluster = uninterruptedClient(context);

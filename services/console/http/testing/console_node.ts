@@ -14,8 +14,8 @@ export interface Answer {
 }
 
 /** Throws where an answer has other fields than its schema, or others than those. */
-function requireDeclared({ method, path, answer }: Operation, given: unknown): void {
-  const parsed = answer.safeParse(given);
+function requireDeclared({ method, path, response }: Operation, given: unknown): void {
+  const parsed = response.safeParse(given);
   const problem = parsed.success ? undeclared(given, parsed.data, "") : parsed.error.message;
   if (problem !== null) throw new Error(`${method} ${path} answers otherwise: ${problem}`);
 }
