@@ -3,7 +3,6 @@ import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { notFound } from "./http/errors.ts";
-import { Fields } from "./http/fields.ts";
 
 /** What has configs. */
 export interface Target {
@@ -14,12 +13,12 @@ export interface Target {
 
 const TYPE_NUMBERS = { TOPIC: 2, BROKER: 4 } as const;
 
-const OPERATIONS = ["SET", "DELETE"] as const;
+export const CHANGE_TYPES = ["SET", "DELETE"] as const;
 
 export interface Change {
   readonly name: string;
   readonly value: string | null;
-  readonly operation: typeof OPERATIONS[number];
+  readonly operation: typeof CHANGE_TYPES[number];
 }
 
 /** A broker tells of its own configs only. */
@@ -87,7 +86,7 @@ export async function alterConfigs(
       configs: own.map((change) => ({
         name: change.name,
         value: change.value,
-        configOperation: OPERATIONS.indexOf(change.operation),
+        configOperation: CHANGE_TYPES.indexOf(change.operation),
       })),
     })),
     validateOnly,
@@ -112,14 +111,4 @@ export async function alterOne(
     validateOnly,
   );
   requireNoError(errorCode, errorMessage);
-}
-
-/** The changes that a list in a body asks for. */
-export function changesFrom(fields: Fields, list: string): Change[] {
-  const entries = fields.objects(list, ["name", "value", "operation"]);
-  return fields.required(list, entries).map((entry) => ({
-    name: entry.required("name", entry.text("name")),
-    value: entry.text("value") ?? null,
-    operation: entry.oneOf("operation", OPERATIONS) ?? "SET",
-  }));
 }

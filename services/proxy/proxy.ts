@@ -1,42 +1,42 @@
 /** The REST proxy of a node: both versions of the API. */
 import type { Mounted, ServiceHost, Visit } from "../host.ts";
-import { App, type Route } from "./http/app.ts";
-import { documentRoute } from "./http/openapi.ts";
+import { App, type ProxyOperation } from "./http/app.ts";
+import { documentOperation } from "./http/openapi.ts";
 import { Services } from "./services.ts";
-import { consumerRoutes } from "./v2/consumers.ts";
-import { produceRoutes as produceRoutesV2 } from "./v2/produce.ts";
-import { TOPIC_ROUTES as TOPIC_ROUTES_V2 } from "./v2/topics.ts";
-import { ACL_ROUTES } from "./v3/acls.ts";
-import { CLUSTER_ROUTES } from "./v3/clusters.ts";
-import { CONFIG_ROUTES } from "./v3/configs.ts";
-import { GROUP_ROUTES } from "./v3/groups.ts";
-import { PARTITION_ROUTES } from "./v3/partitions.ts";
-import { produceRoutes } from "./v3/produce.ts";
-import { TOPIC_ROUTES } from "./v3/topics.ts";
+import { consumerOperations } from "./v2/consumers.ts";
+import { produceOperations as produceOperationsV2 } from "./v2/produce.ts";
+import { TOPIC_OPERATIONS as TOPIC_OPERATIONS_V2 } from "./v2/topics.ts";
+import { ACL_OPERATIONS } from "./v3/acls.ts";
+import { CLUSTER_OPERATIONS } from "./v3/clusters.ts";
+import { CONFIG_OPERATIONS } from "./v3/configs.ts";
+import { GROUP_OPERATIONS } from "./v3/groups.ts";
+import { PARTITION_OPERATIONS } from "./v3/partitions.ts";
+import { produceOperations } from "./v3/produce.ts";
+import { TOPIC_OPERATIONS } from "./v3/topics.ts";
 
 export class RestProxy implements Mounted {
   private readonly services: Services;
   private readonly app: App;
-  /** The route table, for tests that must cover every route. */
-  readonly routes: readonly Route[];
+  /** For tests that must cover every route. */
+  readonly operations: readonly ProxyOperation[];
 
   constructor(surface: ServiceHost) {
     this.services = new Services(surface);
     // Where two paths fit, the one that comes first is taken.
-    const routes: Route[] = [
-      ...TOPIC_ROUTES_V2,
-      ...produceRoutesV2(this.services),
-      ...consumerRoutes(this.services),
-      ...CONFIG_ROUTES,
-      ...PARTITION_ROUTES,
-      ...produceRoutes(this.services),
-      ...TOPIC_ROUTES,
-      ...GROUP_ROUTES,
-      ...ACL_ROUTES,
-      ...CLUSTER_ROUTES,
+    const operations: ProxyOperation[] = [
+      ...TOPIC_OPERATIONS_V2,
+      ...produceOperationsV2(this.services),
+      ...consumerOperations(this.services),
+      ...CONFIG_OPERATIONS,
+      ...PARTITION_OPERATIONS,
+      ...produceOperations(this.services),
+      ...TOPIC_OPERATIONS,
+      ...GROUP_OPERATIONS,
+      ...ACL_OPERATIONS,
+      ...CLUSTER_OPERATIONS,
     ];
-    this.routes = [...routes, documentRoute(routes)];
-    this.app = new App(surface, this.routes);
+    this.operations = [...operations, documentOperation(operations)];
+    this.app = new App(surface, this.operations);
   }
 
   handle(request: Request, visit: Visit): Promise<Response> {

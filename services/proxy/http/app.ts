@@ -1,37 +1,19 @@
 /** Finds the operation that a request asks for, and writes its answer. */
 import { type Context, Hono } from "hono";
 import type { ServiceHost, Visit } from "../../host.ts";
+import { JSON_TYPE, requestType, responseType } from "../../http/media_types.ts";
+import type { Operation } from "../../http/operation.ts";
+import { addOperations } from "../../http/router.ts";
 import { Call } from "./call.ts";
 import { HttpError, httpErrorOf, internalError, notFound } from "./errors.ts";
 import { jsonBody } from "./json_text.ts";
-import { answerType, bodyType, JSON_TYPE, type Offered } from "./media_types.ts";
-import type { Schema } from "./schemas.ts";
 
-export interface Operation {
-  /** What it is for, in the OpenAPI document. */
+export interface ProxyOperation extends Operation {
   readonly summary: string;
-  /** What the query may say. */
-  readonly query?: Readonly<Record<string, Schema>>;
-  /** The body; none where there is none. */
-  readonly takes?: Schema;
-  /** The answer; none for 204. */
-  readonly gives?: Schema;
-  /** Of an answer when all is well: 200, or 204 without contents, unless given. */
-  readonly status?: number;
-  /** Answers that it may give instead, by their status. */
-  readonly orGives?: Readonly<Record<number, Schema>>;
-  /** The forms of a body that it understands, the most likely one first; none where it has no body. */
-  readonly understands?: Offered;
-  /** The forms of its answer, the one first that is given when none is asked for. */
-  readonly answers: Offered;
-  /** Returns what is answered: JSON, nothing (204), or a response of its own. */
+  readonly contentTypes: readonly string[];
+  /** Validates the request, and returns JSON, nothing (204), an `Answer` or a `Response`. */
   run(call: Call): unknown;
 }
-
-export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
-
-/** A path in hono's notation, and what it can be asked. */
-export type Route = readonly [path: string, operations: Partial<Record<Method, Operation>>];
 
 interface Bindings {
   readonly visit: Visit;
@@ -53,9 +35,12 @@ function httpError(status: number, reason: string): HttpError {
 }
 
 /** The form of the body; null for one that is not understood. Requests that need none may say anything. */
-function sentType({ method, headers }: Request, understands: Offered = [""]): string | null {
-  const type = bodyType(headers.get("content-type"), understands);
-  return method === "GET" || method === "DELETE" ? type ?? understands[0] : type;
+function sentType(
+  { method, headers }: Request,
+  supported: readonly string[] = [""],
+): string | null {
+  const type = requestType(headers.get("content-type"), supported);
+  return method === "GET" || method === "DELETE" ? type ?? supported[0] : type;
 }
 
 /** The path below the proxy, without a slash at its end. */
@@ -68,10 +53,11 @@ function pathOf(request: Request, options?: { readonly env?: Bindings }): string
 export class App {
   private readonly hono = new Hono<{ Bindings: Bindings }>({ getPath: pathOf });
 
-  constructor(private readonly surface: ServiceHost, routes: readonly Route[]) {
-    for (const [path, operations] of routes) {
-      this.hono.all(path, (context) => this.run(context, operations));
-    }
+  constructor(private readonly surface: ServiceHost, operations: readonly ProxyOperation[]) {
+    addOperations(this.hono, operations, {
+      run: (operation, context) => this.run(operation, context),
+      otherMethod: (allowed, context) => this.otherMethod(allowed, context.req.method),
+    });
     this.hono.notFound(() => this.failure(notFound(), JSON_TYPE));
   }
 
@@ -79,15 +65,14 @@ export class App {
     return await this.hono.fetch(request, { visit });
   }
 
-  private async run(context: RequestOf, operations: Route[1]): Promise<Response> {
+  private async run(operation: ProxyOperation, context: RequestOf): Promise<Response> {
     const { req: { raw: request }, env: { visit } } = context;
-    const method = request.method === "HEAD" ? "GET" : request.method;
-    const operation = operations[method as Method];
-    if (operation === undefined) return this.wrongMethod(operations, method);
-    const { understands, answers } = operation;
-    const sent = sentType(request, understands);
-    if (sent === null) return this.failure(httpError(415, "Unsupported Media Type"), answers[0]);
-    const wanted = answerType(request.headers.get("accept"), answers);
+    const { bodyTypes, contentTypes } = operation;
+    const sent = sentType(request, bodyTypes);
+    if (sent === null) {
+      return this.failure(httpError(415, "Unsupported Media Type"), contentTypes[0]);
+    }
+    const wanted = responseType(request.headers.get("accept"), contentTypes, "named");
     if (wanted === null) return this.failure(httpError(406, "Not Acceptable"), JSON_TYPE);
     using call = new Call({
       surface: this.surface,
@@ -104,8 +89,8 @@ export class App {
     }
   }
 
-  private wrongMethod(operations: Route[1], method: string): Response {
-    const allow = ["OPTIONS", ...Object.keys(operations)].join(", ");
+  private otherMethod(allowed: readonly string[], method: string): Response {
+    const allow = ["OPTIONS", ...allowed].join(", ");
     if (method === "OPTIONS") return new Response(null, { status: 204, headers: { allow } });
     const response = this.failure(httpError(405, "Method Not Allowed"), JSON_TYPE);
     response.headers.set("allow", allow);

@@ -1,30 +1,21 @@
 /** Reads the body of a request, up to a bound, and JSON in it. */
-import { concatenate } from "../../../lib/bytes.ts";
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import { withBody } from "../../../lib/net/get_request_body.ts";
+import { type BodyLimit, readBody } from "../../http/body.ts";
 import { badBody, HttpError } from "./errors.ts";
 
 /** A body that is read as a whole, in bytes. Streams of records have a bound for each record. */
 export const BODY_BYTES_MAX = 32 * 1024 * 1024;
 
-export function tooLarge(what: string, bytesMax: number): HttpError {
-  return new HttpError(413, 413, `${what} is larger than ${bytesMax} bytes, which is the most.`);
-}
+const LIMIT: BodyLimit = {
+  bytesMax: BODY_BYTES_MAX,
+  tooLarge: () =>
+    new HttpError(413, 413, `The body is larger than ${BODY_BYTES_MAX} bytes, which is the most.`),
+};
 
-/** Throws an `HttpError` where there is more than `bytesMax`, or the client goes away. */
-export async function readBody(request: Request, bytesMax = BODY_BYTES_MAX): Promise<Uint8Array> {
-  const length = Number(request.headers.get("content-length") ?? 0);
-  if (length > bytesMax) throw tooLarge("The body", bytesMax);
-  const { body } = withBody(request);
-  if (body === null) return new Uint8Array(0);
-  const pieces: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const piece of body) {
-    bytes += piece.length;
-    if (bytes > bytesMax) throw tooLarge("The body", bytesMax);
-    pieces.push(piece);
-  }
-  return concatenate(pieces);
+/** Reads the body, even that of a GET request. Throws an `HttpError` if it is too large. */
+export function bodyBytes(request: Request): Promise<Uint8Array> {
+  return readBody(withBody(request), LIMIT);
 }
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });

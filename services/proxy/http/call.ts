@@ -1,7 +1,7 @@
 /** A request to the proxy, as its operations see it. */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { ServiceHost, Visit } from "../../host.ts";
-import { decodeBody, parseBody, readBody } from "./body.ts";
+import { bodyBytes, decodeBody, parseBody } from "./body.ts";
 import { notFound, payloadError } from "./errors.ts";
 import { Links } from "./links.ts";
 
@@ -69,7 +69,7 @@ export class Call implements Disposable {
 
   /** The body; undefined where there is none. Throws an `HttpError` for what is no JSON. */
   async json(): Promise<unknown> {
-    const text = decodeBody(await readBody(this.request));
+    const text = decodeBody(await bodyBytes(this.request));
     return text.trim() === "" ? undefined : parseBody(text) ?? undefined;
   }
 

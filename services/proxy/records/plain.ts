@@ -1,6 +1,6 @@
 /** Keys and values in JSON that need no schema. */
 import { badRequest } from "../http/errors.ts";
-import { shown } from "../http/fields.ts";
+import { shown } from "../http/validation.ts";
 import type { TextBytes } from "./text_bytes.ts";
 
 export const PLAIN_FORMATS = ["BINARY", "JSON", "STRING"] as const;

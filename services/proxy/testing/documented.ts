@@ -26,6 +26,10 @@ export class Documented {
         place,
       );
     }
+    if (Array.isArray(schema.type)) {
+      const anyOf = schema.type.map((type: string) => ({ ...schema, type }));
+      return this.problem({ anyOf }, value, place);
+    }
     if (schema.anyOf !== undefined) {
       const problems = schema.anyOf.map((each: Json) => this.problem(each, value, place));
       return problems.includes(undefined) ? undefined : problems[0];
@@ -42,7 +46,7 @@ export class Documented {
     if (missing !== undefined) return `${place}.${missing} is missing`;
     for (const [name, inner] of Object.entries(value)) {
       const own = properties?.[name] ?? additionalProperties;
-      if (own === undefined) return `${place}.${name} is not documented`;
+      if (own === undefined || own === false) return `${place}.${name} is not documented`;
       const problem = this.problem(own, inner, `${place}.${name}`);
       if (problem !== undefined) return problem;
     }

@@ -36,7 +36,9 @@ async function start() {
       return record.offset;
     }, { waitMs: undefined, bytesMax: undefined });
   return {
-    ...{ instance, read, taken: taken.promise },
+    instance,
+    read,
+    taken: taken.promise,
     async [Symbol.asyncDispose]() {
       await instance[Symbol.asyncDispose]();
       await proxy[Symbol.asyncDispose]();

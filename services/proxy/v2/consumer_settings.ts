@@ -3,11 +3,10 @@ import { hyphenatedUuid, randomUuidBytes } from "../../../lib/uuid.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import type { StartPosition } from "../../../client/consumer/reader.ts";
 import { unprocessable } from "../http/errors.ts";
-import { Fields } from "../http/fields.ts";
-import { namesIn } from "../http/schemas.ts";
+import { INT32, optional, STRING, validate } from "../http/validation.ts";
 import type { InstanceSettings } from "./consumer_instance.ts";
 import { FORMATS } from "./media_types.ts";
-import { NEW_CONSUMER } from "./schemas.ts";
+import { NEW_CONSUMER } from "./requests.ts";
 
 /** How long an answer may wait for records unless the client says it, in milliseconds. */
 const WAIT_MS = 1_000;
@@ -40,8 +39,10 @@ function initialFrom(text: string): () => StartPosition | null {
   return () => ({ timestamp: Date.now() - milliseconds });
 }
 
-function bytesMinFrom(fields: Fields): number | undefined {
-  const bytes = fields.integer("fetch.min.bytes") ?? fields.integer("responseMinBytes");
+const OPTIONAL_INT32 = optional(INT32);
+const OPTIONAL_STRING = optional(STRING);
+
+function bytesMinFrom(bytes: number | undefined): number | undefined {
   if (bytes === undefined || bytes === -1) return undefined;
   if (bytes >= 0 && bytes <= BYTES_MIN_MAX) return bytes;
   throw unprocessable(
@@ -53,23 +54,27 @@ function bytesMinFrom(fields: Fields): number | undefined {
 
 /** Throws an `HttpError` for what cannot be. */
 export function settingsFrom(body: unknown): { name: string; settings: InstanceSettings } {
-  const fields = Fields.of(body ?? {}, namesIn(NEW_CONSUMER));
-  const wanted = (fields.text("format") ?? "binary").toLowerCase();
+  const fields = validate(NEW_CONSUMER, body ?? {});
+  const wanted = (fields.format ?? "binary").toLowerCase();
   const format = FORMATS.find((each) => each === wanted);
   if (format === undefined) throw unprocessable("Invalid format type.");
-  const bytesMin = bytesMinFrom(fields);
-  const commits = (fields.text("auto.commit.enable") ?? "true").toLowerCase();
+  const bytesMin = bytesMinFrom(
+    fields["fetch.min.bytes"] ??
+      validate(OPTIONAL_INT32, fields.responseMinBytes, ["responseMinBytes"]),
+  );
+  const commits = (fields["auto.commit.enable"] ?? "true").toLowerCase();
   if (commits !== "true" && commits !== "false") {
     throw badConfig("enable.auto.commit", commits, "it must be true or false");
   }
-  const waitMs = fields.integer("consumer.request.timeout.ms") ?? fields.integer("requestWaitMs");
-  const name = fields.text("id") ?? fields.text("name") ??
+  const waitMs = fields["consumer.request.timeout.ms"] ??
+    validate(OPTIONAL_INT32, fields.requestWaitMs, ["requestWaitMs"]);
+  const name = fields.id ?? validate(OPTIONAL_STRING, fields.name, ["name"]) ??
     `rest-consumer-${hyphenatedUuid(randomUuidBytes(systemRandom))}`;
   return {
     name,
     settings: {
       format,
-      initial: initialFrom(fields.text("auto.offset.reset") ?? "latest"),
+      initial: initialFrom(fields["auto.offset.reset"] ?? "latest"),
       commitsItself: commits === "true",
       bytesMin,
       waitMsMax: waitMs ?? WAIT_MS,

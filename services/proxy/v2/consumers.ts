@@ -1,9 +1,11 @@
 /** `/consumers`: instances that read in a group, by the requests of a client. */
+import { z } from "zod";
 import { type Assigned, SubscriptionError } from "../../../client/consumer/consumer.ts";
 import { partitionName } from "../../../client/admin/group_offsets.ts";
 import type { StartPosition } from "../../../client/consumer/reader.ts";
 import { compilePattern, PatternError } from "../../../lib/text/re2.ts";
-import type { Operation, Route } from "../http/app.ts";
+import type { Operation } from "../../http/operation.ts";
+import type { ProxyOperation } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import {
   badBody,
@@ -13,9 +15,8 @@ import {
   partitionNotFound,
   unprocessable,
 } from "../http/errors.ts";
-import { Fields } from "../http/fields.ts";
 import { Links } from "../http/links.ts";
-import { ANY, listOf, namesIn } from "../http/schemas.ts";
+import { validate } from "../http/validation.ts";
 import type { Services } from "../services.ts";
 import type { ConsumerInstance } from "./consumer_instance.ts";
 import { settingsFrom } from "./consumer_settings.ts";
@@ -23,25 +24,20 @@ import { converterFor } from "./consumer_records.ts";
 import { RECORD_TYPES, V2_TYPE } from "./media_types.ts";
 import {
   COMMIT,
-  COMMITTED,
-  CONSUMER,
   LIMITS,
   NEW_CONSUMER,
   NEW_SUBSCRIPTION,
   PARTITIONS,
   POSITIONS,
-  READ,
-  SUBSCRIPTION,
-} from "./schemas.ts";
+} from "./requests.ts";
+import { ASSIGNMENT, COMMITTED, CONSUMER, READ, SUBSCRIPTION } from "./schemas.ts";
 
-const INSTANCE = "/consumers/:group/instances/:instance";
-
-const PARTITION_FIELDS = ["topic", "partition"];
+const INSTANCE = "/consumers/{group}/instances/{instance}";
 
 /** The forms of records are understood everywhere here, so that a client may always send the same headers. */
-const FORM: Pick<Operation, "understands" | "answers"> = {
-  understands: [V2_TYPE, ...RECORD_TYPES],
-  answers: [V2_TYPE, ...RECORD_TYPES],
+const FORM: Pick<ProxyOperation, "bodyTypes" | "contentTypes"> = {
+  bodyTypes: [V2_TYPE, ...RECORD_TYPES],
+  contentTypes: [V2_TYPE, ...RECORD_TYPES],
 };
 
 async function bodyOf(call: Call): Promise<unknown> {
@@ -50,23 +46,8 @@ async function bodyOf(call: Call): Promise<unknown> {
   return body;
 }
 
-function partitionFrom(fields: Fields): readonly [topic: string, partition: number] {
-  const partition = fields.required("partition", fields.integer("partition"));
-  if (partition < 0) throw unprocessable(`partition must not be less than 0 (was ${partition})`);
-  return [fields.required("topic", fields.text("topic")), partition];
-}
-
-/** `{"partitions": [{"topic": ..., "partition": ...}, ...]}`. */
-function partitionsFrom(body: unknown) {
-  const fields = Fields.of(body, ["partitions"]);
-  return fields.required("partitions", fields.objects("partitions", PARTITION_FIELDS))
-    .map(partitionFrom);
-}
-
-function offsetFrom(fields: Fields): number {
-  const offset = fields.required("offset", fields.long("offset"));
-  if (offset < 0) throw unprocessable(`offset must not be less than 0 (was ${offset})`);
-  return offset;
+function partitionsFrom(body: unknown): (readonly [topic: string, partition: number])[] {
+  return validate(PARTITIONS, body).partitions.map(({ topic, partition }) => [topic, partition]);
 }
 
 function inOrder(assigned: Assigned): { topic: string; partition: number }[] {
@@ -76,9 +57,7 @@ function inOrder(assigned: Assigned): { topic: string; partition: number }[] {
 }
 
 async function subscribe({ member }: ConsumerInstance, call: Call): Promise<void> {
-  const fields = Fields.of(await bodyOf(call), namesIn(NEW_SUBSCRIPTION));
-  const topics = fields.list("topics");
-  const pattern = fields.text("topic_pattern");
+  const { topics, topic_pattern: pattern } = validate(NEW_SUBSCRIPTION, await bodyOf(call));
   if (topics !== undefined) {
     if (!topics.every((topic): topic is string => typeof topic === "string" && topic !== "")) {
       throw badBody("topics must be a list of names");
@@ -110,13 +89,10 @@ async function commit(instance: ConsumerInstance, call: Call): Promise<unknown> 
     await instance.commit();
     return [];
   }
-  const fields = Fields.of(body, ["offsets"]);
-  const entries = fields.objects("offsets", [...PARTITION_FIELDS, "offset", "metadata"]);
   await instance.commit(
-    fields.required("offsets", entries).map((entry) => {
-      const [topic, partition] = partitionFrom(entry);
+    validate(COMMIT, body).offsets.map(({ topic, partition, offset, metadata }) => {
       // What is told is the last record that was read; what is committed is where to go on.
-      return { topic, partition, offset: offsetFrom(entry) + 1, metadata: entry.text("metadata") };
+      return { topic, partition, offset: offset + 1, metadata: metadata ?? undefined };
     }),
   );
   return [];
@@ -137,16 +113,13 @@ async function committed({ member }: ConsumerInstance, call: Call) {
 }
 
 async function seek(instance: ConsumerInstance, call: Call): Promise<void> {
-  const fields = Fields.of(await bodyOf(call), namesIn(POSITIONS));
-  const known = [...PARTITION_FIELDS, "metadata"];
-  const offsets = (fields.objects("offsets", [...known, "offset"]) ?? []).map((entry) =>
-    [...partitionFrom(entry), { offset: offsetFrom(entry) }] as const
-  );
-  const times = (fields.objects("timestamps", [...known, "timestamp"]) ?? []).map((entry) => {
-    const timestamp = entry.required("timestamp", entry.time("timestamp"));
-    return [...partitionFrom(entry), { timestamp }] as const;
-  });
-  await instance.seek([...offsets, ...times]);
+  const { offsets = [], timestamps = [] } = validate(POSITIONS, await bodyOf(call));
+  await instance.seek([
+    ...offsets.map(({ topic, partition, offset }) => [topic, partition, { offset }] as const),
+    ...timestamps.map(({ topic, partition, timestamp }) =>
+      [topic, partition, { timestamp }] as const
+    ),
+  ]);
 }
 
 /** To an end of some partitions, or of all that the instance has. */
@@ -172,115 +145,150 @@ function limitFrom(call: Call, name: string): number | undefined {
   return Number(text) > 0 ? Number(text) : undefined;
 }
 
-export function consumerRoutes(services: Services): readonly Route[] {
-  const { instances } = services;
-
-  /** An operation on the instance of the path. */
-  function on(
-    summary: string,
-    run: (instance: ConsumerInstance, call: Call) => unknown,
-    shape: Partial<Operation> = {},
-  ): Operation {
-    return {
-      ...FORM,
-      ...shape,
-      summary,
-      async run(call) {
-        const { asker } = call.visit;
-        const instance = instances.find(asker, call.part("group"), call.part("instance"));
-        try {
-          return await run(instance, call);
-        } catch (error) {
-          if (!(error instanceof SubscriptionError)) throw error;
-          throw new HttpError(409, 40903, `Illegal state: ${error.message}`);
-        }
-      },
-    };
-  }
-
-  const create: Operation = {
-    ...FORM,
-    summary: "Makes a consumer of a group",
-    takes: NEW_CONSUMER,
-    gives: CONSUMER,
-    async run(call) {
-      const { name, settings } = settingsFrom(await call.json());
-      const group = call.part("group");
-      instances.create(call.visit.asker, group, name, settings);
-      const root = call.surface.config.text("takhin.proxy.url");
-      const links = root === null ? call.links : new Links(root);
-      return {
-        instance_id: name,
-        base_uri: links.to("consumers", group, "instances", name),
-      };
-    },
+function createInstance({ instances }: Services, call: Call, body: unknown) {
+  const { name, settings } = settingsFrom(body);
+  const group = call.part("group");
+  instances.create(call.visit.asker, group, name, settings);
+  const root = call.surface.config.text("takhin.proxy.url");
+  const links = root === null ? call.links : new Links(root);
+  return {
+    instance_id: name,
+    base_uri: links.to("consumers", group, "instances", name),
   };
+}
 
-  const records = on(
-    "The next records",
-    async (instance, call) => {
+/** An operation on an existing consumer instance. Its path is relative to the instance. */
+interface InstanceOperation extends Operation {
+  readonly summary: string;
+  run(instance: ConsumerInstance, call: Call, services: Services): unknown;
+}
+
+const INSTANCE_OPERATIONS: readonly InstanceOperation[] = [
+  {
+    method: "post",
+    path: "/subscription",
+    summary: "Subscribes to topics",
+    body: NEW_SUBSCRIPTION,
+    run: subscribe,
+  },
+  {
+    method: "get",
+    path: "/subscription",
+    summary: "The topics of the consumer",
+    response: SUBSCRIPTION,
+    run: ({ member }) => ({ topics: member.subscription }),
+  },
+  {
+    method: "delete",
+    path: "/subscription",
+    summary: "Leaves all topics",
+    run: (instance) => instance.unsubscribe(),
+  },
+  {
+    method: "post",
+    path: "/assignments",
+    summary: "Chooses partitions, without the group",
+    body: PARTITIONS,
+    run: assign,
+  },
+  {
+    method: "get",
+    path: "/assignments",
+    summary: "The partitions of the consumer",
+    response: ASSIGNMENT,
+    run: ({ member }) => ({ partitions: inOrder(member.assignment) }),
+  },
+  {
+    method: "get",
+    path: "/records",
+    summary: "The next records",
+    contentTypes: [RECORD_TYPES[0], V2_TYPE, ...RECORD_TYPES.slice(1)],
+    query: LIMITS,
+    response: READ,
+    run(instance, call, services) {
       const convert = converterFor(services, instance.settings.format, call.answerType);
-      return await instance.read(convert, {
+      return instance.read(convert, {
         waitMs: limitFrom(call, "timeout"),
         bytesMax: limitFrom(call, "max_bytes"),
       });
     },
-    {
-      answers: [RECORD_TYPES[0], V2_TYPE, ...RECORD_TYPES.slice(1)],
-      query: LIMITS,
-      gives: READ,
-    },
-  );
+  },
+  {
+    method: "post",
+    path: "/offsets",
+    summary: "Commits offsets",
+    body: COMMIT,
+    response: z.array(z.unknown()),
+    run: commit,
+  },
+  {
+    method: "get",
+    path: "/offsets",
+    summary: "Committed offsets of the partitions in the body",
+    body: PARTITIONS,
+    response: COMMITTED,
+    run: committed,
+  },
+  {
+    method: "post",
+    path: "/positions",
+    summary: "Goes on at offsets or times",
+    body: POSITIONS,
+    run: seek,
+  },
+  {
+    method: "post",
+    path: "/positions/beginning",
+    summary: "Goes on at the beginning of partitions",
+    body: PARTITIONS,
+    run: (instance, call) => seekTo("beginning", instance, call),
+  },
+  {
+    method: "post",
+    path: "/positions/end",
+    summary: "Goes on at the end of partitions",
+    body: PARTITIONS,
+    run: (instance, call) => seekTo("end", instance, call),
+  },
+];
 
+function onInstance(services: Services, operation: InstanceOperation): ProxyOperation {
+  return {
+    ...FORM,
+    ...operation,
+    path: INSTANCE + operation.path,
+    async run(call) {
+      const { asker } = call.visit;
+      const instance = services.instances.find(asker, call.part("group"), call.part("instance"));
+      try {
+        return await operation.run(instance, call, services);
+      } catch (error) {
+        if (!(error instanceof SubscriptionError)) throw error;
+        throw new HttpError(409, 40903, `Illegal state: ${error.message}`);
+      }
+    },
+  };
+}
+
+export function consumerOperations(services: Services): readonly ProxyOperation[] {
   return [
-    ["/consumers/:group", { POST: create }],
-    [INSTANCE, {
-      DELETE: {
-        ...FORM,
-        summary: "Ends a consumer",
-        run: (call) =>
-          instances.delete(call.visit.asker, call.part("group"), call.part("instance")),
-      },
-    }],
-    [`${INSTANCE}/subscription`, {
-      POST: on("Subscribes to topics", subscribe, { takes: NEW_SUBSCRIPTION }),
-      GET: on("The topics of the consumer", ({ member }) => ({ topics: member.subscription }), {
-        gives: SUBSCRIPTION,
-      }),
-      DELETE: on("Leaves all topics", (instance) => instance.unsubscribe()),
-    }],
-    [`${INSTANCE}/assignments`, {
-      POST: on("Chooses partitions, without the group", assign, { takes: PARTITIONS }),
-      GET: on(
-        "The partitions of the consumer",
-        ({ member }) => ({ partitions: inOrder(member.assignment) }),
-        { gives: PARTITIONS },
-      ),
-    }],
-    [`${INSTANCE}/records`, { GET: records }],
-    [`${INSTANCE}/offsets`, {
-      POST: on("Commits offsets", commit, { takes: COMMIT, gives: listOf(ANY) }),
-      GET: on("Committed offsets of the partitions in the body", committed, {
-        takes: PARTITIONS,
-        gives: COMMITTED,
-      }),
-    }],
-    [`${INSTANCE}/positions`, {
-      POST: on("Goes on at offsets or times", seek, { takes: POSITIONS }),
-    }],
-    [`${INSTANCE}/positions/beginning`, {
-      POST: on(
-        "Goes on at the beginning of partitions",
-        (instance, call) => seekTo("beginning", instance, call),
-        { takes: PARTITIONS },
-      ),
-    }],
-    [`${INSTANCE}/positions/end`, {
-      POST: on(
-        "Goes on at the end of partitions",
-        (instance, call) => seekTo("end", instance, call),
-        { takes: PARTITIONS },
-      ),
-    }],
+    {
+      method: "post",
+      path: "/consumers/{group}",
+      ...FORM,
+      summary: "Makes a consumer of a group",
+      body: NEW_CONSUMER,
+      response: CONSUMER,
+      run: async (call) => createInstance(services, call, await call.json()),
+    },
+    {
+      method: "delete",
+      path: INSTANCE,
+      ...FORM,
+      summary: "Ends a consumer",
+      run: (call) =>
+        services.instances.delete(call.visit.asker, call.part("group"), call.part("instance")),
+    },
+    ...INSTANCE_OPERATIONS.map((operation) => onInstance(services, operation)),
   ];
 }

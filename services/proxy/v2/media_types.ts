@@ -1,5 +1,4 @@
 /** The forms of version 2 of the API. */
-import type { Offered } from "../http/media_types.ts";
 
 export const V2_TYPE = "application/vnd.kafka.v2+json";
 
@@ -8,7 +7,7 @@ export const FORMATS = ["binary", "json", "avro", "jsonschema", "protobuf"] as c
 export type Format = typeof FORMATS[number];
 
 /** Each format in a media type of its own. */
-export const RECORD_TYPES: Offered = FORMATS.map((format) =>
+export const RECORD_TYPES: readonly string[] = FORMATS.map((format) =>
   `application/vnd.kafka.${format}.v2+json`
 );
 

@@ -1,41 +1,43 @@
 /** `POST /topics/{topic}`: several records at once, and an offset for each. */
+import type { z } from "zod";
+import type { Steps } from "../../../lib/async/pacer.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { RecordMetadata } from "../../../client/producer/producer.ts";
-import { Answer, type Operation, type Route } from "../http/app.ts";
-import { readBody } from "../http/body.ts";
+import { Answer, type ProxyOperation } from "../http/app.ts";
+import { bodyBytes } from "../http/body.ts";
 import type { Call } from "../http/call.ts";
 import { HttpError, httpErrorOf, missingBody, unprocessable } from "../http/errors.ts";
-import { Fields } from "../http/fields.ts";
 import { parseLongBody } from "../http/long_body.ts";
-import { namesIn } from "../http/schemas.ts";
+import { validate } from "../http/validation.ts";
 import { TopicWriter } from "../records/topic_writer.ts";
 import type { Services } from "../services.ts";
 import { type BodySchemas, serializerOf } from "./formats.ts";
 import { formatOf, RECORD_TYPES, V2_TYPE } from "./media_types.ts";
-import { RECORDS, WRITTEN } from "./schemas.ts";
+import { RECORD, RECORDS, RECORDS_ENVELOPE } from "./requests.ts";
+import { WRITTEN } from "./schemas.ts";
 import { getPartition, getTopic } from "./topics.ts";
 
 /** So many records are turned into bytes before others have their turn. */
 const SERIALIZED_AT_ONCE = 500;
 
-const RECORD_FIELDS = ["key", "value", "partition"];
-
 interface Body {
-  readonly records: readonly Fields[];
+  readonly records: readonly z.output<typeof RECORD>[];
   readonly schemas: BodySchemas;
 }
 
-async function readRecords(call: Call): Promise<Body> {
-  const parsed = await call.surface.pacer.run(parseLongBody(await readBody(call.request)));
+function* parseRecords(bytes: Uint8Array): Steps<Body> {
+  const parsed = yield* parseLongBody(bytes);
   if (parsed === undefined) throw missingBody();
-  const fields = Fields.of(parsed.body, namesIn(RECORDS));
-  // What is no object is left in the list, and refused here.
-  const records = (fields.list("records") ?? []).map((item, i) =>
-    Fields.of(item === 0 ? parsed.items[i] : item, RECORD_FIELDS, `records[${i}]`)
-  );
+  const body = validate(RECORDS_ENVELOPE, parsed.body);
+  const records: z.output<typeof RECORD>[] = [];
+  for (const [i, item] of (body.records ?? []).entries()) {
+    // `parseLongBody` replaces each object with 0. Scalars stay in the list, and are rejected here.
+    records.push(validate(RECORD, item === 0 ? parsed.items[i] : item, ["records", i]));
+    yield;
+  }
   const schemas = {
-    key: { id: fields.integer("key_schema_id"), text: fields.text("key_schema") },
-    value: { id: fields.integer("value_schema_id"), text: fields.text("value_schema") },
+    key: { id: body.key_schema_id, text: body.key_schema },
+    value: { id: body.value_schema_id, text: body.value_schema },
   };
   if (records.length === 0) throw unprocessable("records must not be empty (was [])");
   return { records, schemas };
@@ -59,19 +61,20 @@ function offsetData(outcome: RecordMetadata | Error) {
 }
 
 async function produce(services: Services, call: Call, partition?: number): Promise<Answer> {
-  const { records, schemas } = await readRecords(call);
+  const bytes = await bodyBytes(call.request);
+  const { records, schemas } = await call.surface.pacer.run(parseRecords(bytes));
   const topic = call.part("topic");
   const serializer = await serializerOf(call, formatOf(call.bodyType), topic, schemas);
   const timestamp = Date.now();
   const inputs: { record: RecordInput; partition: number | undefined }[] = [];
   for (const record of records) {
     // One after the other: nobody would hear of a key that fails after its value did.
-    const serializedKey = serializer.key(record.any("key"));
+    const serializedKey = serializer.key(record.key ?? undefined);
     const key = serializedKey instanceof Promise ? await serializedKey : serializedKey;
-    const serializedValue = serializer.value(record.any("value"));
+    const serializedValue = serializer.value(record.value ?? undefined);
     const value = serializedValue instanceof Promise ? await serializedValue : serializedValue;
     inputs.push({
-      partition: record.integer("partition") ?? partition,
+      partition: record.partition ?? partition,
       record: { key, value, timestamp },
     });
     if (inputs.length % SERIALIZED_AT_ONCE === 0) await call.surface.pacer.rest();
@@ -99,25 +102,31 @@ async function produce(services: Services, call: Call, partition?: number): Prom
   });
 }
 
-export function produceRoutes(services: Services): readonly Route[] {
+export function produceOperations(services: Services): readonly ProxyOperation[] {
   const form = {
-    understands: RECORD_TYPES,
-    answers: [V2_TYPE],
-    takes: RECORDS,
-    gives: WRITTEN,
+    bodyTypes: RECORD_TYPES,
+    contentTypes: [V2_TYPE],
+    body: RECORDS,
+    response: WRITTEN,
   } as const;
-  const toTopic: Operation = {
-    ...form,
-    summary: "Writes records to a topic",
-    run: (call) => produce(services, call),
-  };
-  const toPartition: Operation = {
-    ...form,
-    summary: "Writes records to a partition",
-    run: (call) => produce(services, call, call.number("partition")),
-  };
+  const topic = "/topics/{topic}";
+  const partition = `${topic}/partitions/{partition}`;
   return [
-    ["/topics/:topic", { GET: getTopic, POST: toTopic }],
-    ["/topics/:topic/partitions/:partition", { GET: getPartition, POST: toPartition }],
+    { method: "get", path: topic, ...getTopic },
+    {
+      method: "post",
+      path: topic,
+      ...form,
+      summary: "Writes records to a topic",
+      run: (call) => produce(services, call),
+    },
+    { method: "get", path: partition, ...getPartition },
+    {
+      method: "post",
+      path: partition,
+      ...form,
+      summary: "Writes records to a partition",
+      run: (call) => produce(services, call, call.number("partition")),
+    },
   ];
 }

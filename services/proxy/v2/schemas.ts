@@ -1,95 +1,47 @@
-/** What version 2 of the API takes and gives. */
-import {
-  ANY,
-  described,
-  FLAG,
-  listOf,
-  mapOf,
-  object,
-  orNull,
-  TEXT,
-  titled,
-  WHOLE,
-} from "../http/schemas.ts";
+/** The responses of API v2. */
+import { z } from "zod";
+import { INTEGER } from "../http/response_types.ts";
 
-export const NOTHING = object({});
-export const BROKERS = object({ brokers: listOf(WHOLE) });
-export const NAMES = listOf(TEXT);
-export const PARTITION = titled(
-  "Partition",
-  object({
-    partition: WHOLE,
-    leader: described(WHOLE, "-1 for none"),
-    replicas: listOf(object({ broker: WHOLE, leader: FLAG, in_sync: FLAG })),
-  }),
-);
-export const TOPIC = object({
-  name: TEXT,
-  configs: mapOf(orNull(TEXT)),
-  partitions: listOf(PARTITION),
+export const NOTHING = z.object({});
+export const BROKERS = z.object({ brokers: z.array(INTEGER) });
+export const NAMES = z.array(z.string());
+export const PARTITION = z.object({
+  partition: INTEGER,
+  leader: INTEGER.describe("-1 for none"),
+  replicas: z.array(z.object({ broker: INTEGER, leader: z.boolean(), in_sync: z.boolean() })),
+}).meta({ id: "Partition" });
+export const TOPIC = z.object({
+  name: z.string(),
+  configs: z.record(z.string(), z.string().nullable()),
+  partitions: z.array(PARTITION),
 });
-export const ENDS = object({ beginning_offset: WHOLE, end_offset: WHOLE });
+export const ENDS = z.object({ beginning_offset: INTEGER, end_offset: INTEGER });
 
-export const RECORDS = titled(
-  "Records",
-  object({ records: listOf(object({}, { key: ANY, value: ANY, partition: WHOLE })) }, {
-    key_schema: TEXT,
-    key_schema_id: WHOLE,
-    value_schema: TEXT,
-    value_schema_id: WHOLE,
-  }),
-);
-export const WRITTEN = titled(
-  "Offsets",
-  object({
-    offsets: listOf(object({
-      partition: orNull(WHOLE),
-      offset: orNull(WHOLE),
-      error_code: orNull(WHOLE),
-      error: orNull(TEXT),
-    })),
-    key_schema_id: orNull(WHOLE),
-    value_schema_id: orNull(WHOLE),
-  }),
-);
+export const WRITTEN = z.object({
+  offsets: z.array(z.object({
+    partition: INTEGER.nullable(),
+    offset: INTEGER.nullable(),
+    error_code: INTEGER.nullable(),
+    error: z.string().nullable(),
+  })),
+  key_schema_id: INTEGER.nullable(),
+  value_schema_id: INTEGER.nullable(),
+}).meta({ id: "Offsets" });
 
-export const NEW_CONSUMER = titled(
-  "NewConsumer",
-  object({}, {
-    id: described(TEXT, "The same as name, which it goes before"),
-    name: TEXT,
-    format: described(TEXT, "binary unless given; or json, avro, jsonschema, protobuf"),
-    "auto.offset.reset": described(TEXT, "latest unless given; or earliest, none"),
-    "auto.commit.enable": described(TEXT, "true unless given"),
-    "fetch.min.bytes": described(WHOLE, "Answers with records leave once there is more than that"),
-    responseMinBytes: described(WHOLE, "Another name for fetch.min.bytes"),
-    "consumer.request.timeout.ms": described(WHOLE, "How long answers may wait for records"),
-    requestWaitMs: described(WHOLE, "Another name for consumer.request.timeout.ms"),
-  }),
-);
-export const CONSUMER = object({ instance_id: TEXT, base_uri: TEXT });
-export const SUBSCRIPTION = object({ topics: NAMES });
-export const NEW_SUBSCRIPTION = object({}, { topics: NAMES, topic_pattern: TEXT });
+export const CONSUMER = z.object({ instance_id: z.string(), base_uri: z.string() });
+export const SUBSCRIPTION = z.object({ topics: NAMES });
 
-const PLACE = { topic: TEXT, partition: WHOLE };
-export const PARTITIONS = object({ partitions: listOf(object(PLACE)) });
-const OFFSET = object({ ...PLACE, offset: WHOLE }, { metadata: orNull(TEXT) });
-export const COMMITTED = object({ offsets: listOf(OFFSET) });
-export const COMMIT = object({
-  offsets: described(
-    listOf(OFFSET),
-    "The last offsets that were read. Without a body, all that was read is committed",
-  ),
+const TOPIC_PARTITION = z.object({ topic: z.string(), partition: INTEGER });
+export const ASSIGNMENT = z.object({ partitions: z.array(TOPIC_PARTITION) });
+export const COMMITTED = z.object({
+  offsets: z.array(TOPIC_PARTITION.extend({ offset: INTEGER, metadata: z.string().nullish() })),
 });
-export const POSITIONS = object({}, {
-  offsets: listOf(OFFSET),
-  timestamps: listOf(object({ ...PLACE, timestamp: TEXT }, { metadata: orNull(TEXT) })),
-});
-export const READ = listOf(titled(
-  "ReadRecord",
-  object({ topic: TEXT, key: ANY, value: ANY, partition: WHOLE, offset: WHOLE }),
-));
-export const LIMITS = {
-  timeout: described(WHOLE, "How long to wait for records, in milliseconds"),
-  max_bytes: described(WHOLE, "So many bytes of keys and values may come at most"),
-};
+export const READ = z.array(
+  z.object({
+    topic: z.string(),
+    key: z.unknown(),
+    value: z.unknown(),
+    partition: INTEGER,
+    offset: INTEGER,
+  }).meta({ id: "ReadRecord" }),
+);

@@ -1,5 +1,6 @@
 /** Brokers, topics and partitions in version 2 of the API. */
-import type { Route } from "../http/app.ts";
+import { z } from "zod";
+import type { ProxyOperation } from "../http/app.ts";
 import { partitionNotFound } from "../http/errors.ts";
 import type { Call } from "../http/call.ts";
 import { partitionOffsets } from "../monitored.ts";
@@ -7,9 +8,8 @@ import { describeTopic, listTopics, type PartitionMetadata, partitionsOf } from 
 import { configsOf } from "../configs.ts";
 import { V2_TYPE } from "./media_types.ts";
 import { BROKERS, ENDS, NAMES, NOTHING, PARTITION, TOPIC } from "./schemas.ts";
-import { listOf } from "../http/schemas.ts";
 
-const V2_ONLY = { answers: [V2_TYPE] } as const;
+const V2_ONLY = { contentTypes: [V2_TYPE] } as const;
 
 function partitionData({ partitionIndex, leaderId, replicaNodes, isrNodes }: PartitionMetadata) {
   return {
@@ -45,67 +45,74 @@ async function topicData(call: Call) {
 export const getPartition = {
   ...V2_ONLY,
   summary: "A partition of a topic",
-  gives: PARTITION,
+  response: PARTITION,
   run: async (call: Call) => partitionData(await findPartition(call)),
 } as const;
 
 export const getTopic = {
   ...V2_ONLY,
   summary: "A topic with its configs and partitions",
-  gives: TOPIC,
+  response: TOPIC,
   run: topicData,
 } as const;
 
-export const TOPIC_ROUTES: readonly Route[] = [
-  ["/", {
-    GET: { ...V2_ONLY, summary: "Whether the proxy answers", gives: NOTHING, run: () => ({}) },
-    POST: {
-      ...V2_ONLY,
-      understands: [V2_TYPE],
-      summary: "Whether the proxy answers, with a body",
-      takes: NOTHING,
-      gives: NOTHING,
-      run: () => ({}),
+export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
+  {
+    method: "get",
+    path: "/",
+    ...V2_ONLY,
+    summary: "Whether the proxy answers",
+    response: NOTHING,
+    run: () => ({}),
+  },
+  {
+    method: "post",
+    path: "/",
+    ...V2_ONLY,
+    bodyTypes: [V2_TYPE],
+    summary: "Whether the proxy answers, with a body",
+    body: NOTHING,
+    response: NOTHING,
+    run: () => ({}),
+  },
+  {
+    method: "get",
+    path: "/brokers",
+    ...V2_ONLY,
+    summary: "The ids of all brokers",
+    response: BROKERS,
+    run: async (call) => ({
+      brokers: (await call.client.nodes()).map(({ id }) => id).sort((a, b) => a - b),
+    }),
+  },
+  {
+    method: "get",
+    path: "/topics",
+    ...V2_ONLY,
+    summary: "The names of all topics",
+    response: NAMES,
+    run: async (call) => (await listTopics(call.client)).map(({ name }) => name),
+  },
+  {
+    method: "get",
+    path: "/topics/{topic}/partitions",
+    ...V2_ONLY,
+    summary: "The partitions of a topic",
+    response: z.array(PARTITION),
+    run: async (call) =>
+      partitionsOf(await describeTopic(call.client, call.part("topic"))).map(partitionData),
+  },
+  {
+    method: "get",
+    path: "/topics/{topic}/partitions/{partition}/offsets",
+    ...V2_ONLY,
+    summary: "Where a partition begins and ends",
+    response: ENDS,
+    async run(call) {
+      const { partitionIndex } = await findPartition(call);
+      const topic = call.part("topic");
+      const { earliest, latest } = await partitionOffsets(call, topic, partitionIndex);
+      return { beginning_offset: earliest, end_offset: latest };
     },
-  }],
-  ["/brokers", {
-    GET: {
-      ...V2_ONLY,
-      summary: "The ids of all brokers",
-      gives: BROKERS,
-      run: async (call) => ({
-        brokers: (await call.client.nodes()).map(({ id }) => id).sort((a, b) => a - b),
-      }),
-    },
-  }],
-  ["/topics", {
-    GET: {
-      ...V2_ONLY,
-      summary: "The names of all topics",
-      gives: NAMES,
-      run: async (call) => (await listTopics(call.client)).map(({ name }) => name),
-    },
-  }],
-  ["/topics/:topic/partitions", {
-    GET: {
-      ...V2_ONLY,
-      summary: "The partitions of a topic",
-      gives: listOf(PARTITION),
-      run: async (call) =>
-        partitionsOf(await describeTopic(call.client, call.part("topic"))).map(partitionData),
-    },
-  }],
-  ["/topics/:topic/partitions/:partition/offsets", {
-    GET: {
-      ...V2_ONLY,
-      summary: "Where a partition begins and ends",
-      gives: ENDS,
-      async run(call) {
-        const { partitionIndex } = await findPartition(call);
-        const topic = call.part("topic");
-        const { earliest, latest } = await partitionOffsets(call, topic, partitionIndex);
-        return { beginning_offset: earliest, end_offset: latest };
-      },
-    },
-  }],
+  },
 ];

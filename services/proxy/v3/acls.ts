@@ -3,13 +3,14 @@ import { requireNoError } from "../../../client/cluster.ts";
 import { DescribeAcls } from "../../../protocol/messages/29_describe_acls.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { DeleteAcls } from "../../../protocol/messages/31_delete_acls.ts";
-import { Answer, type Route } from "../http/app.ts";
+import { Answer, type ProxyOperation } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { badRequest, notFound, payloadError } from "../http/errors.ts";
-import { Fields } from "../http/fields.ts";
+import { validate } from "../http/validation.ts";
 import { nameOf, OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from "./acl_names.ts";
+import { ACL_FILTER, NEW_ACL, NEW_ACLS } from "./requests.ts";
 import { CLUSTER, JSON_ONLY, requireCluster, WITH_BODY } from "./resources.ts";
-import { ACL_FILTER, ACLS, DELETED_ACLS, NEW_ACL, NEW_ACLS } from "./schemas.ts";
+import { ACLS, DELETED_ACLS } from "./schemas.ts";
 
 const PATH = ["v3", "clusters"];
 
@@ -148,17 +149,8 @@ async function deleteAcls(call: Call) {
   return { data: inOrder(matchingAcls).map((acl) => aclData(call, acl)) };
 }
 
-/** A right to be given, which must be about something certain. */
-function aclFrom(fields: Fields): Acl {
-  const acl: Acl = {
-    resource_type: fields.required("resource_type", fields.oneOf("resource_type", RESOURCE_TYPES)),
-    resource_name: fields.required("resource_name", fields.text("resource_name")),
-    pattern_type: fields.required("pattern_type", fields.oneOf("pattern_type", PATTERN_TYPES)),
-    principal: fields.required("principal", fields.text("principal")),
-    host: fields.required("host", fields.text("host")),
-    operation: fields.required("operation", fields.oneOf("operation", OPERATIONS)),
-    permission: fields.required("permission", fields.oneOf("permission", PERMISSIONS)),
-  };
+/** Rejects the values that are valid only in a filter. */
+function requireConcrete(acl: Acl): Acl {
   const vague = FIELDS.find((name) =>
     ["UNKNOWN", "ANY"].includes(acl[name]) && !["resource_name", "principal", "host"].includes(name)
   );
@@ -186,44 +178,48 @@ async function createAcls(call: Call, acls: readonly Acl[]): Promise<void> {
   for (const { errorCode, errorMessage } of results) requireNoError(errorCode, errorMessage);
 }
 
-export const ACL_ROUTES: readonly Route[] = [
-  [`${CLUSTER}/acls`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "Rights, by a filter",
-      query: ACL_FILTER,
-      gives: ACLS,
-      run: searchAcls,
+export const ACL_OPERATIONS: readonly ProxyOperation[] = [
+  {
+    method: "get",
+    path: `${CLUSTER}/acls`,
+    ...JSON_ONLY,
+    summary: "Rights, by a filter",
+    query: ACL_FILTER,
+    response: ACLS,
+    run: searchAcls,
+  },
+  {
+    method: "post",
+    path: `${CLUSTER}/acls`,
+    ...WITH_BODY,
+    summary: "Gives a right",
+    body: NEW_ACL,
+    status: 201,
+    async run(call) {
+      const acl = requireConcrete(validate(NEW_ACL, await call.requiredJson()));
+      await createAcls(call, [acl]);
+      return new Answer(201, undefined, { location: addressOf(call, acl) });
     },
-    POST: {
-      ...WITH_BODY,
-      summary: "Gives a right",
-      takes: NEW_ACL,
-      status: 201,
-      async run(call) {
-        const acl = aclFrom(Fields.of(await call.requiredJson(), FIELDS));
-        await createAcls(call, [acl]);
-        return new Answer(201, undefined, { location: addressOf(call, acl) });
-      },
+  },
+  {
+    method: "delete",
+    path: `${CLUSTER}/acls`,
+    ...JSON_ONLY,
+    summary: "Takes rights, by a filter",
+    query: ACL_FILTER,
+    response: DELETED_ACLS,
+    run: deleteAcls,
+  },
+  {
+    method: "post",
+    path: `${CLUSTER}/acls:batch`,
+    ...WITH_BODY,
+    summary: "Gives several rights",
+    body: NEW_ACLS,
+    async run(call) {
+      const entries = validate(NEW_ACLS, await call.requiredJson()).data;
+      if (entries === undefined) throw payloadError("Empty input provided. Data is required.");
+      await createAcls(call, entries.map(requireConcrete));
     },
-    DELETE: {
-      ...JSON_ONLY,
-      summary: "Takes rights, by a filter",
-      query: ACL_FILTER,
-      gives: DELETED_ACLS,
-      run: deleteAcls,
-    },
-  }],
-  [`${CLUSTER}/acls:batch`, {
-    POST: {
-      ...WITH_BODY,
-      summary: "Gives several rights",
-      takes: NEW_ACLS,
-      async run(call) {
-        const entries = Fields.of(await call.requiredJson(), ["data"]).objects("data", FIELDS);
-        if (entries === undefined) throw payloadError("Empty input provided. Data is required.");
-        await createAcls(call, entries.map(aclFrom));
-      },
-    },
-  }],
+  },
 ];

@@ -2,7 +2,7 @@
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
-import type { Route } from "../http/app.ts";
+import type { ProxyOperation } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { notFound } from "../http/errors.ts";
 import { CLUSTER, collection, JSON_ONLY, related, requireCluster, resource } from "./resources.ts";
@@ -46,55 +46,55 @@ function brokerData(call: Call, { brokerId, host, port, rack }: Broker) {
   });
 }
 
-export const CLUSTER_ROUTES: readonly Route[] = [
-  ["/v3/clusters", {
-    GET: {
-      ...JSON_ONLY,
-      summary: "The cluster, in a list of its own",
-      gives: CLUSTERS,
-      run: async (call) => ({
-        kind: "KafkaClusterList",
-        metadata: { self: call.links.to("v3", "clusters"), next: null },
-        data: [await clusterData(call)],
-      }),
+export const CLUSTER_OPERATIONS: readonly ProxyOperation[] = [
+  {
+    method: "get",
+    path: "/v3/clusters",
+    ...JSON_ONLY,
+    summary: "The cluster, in a list of its own",
+    response: CLUSTERS,
+    run: async (call) => ({
+      kind: "KafkaClusterList",
+      metadata: { self: call.links.to("v3", "clusters"), next: null },
+      data: [await clusterData(call)],
+    }),
+  },
+  {
+    method: "get",
+    path: CLUSTER,
+    ...JSON_ONLY,
+    summary: "The cluster",
+    response: CLUSTER_DATA,
+    run(call) {
+      requireCluster(call, notFound().message);
+      return clusterData(call);
     },
-  }],
-  [CLUSTER, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "The cluster",
-      gives: CLUSTER_DATA,
-      run(call) {
-        requireCluster(call, notFound().message);
-        return clusterData(call);
-      },
+  },
+  {
+    method: "get",
+    path: `${CLUSTER}/brokers`,
+    ...JSON_ONLY,
+    summary: "All brokers",
+    response: BROKERS,
+    async run(call) {
+      requireCluster(call);
+      const brokers = await brokersOf(call.client);
+      const data = brokers.map((broker) => brokerData(call, broker));
+      return collection(call, "KafkaBrokerList", ["brokers"], data);
     },
-  }],
-  [`${CLUSTER}/brokers`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "All brokers",
-      gives: BROKERS,
-      async run(call) {
-        requireCluster(call);
-        const brokers = await brokersOf(call.client);
-        const data = brokers.map((broker) => brokerData(call, broker));
-        return collection(call, "KafkaBrokerList", ["brokers"], data);
-      },
+  },
+  {
+    method: "get",
+    path: `${CLUSTER}/brokers/{broker}`,
+    ...JSON_ONLY,
+    summary: "A broker",
+    response: BROKER,
+    async run(call) {
+      const id = call.number("broker");
+      requireCluster(call);
+      const broker = (await brokersOf(call.client)).find(({ brokerId }) => brokerId === id);
+      if (broker === undefined) throw notFound();
+      return brokerData(call, broker);
     },
-  }],
-  [`${CLUSTER}/brokers/:broker`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "A broker",
-      gives: BROKER,
-      async run(call) {
-        const id = call.number("broker");
-        requireCluster(call);
-        const broker = (await brokersOf(call.client)).find(({ brokerId }) => brokerId === id);
-        if (broker === undefined) throw notFound();
-        return brokerData(call, broker);
-      },
-    },
-  }],
+  },
 ];

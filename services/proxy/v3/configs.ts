@@ -1,16 +1,17 @@
 /** Configs of topics, of a broker, and of all brokers: the same operations for each. */
-import { Answer, type Route } from "../http/app.ts";
+import { z } from "zod";
+import { Answer, type ProxyOperation } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { httpErrorOf, notFound } from "../http/errors.ts";
-import { Fields } from "../http/fields.ts";
-import { namesIn, type Schema, TEXT, WHOLE } from "../http/schemas.ts";
+import { INTEGER } from "../http/response_types.ts";
+import { BOOLEAN, optional, validate } from "../http/validation.ts";
 import { errorName, KafkaError } from "../../../protocol/errors.ts";
 import { listTopics } from "../topics.ts";
 import { brokersOf } from "./clusters.ts";
 import {
   alterConfigs,
   alterOne,
-  changesFrom,
+  type Change,
   type Config,
   configsOf,
   describeConfigs,
@@ -18,6 +19,7 @@ import {
   type Target,
   unknownConfig,
 } from "../configs.ts";
+import { type CHANGE, CHANGES, NEW_VALUE, TOPICS_CHANGES } from "./requests.ts";
 import {
   CLUSTER,
   collection,
@@ -27,15 +29,7 @@ import {
   resource,
   WITH_BODY,
 } from "./resources.ts";
-import {
-  CHANGES,
-  collectionOf,
-  configSchema,
-  FAILED_TOPICS,
-  NEW_VALUE,
-  TOPIC_CHANGES,
-  TOPICS_CHANGES,
-} from "./schemas.ts";
+import { collectionOf, configSchema, FAILED_TOPICS } from "./schemas.ts";
 
 /** Kafka's numbers for where a value comes from. */
 const SOURCES = [
@@ -112,11 +106,15 @@ function configData(call: Call, place: Place, config: Config) {
   });
 }
 
+function toChange({ name, value, operation = "SET" }: z.output<typeof CHANGE>): Change {
+  return { name, value: value ?? null, operation };
+}
+
 /** Changes several configs of one thing. */
 async function alterMany(call: Call, place: Place): Promise<void> {
-  const fields = Fields.of(await call.requiredJson(), namesIn(CHANGES));
-  const changes = changesFrom(fields, "data");
-  const validateOnly = fields.flag("validate_only") ?? false;
+  const fields = validate(CHANGES, await call.requiredJson());
+  const changes = fields.data.map(toChange);
+  const validateOnly = fields.validate_only ?? false;
   const isCluster = place === CLUSTER_PLACE;
   requireCluster(call, isCluster ? undefined : notFound().message);
   // Of what holds for all brokers, only what was set before is known.
@@ -126,75 +124,85 @@ async function alterMany(call: Call, place: Place): Promise<void> {
   await alterOne(call.client, place.target, changes, validateOnly);
 }
 
+/** Sets or deletes the config that the path names. */
+async function alterNamed(
+  call: Call,
+  place: Place,
+  operation: Change["operation"],
+  value: string | null,
+): Promise<void> {
+  const name = call.part("name");
+  requireCluster(call, place === CLUSTER_PLACE ? undefined : notFound().message);
+  if (operation === "DELETE" || place !== CLUSTER_PLACE) {
+    const message = (name: string) => unknownConfig(name, place.target, call.surface.clusterId);
+    await requireConfigs(call.client, place.target, [name], message);
+  }
+  await alterOne(call.client, place.target, [{ name, value, operation }]);
+}
+
 /** The operations on the configs below a path. */
-function routesOf(
+function configOperations(
   path: string,
   what: string,
-  config: Schema,
+  config: z.ZodType,
   placeOf: (call: Call) => Place,
-): Route[] {
-  const change = async (call: Call, operation: "SET" | "DELETE", value: string | null) => {
-    const place = placeOf(call);
-    const name = call.part("name");
-    requireCluster(call, place === CLUSTER_PLACE ? undefined : notFound().message);
-    if (operation === "DELETE" || place !== CLUSTER_PLACE) {
-      const message = (name: string) => unknownConfig(name, place.target, call.surface.clusterId);
-      await requireConfigs(call.client, place.target, [name], message);
-    }
-    await alterOne(call.client, place.target, [{ name, value, operation }]);
-  };
+): ProxyOperation[] {
   return [
-    [`${path}:alter`, {
-      POST: {
-        ...WITH_BODY,
-        summary: `Changes several configs of ${what}`,
-        takes: CHANGES,
-        run: (call) => alterMany(call, placeOf(call)),
+    {
+      method: "post",
+      path: `${path}:alter`,
+      ...WITH_BODY,
+      summary: `Changes several configs of ${what}`,
+      body: CHANGES,
+      run: (call) => alterMany(call, placeOf(call)),
+    },
+    {
+      method: "get",
+      path,
+      ...JSON_ONLY,
+      summary: `The configs of ${what}`,
+      response: collectionOf(config),
+      async run(call) {
+        const place = placeOf(call);
+        requireCluster(call, notFound().message);
+        const configs = await configsOf(call.client, place.target);
+        const data = configs.map((config) => configData(call, place, config));
+        return collection(call, `${place.kind}List`, place.path, data);
       },
-    }],
-    [path, {
-      GET: {
-        ...JSON_ONLY,
-        summary: `The configs of ${what}`,
-        gives: collectionOf(config),
-        async run(call) {
-          const place = placeOf(call);
-          requireCluster(call, notFound().message);
-          const configs = await configsOf(call.client, place.target);
-          const data = configs.map((config) => configData(call, place, config));
-          return collection(call, `${place.kind}List`, place.path, data);
-        },
+    },
+    {
+      method: "get",
+      path: `${path}/{name}`,
+      ...JSON_ONLY,
+      summary: `A config of ${what}`,
+      response: config,
+      async run(call) {
+        const place = placeOf(call);
+        requireCluster(call, notFound().message);
+        const configs = await configsOf(call.client, place.target);
+        const config = configs.find(({ name }) => name === call.part("name"));
+        if (config === undefined) throw notFound();
+        return configData(call, place, config);
       },
-    }],
-    [`${path}/:name`, {
-      GET: {
-        ...JSON_ONLY,
-        summary: `A config of ${what}`,
-        gives: config,
-        async run(call) {
-          const place = placeOf(call);
-          requireCluster(call, notFound().message);
-          const configs = await configsOf(call.client, place.target);
-          const config = configs.find(({ name }) => name === call.part("name"));
-          if (config === undefined) throw notFound();
-          return configData(call, place, config);
-        },
+    },
+    {
+      method: "put",
+      path: `${path}/{name}`,
+      ...WITH_BODY,
+      summary: `Sets a config of ${what}`,
+      body: NEW_VALUE,
+      async run(call) {
+        const { value } = validate(NEW_VALUE, await call.requiredJson());
+        await alterNamed(call, placeOf(call), "SET", value ?? null);
       },
-      PUT: {
-        ...WITH_BODY,
-        summary: `Sets a config of ${what}`,
-        takes: NEW_VALUE,
-        async run(call) {
-          const fields = Fields.of(await call.requiredJson(), namesIn(NEW_VALUE));
-          await change(call, "SET", fields.text("value") ?? null);
-        },
-      },
-      DELETE: {
-        ...JSON_ONLY,
-        summary: `Has a config of ${what} go back to its default`,
-        run: (call) => change(call, "DELETE", null),
-      },
-    }],
+    },
+    {
+      method: "delete",
+      path: `${path}/{name}`,
+      ...JSON_ONLY,
+      summary: `Has a config of ${what} go back to its default`,
+      run: (call) => alterNamed(call, placeOf(call), "DELETE", null),
+    },
   ];
 }
 
@@ -214,12 +222,10 @@ async function listAll(call: Call, kind: string, places: readonly Place[], path:
 
 /** Changes configs of several topics, and says for which ones it failed. */
 async function alterTopics(call: Call): Promise<Answer> {
-  const fields = Fields.of(await call.requiredJson(), namesIn(TOPICS_CHANGES));
-  const entries = fields.required("data", fields.objects("data", namesIn(TOPIC_CHANGES)));
-  const changes = entries.map((entry) => {
-    const name = entry.required("topic_name", entry.text("topic_name"));
-    return [{ type: "TOPIC", name } as Target, changesFrom(entry, "configs")] as const;
-  });
+  const fields = validate(TOPICS_CHANGES, await call.requiredJson());
+  const changes = fields.data.map(({ topic_name: name, configs }) =>
+    [{ type: "TOPIC", name } as Target, configs.map(toChange)] as const
+  );
   requireCluster(call);
   if (changes.length === 0) return new Answer(204);
   const described = await describeConfigs(call.client, changes.map(([target]) => target));
@@ -227,7 +233,8 @@ async function alterTopics(call: Call): Promise<Answer> {
     const known = new Set(described[i].configs.map(({ name }) => name));
     if (own.some(({ name }) => !known.has(name))) throw notFound();
   }
-  const validateOnly = fields.flag("validate_only") ?? false;
+  const validateOnly = validate(optional(BOOLEAN), fields.validate_only, ["validate_only"]) ??
+    false;
   const failures = (await alterConfigs(call.client, changes, validateOnly))
     .filter(({ errorCode }) => errorCode !== 0)
     .map(({ resourceName, errorCode, errorMessage }) => {
@@ -237,56 +244,61 @@ async function alterTopics(call: Call): Promise<Answer> {
   return failures.length === 0 ? new Answer(204) : new Answer(207, { failures });
 }
 
-const TOPIC_CONFIG = configSchema("KafkaTopicConfig", { topic_name: TEXT });
-const BROKER_CONFIG = configSchema("KafkaBrokerConfig", { broker_id: WHOLE });
-const CLUSTER_CONFIG = configSchema("KafkaClusterConfig", { config_type: TEXT });
+const TOPIC_CONFIG = configSchema("KafkaTopicConfig", { topic_name: z.string() });
+const BROKER_CONFIG = configSchema("KafkaBrokerConfig", { broker_id: INTEGER });
+const CLUSTER_CONFIG = configSchema("KafkaClusterConfig", { config_type: z.string() });
 
-export const CONFIG_ROUTES: readonly Route[] = [
-  [`${CLUSTER}/topics/-/configs:alter`, {
-    POST: {
-      ...WITH_BODY,
-      summary: "Changes configs of several topics; 207 where some could not be",
-      takes: TOPICS_CHANGES,
-      orGives: { 207: FAILED_TOPICS },
-      run: alterTopics,
+export const CONFIG_OPERATIONS: readonly ProxyOperation[] = [
+  {
+    method: "post",
+    path: `${CLUSTER}/topics/-/configs:alter`,
+    ...WITH_BODY,
+    summary: "Changes configs of several topics; 207 where some could not be",
+    body: TOPICS_CHANGES,
+    otherResponses: { 207: FAILED_TOPICS },
+    run: alterTopics,
+  },
+  {
+    method: "get",
+    path: `${CLUSTER}/topics/-/configs`,
+    ...JSON_ONLY,
+    summary: "The configs of all topics",
+    response: collectionOf(TOPIC_CONFIG),
+    async run(call) {
+      requireCluster(call);
+      const topics = await listTopics(call.client);
+      const places = topics.map(({ name }) => topicPlace(name!));
+      return listAll(call, "KafkaTopicConfigList", places, ["topics", "-", "configs"]);
     },
-  }],
-  [`${CLUSTER}/topics/-/configs`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "The configs of all topics",
-      gives: collectionOf(TOPIC_CONFIG),
-      async run(call) {
-        requireCluster(call);
-        const topics = await listTopics(call.client);
-        const places = topics.map(({ name }) => topicPlace(name!));
-        return listAll(call, "KafkaTopicConfigList", places, ["topics", "-", "configs"]);
-      },
+  },
+  {
+    method: "get",
+    path: `${CLUSTER}/brokers/-/configs`,
+    ...JSON_ONLY,
+    summary: "The configs of all brokers",
+    response: collectionOf(BROKER_CONFIG),
+    async run(call) {
+      requireCluster(call);
+      const places = (await brokersOf(call.client)).map(({ brokerId }) => brokerPlace(brokerId));
+      return listAll(call, "KafkaBrokerConfigList", places, ["brokers", "-", "configs"]);
     },
-  }],
-  [`${CLUSTER}/brokers/-/configs`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "The configs of all brokers",
-      gives: collectionOf(BROKER_CONFIG),
-      async run(call) {
-        requireCluster(call);
-        const places = (await brokersOf(call.client)).map(({ brokerId }) => brokerPlace(brokerId));
-        return listAll(call, "KafkaBrokerConfigList", places, ["brokers", "-", "configs"]);
-      },
-    },
-  }],
-  ...routesOf(
-    `${CLUSTER}/topics/:topic/configs`,
+  },
+  ...configOperations(
+    `${CLUSTER}/topics/{topic}/configs`,
     "a topic",
     TOPIC_CONFIG,
     (call) => topicPlace(call.part("topic")),
   ),
-  ...routesOf(
-    `${CLUSTER}/brokers/:broker/configs`,
+  ...configOperations(
+    `${CLUSTER}/brokers/{broker}/configs`,
     "a broker",
     BROKER_CONFIG,
     (call) => brokerPlace(call.number("broker")),
   ),
-  ...routesOf(`${CLUSTER}/broker-configs`, "the cluster", CLUSTER_CONFIG, () => CLUSTER_PLACE),
+  ...configOperations(
+    `${CLUSTER}/broker-configs`,
+    "the cluster",
+    CLUSTER_CONFIG,
+    () => CLUSTER_PLACE,
+  ),
 ];

@@ -14,7 +14,7 @@ import {
 import { LATEST } from "../../../client/consumer/reader.ts";
 import { GROUP_METADATA_TOPIC } from "../../../config/internal_topics.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
-import type { Route } from "../http/app.ts";
+import type { ProxyOperation } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { notFound } from "../http/errors.ts";
 import { monitoredOf } from "../monitored.ts";
@@ -31,8 +31,8 @@ import {
   MEMBERS,
 } from "./schemas.ts";
 
-const GROUP = `${CLUSTER}/consumer-groups/:group`;
-const CONSUMER = `${GROUP}/consumers/:consumer`;
+const GROUP = `${CLUSTER}/consumer-groups/{group}`;
+const CONSUMER = `${GROUP}/consumers/{consumer}`;
 
 /** `PreparingRebalance` as the API writes it: `PREPARING_REBALANCE`. */
 function inCapitals(name: string): string {
@@ -223,118 +223,118 @@ async function lagSummary(call: Call) {
   });
 }
 
-export const GROUP_ROUTES: readonly Route[] = [
-  [`${CLUSTER}/consumer-groups`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "All consumer groups",
-      gives: GROUPS,
-      async run(call) {
-        requireCluster(call, `Cluster ${call.part("cluster")} could not be found.`);
-        const partitions = call.surface.topics.get(GROUP_METADATA_TOPIC)?.partitions ?? [];
-        const groups = await describeAllGroups(monitoredOf(call), partitions);
-        const data = groups.map((group) => groupData(call, group));
-        return collection(call, "KafkaConsumerGroupList", ["consumer-groups"], data);
-      },
+export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
+  {
+    method: "get",
+    path: `${CLUSTER}/consumer-groups`,
+    ...JSON_ONLY,
+    summary: "All consumer groups",
+    response: GROUPS,
+    async run(call) {
+      requireCluster(call, `Cluster ${call.part("cluster")} could not be found.`);
+      const partitions = call.surface.topics.get(GROUP_METADATA_TOPIC)?.partitions ?? [];
+      const groups = await describeAllGroups(monitoredOf(call), partitions);
+      const data = groups.map((group) => groupData(call, group));
+      return collection(call, "KafkaConsumerGroupList", ["consumer-groups"], data);
     },
-  }],
-  [GROUP, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "A consumer group",
-      gives: GROUP_DATA,
-      run: async (call) => groupData(call, await findGroup(call, notFound().message)),
+  },
+  {
+    method: "get",
+    path: GROUP,
+    ...JSON_ONLY,
+    summary: "A consumer group",
+    response: GROUP_DATA,
+    run: async (call) => groupData(call, await findGroup(call, notFound().message)),
+  },
+  {
+    method: "get",
+    path: `${GROUP}/consumers`,
+    ...JSON_ONLY,
+    summary: "The members of a group",
+    response: MEMBERS,
+    async run(call) {
+      const { groupId, members } = await membersOf(call);
+      const data = members.toSorted((a, b) => a.memberId < b.memberId ? -1 : 1)
+        .map((member) => consumerData(call, groupId, member));
+      return collection(
+        call,
+        "KafkaConsumerList",
+        ["consumer-groups", groupId, "consumers"],
+        data,
+      );
     },
-  }],
-  [`${GROUP}/consumers`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "The members of a group",
-      gives: MEMBERS,
-      async run(call) {
-        const { groupId, members } = await membersOf(call);
-        const data = members.toSorted((a, b) => a.memberId < b.memberId ? -1 : 1)
-          .map((member) => consumerData(call, groupId, member));
-        return collection(
-          call,
-          "KafkaConsumerList",
-          ["consumer-groups", groupId, "consumers"],
-          data,
-        );
-      },
+  },
+  {
+    method: "get",
+    path: CONSUMER,
+    ...JSON_ONLY,
+    summary: "A member of a group",
+    response: MEMBER,
+    run: async (call) => consumerData(call, call.part("group"), await findMember(call)),
+  },
+  {
+    method: "get",
+    path: `${CONSUMER}/assignments`,
+    ...JSON_ONLY,
+    summary: "The partitions of a member",
+    response: ASSIGNMENTS,
+    async run(call) {
+      const data = (await assignmentsOf(call)).map((each) => assignmentData(call, each));
+      const [group, consumer] = [call.part("group"), call.part("consumer")];
+      const path = ["consumer-groups", group, "consumers", consumer, "assignments"];
+      return collection(call, "KafkaConsumerAssignmentList", path, data);
     },
-  }],
-  [CONSUMER, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "A member of a group",
-      gives: MEMBER,
-      run: async (call) => consumerData(call, call.part("group"), await findMember(call)),
+  },
+  {
+    method: "get",
+    path: `${CONSUMER}/assignments/{topic}/partitions/{partition}`,
+    ...JSON_ONLY,
+    summary: "A partition of a member",
+    response: ASSIGNMENT,
+    async run(call) {
+      const id = call.number("partition");
+      const assigned = (await assignmentsOf(call)).find(({ topic, partition }) =>
+        topic === call.part("topic") && partition === id
+      );
+      if (assigned === undefined) throw notFound();
+      return assignmentData(call, assigned);
     },
-  }],
-  [`${CONSUMER}/assignments`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "The partitions of a member",
-      gives: ASSIGNMENTS,
-      async run(call) {
-        const data = (await assignmentsOf(call)).map((each) => assignmentData(call, each));
-        const [group, consumer] = [call.part("group"), call.part("consumer")];
-        const path = ["consumer-groups", group, "consumers", consumer, "assignments"];
-        return collection(call, "KafkaConsumerAssignmentList", path, data);
-      },
+  },
+  {
+    method: "get",
+    path: `${GROUP}/lag-summary`,
+    ...JSON_ONLY,
+    summary: "How far a group is behind in all",
+    response: LAG_SUMMARY,
+    run: lagSummary,
+  },
+  {
+    method: "get",
+    path: `${GROUP}/lags`,
+    ...JSON_ONLY,
+    summary: "How far a group is behind in each partition",
+    response: LAGS,
+    async run(call) {
+      const data = (await findLags(call)).map((lag) => lagData(call, lag));
+      if (data.length === 0) throw notFound("Consumer lags not found.");
+      const path = ["consumer-groups", call.part("group"), "lags"];
+      return collection(call, "KafkaConsumerLagList", path, data);
     },
-  }],
-  [`${CONSUMER}/assignments/:topic/partitions/:partition`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "A partition of a member",
-      gives: ASSIGNMENT,
-      async run(call) {
-        const id = call.number("partition");
-        const assigned = (await assignmentsOf(call)).find(({ topic, partition }) =>
-          topic === call.part("topic") && partition === id
-        );
-        if (assigned === undefined) throw notFound();
-        return assignmentData(call, assigned);
-      },
+  },
+  {
+    method: "get",
+    path: `${GROUP}/lags/{topic}/partitions/{partition}`,
+    ...JSON_ONLY,
+    summary: "How far a group is behind in a partition",
+    response: LAG,
+    async run(call) {
+      const id = call.number("partition");
+      const [lag] = await findLags(
+        call,
+        ({ topic, partition }) => topic === call.part("topic") && partition === id,
+      );
+      if (lag === undefined) throw notFound();
+      return lagData(call, lag);
     },
-  }],
-  [`${GROUP}/lag-summary`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "How far a group is behind in all",
-      gives: LAG_SUMMARY,
-      run: lagSummary,
-    },
-  }],
-  [`${GROUP}/lags`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "How far a group is behind in each partition",
-      gives: LAGS,
-      async run(call) {
-        const data = (await findLags(call)).map((lag) => lagData(call, lag));
-        if (data.length === 0) throw notFound("Consumer lags not found.");
-        const path = ["consumer-groups", call.part("group"), "lags"];
-        return collection(call, "KafkaConsumerLagList", path, data);
-      },
-    },
-  }],
-  [`${GROUP}/lags/:topic/partitions/:partition`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "How far a group is behind in a partition",
-      gives: LAG,
-      async run(call) {
-        const id = call.number("partition");
-        const [lag] = await findLags(
-          call,
-          ({ topic, partition }) => topic === call.part("topic") && partition === id,
-        );
-        if (lag === undefined) throw notFound();
-        return lagData(call, lag);
-      },
-    },
-  }],
+  },
 ];

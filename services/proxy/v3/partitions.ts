@@ -1,13 +1,13 @@
 /** Partitions of a topic, their replicas, offsets and reassignments. */
+import { z } from "zod";
 import { requireNoError } from "../../../client/cluster.ts";
 import { comparePartitions } from "../../../client/admin/group_offsets.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../../protocol/errors.ts";
 import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
 import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";
-import type { Route } from "../http/app.ts";
+import type { ProxyOperation } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { badRequest, HttpError, notFound, partitionNotFound } from "../http/errors.ts";
-import { oneOf } from "../http/schemas.ts";
 import { partitionOffsets } from "../monitored.ts";
 import {
   describeTopic,
@@ -26,8 +26,8 @@ import {
   REPLICAS,
 } from "./schemas.ts";
 
-const PARTITIONS = `${CLUSTER}/topics/:topic/partitions`;
-const PARTITION = `${PARTITIONS}/:partition`;
+const PARTITIONS = `${CLUSTER}/topics/{topic}/partitions`;
+const PARTITION = `${PARTITIONS}/{partition}`;
 
 function placeOf(topic: string, partition: number) {
   return {
@@ -186,104 +186,104 @@ async function listReassignments(call: Call, topic: string | null) {
   return collection(call, "KafkaReassignmentList", path, data);
 }
 
-export const PARTITION_ROUTES: readonly Route[] = [
-  [`${CLUSTER}/topics/-/partitions/-/reassignment`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "What moves in all topics",
-      gives: REASSIGNMENTS,
-      run: (call) => listReassignments(call, null),
+export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
+  {
+    method: "get",
+    path: `${CLUSTER}/topics/-/partitions/-/reassignment`,
+    ...JSON_ONLY,
+    summary: "What moves in all topics",
+    response: REASSIGNMENTS,
+    run: (call) => listReassignments(call, null),
+  },
+  {
+    method: "get",
+    path: `${PARTITIONS}/-/reassignment`,
+    ...JSON_ONLY,
+    summary: "What moves in a topic",
+    response: REASSIGNMENTS,
+    run: (call) => listReassignments(call, call.part("topic")),
+  },
+  {
+    method: "get",
+    path: PARTITIONS,
+    ...JSON_ONLY,
+    summary: "The partitions of a topic",
+    response: PARTITIONS_DATA,
+    async run(call) {
+      requireCluster(call);
+      const name = call.part("topic");
+      const partitions = partitionsOf(await describeTopic(call.client, name));
+      const data = partitions.map((partition) => partitionData(call, name, partition));
+      return collection(call, "KafkaPartitionList", ["topics", name, "partitions"], data);
     },
-  }],
-  [`${PARTITIONS}/-/reassignment`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "What moves in a topic",
-      gives: REASSIGNMENTS,
-      run: (call) => listReassignments(call, call.part("topic")),
+  },
+  {
+    method: "get",
+    path: PARTITION,
+    ...JSON_ONLY,
+    summary: "A partition",
+    response: PARTITION_DATA,
+    run: async (call) =>
+      partitionData(call, call.part("topic"), await requirePartition(call, notFound)),
+  },
+  {
+    method: "get",
+    path: `${PARTITION}/offset`,
+    ...JSON_ONLY,
+    summary: "Where a partition begins and ends",
+    query: z.object({ offset_type: z.enum([OFFSET_TYPE]).optional() }),
+    response: OFFSETS,
+    run: offsetData,
+  },
+  {
+    method: "get",
+    path: `${PARTITION}/replicas`,
+    ...JSON_ONLY,
+    summary: "The replicas of a partition",
+    response: REPLICAS,
+    async run(call) {
+      const partition = await replicasOf(call);
+      const topic = call.part("topic");
+      const data = partition.replicaNodes.map((id) => replicaData(call, topic, partition, id));
+      const { path } = placeOf(topic, partition.partitionIndex);
+      return collection(call, "KafkaReplicaList", [...path, "replicas"], data);
     },
-  }],
-  [PARTITIONS, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "The partitions of a topic",
-      gives: PARTITIONS_DATA,
-      async run(call) {
-        requireCluster(call);
-        const name = call.part("topic");
-        const partitions = partitionsOf(await describeTopic(call.client, name));
-        const data = partitions.map((partition) => partitionData(call, name, partition));
-        return collection(call, "KafkaPartitionList", ["topics", name, "partitions"], data);
-      },
+  },
+  {
+    method: "get",
+    path: `${PARTITION}/replicas/{broker}`,
+    ...JSON_ONLY,
+    summary: "The replica of a partition on a broker",
+    response: REPLICA,
+    async run(call) {
+      const id = call.number("broker");
+      const partition = await replicasOf(call);
+      if (!partition.replicaNodes.includes(id)) throw notFound();
+      return replicaData(call, call.part("topic"), partition, id);
     },
-  }],
-  [PARTITION, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "A partition",
-      gives: PARTITION_DATA,
-      run: async (call) =>
-        partitionData(call, call.part("topic"), await requirePartition(call, notFound)),
+  },
+  {
+    method: "get",
+    path: `${PARTITION}/reassignment`,
+    ...JSON_ONLY,
+    summary: "How a partition moves",
+    response: REASSIGNMENT,
+    async run(call) {
+      const id = call.number("partition");
+      requireCluster(call);
+      const moved = (await reassignments(call)).find(({ topic, partition }) =>
+        topic === call.part("topic") && partition === id
+      );
+      if (moved === undefined) throw notFound();
+      return reassignmentData(call, moved, "reassignment");
     },
-  }],
-  [`${PARTITION}/offset`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "Where a partition begins and ends",
-      query: { offset_type: oneOf([OFFSET_TYPE]) },
-      gives: OFFSETS,
-      run: offsetData,
-    },
-  }],
-  [`${PARTITION}/replicas`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "The replicas of a partition",
-      gives: REPLICAS,
-      async run(call) {
-        const partition = await replicasOf(call);
-        const topic = call.part("topic");
-        const data = partition.replicaNodes.map((id) => replicaData(call, topic, partition, id));
-        const { path } = placeOf(topic, partition.partitionIndex);
-        return collection(call, "KafkaReplicaList", [...path, "replicas"], data);
-      },
-    },
-  }],
-  [`${PARTITION}/replicas/:broker`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "The replica of a partition on a broker",
-      gives: REPLICA,
-      async run(call) {
-        const id = call.number("broker");
-        const partition = await replicasOf(call);
-        if (!partition.replicaNodes.includes(id)) throw notFound();
-        return replicaData(call, call.part("topic"), partition, id);
-      },
-    },
-  }],
-  [`${PARTITION}/reassignment`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "How a partition moves",
-      gives: REASSIGNMENT,
-      async run(call) {
-        const id = call.number("partition");
-        requireCluster(call);
-        const moved = (await reassignments(call)).find(({ topic, partition }) =>
-          topic === call.part("topic") && partition === id
-        );
-        if (moved === undefined) throw notFound();
-        return reassignmentData(call, moved, "reassignment");
-      },
-    },
-  }],
-  [`${CLUSTER}/brokers/:broker/partition-replicas`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "The replicas on a broker",
-      gives: REPLICAS,
-      run: brokerReplicas,
-    },
-  }],
+  },
+  {
+    method: "get",
+    path: `${CLUSTER}/brokers/{broker}/partition-replicas`,
+    ...JSON_ONLY,
+    summary: "The replicas on a broker",
+    response: REPLICAS,
+    run: brokerReplicas,
+  },
 ];

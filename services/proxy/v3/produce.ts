@@ -3,20 +3,22 @@
  * is answered as soon as it is written, in their order.
  */
 import { concatenate } from "../../../lib/bytes.ts";
-import { Answer, type Route } from "../http/app.ts";
+import { charsetOf } from "../../../lib/text/text_encoding.ts";
+import { JSON_TYPE } from "../../http/media_types.ts";
+import { Answer, type ProxyOperation } from "../http/app.ts";
 import { BODY_BYTES_MAX, decodeBody, parseBody } from "../http/body.ts";
 import type { Call } from "../http/call.ts";
-import { badBody, badRequest, HttpError, payloadError, unprocessable } from "../http/errors.ts";
-import { Fields } from "../http/fields.ts";
+import { badBody, badRequest, HttpError, payloadError } from "../http/errors.ts";
 import { JsonSpans } from "../http/json_spans.ts";
-import { charsetOf, JSON_TYPE } from "../http/media_types.ts";
+import { validate } from "../http/validation.ts";
 import type { Services } from "../services.ts";
 import { Turns } from "../../../lib/async/event_loop_yield.ts";
 import { OrderedLines } from "./ordered_lines.ts";
-import { RECORD_FIELDS, recordFrom } from "./record_fields.ts";
+import { type RecordFields, recordFrom } from "./record_fields.ts";
 import { RecordProducer } from "./record_producer.ts";
+import { BATCH, BATCH_ENVELOPE, invalidBatch, KEY_AND_VALUE, RECORD } from "./requests.ts";
 import { CLUSTER, WITH_BODY } from "./resources.ts";
-import { BATCH, RECORD, WRITTEN, WRITTEN_BATCH } from "./schemas.ts";
+import { WRITTEN, WRITTEN_BATCH } from "./schemas.ts";
 
 const LINE_END = "\r\n";
 
@@ -26,7 +28,7 @@ const LINE_END = "\r\n";
  */
 const HELD_MS_MAX = 1;
 
-const CHARSETS: readonly (string | null)[] = [null, "utf-8", "iso-8859-1"];
+const CHARSETS = ["utf-8", "iso-8859-1"];
 
 const decoder = new TextDecoder();
 
@@ -81,8 +83,8 @@ export async function* valuesOf(
   }
 }
 
-function parse(bytes: Uint8Array): Fields {
-  return Fields.of(parseBody(decodeBody(bytes)), RECORD_FIELDS);
+function parse(bytes: Uint8Array): RecordFields {
+  return recordFrom(validate(RECORD, parseBody(decodeBody(bytes))));
 }
 
 /** Reads records and has them written until there are no more; `lines` gets an answer for each. */
@@ -104,7 +106,7 @@ async function takeRecords(
         if (lines.isClosed) return;
         const line = lines.begin();
         try {
-          const taken = producer.produce(recordFrom(parse(bytes)), (outcome) => {
+          const taken = producer.produce(parse(bytes), (outcome) => {
             finish(
               line,
               outcome instanceof Error
@@ -173,7 +175,7 @@ async function* answers(services: Services, call: Call): AsyncGenerator<Uint8Arr
 
 function produce(services: Services, call: Call): Response {
   const contentType = call.request.headers.get("content-type");
-  if (!CHARSETS.includes(charsetOf(contentType))) {
+  if (!CHARSETS.includes(charsetOf(contentType)?.toLowerCase() ?? "utf-8")) {
     throw new HttpError(
       400,
       400,
@@ -192,26 +194,20 @@ function produce(services: Services, call: Call): Response {
 /** So many records may be in one batch. */
 const ENTRIES_MAX = 10;
 
-const ENTRY_ID = /^[\w-]{1,80}$/;
-
 /** `POST .../records:batch`: some records with ids, and an answer with all of them. */
 async function produceBatch(services: Services, call: Call) {
   const body = await call.json();
-  const refuse = (why: string) => unprocessable(why, 42208);
-  if (body === undefined) throw refuse("Request body is empty. Data is required.");
-  const entries = Fields.of(body, ["entries"]).objects("entries", ["id", ...RECORD_FIELDS]) ?? [];
-  const records = entries.map((entry) => {
-    const id = entry.any("id");
-    if (typeof id !== "string" || !ENTRY_ID.test(id)) {
-      throw refuse("Batch entry identifier is not a valid string.");
-    }
-    return { id, record: recordFrom(entry) };
-  });
+  if (body === undefined) throw invalidBatch("Request body is empty. Data is required.");
+  const { entries = [] } = validate(BATCH_ENVELOPE, body);
+  const records = entries.map(({ id, key, value, ...fields }) => ({
+    id,
+    record: recordFrom({ ...fields, ...validate(KEY_AND_VALUE, { key, value }) }),
+  }));
   if (new Set(records.map(({ id }) => id)).size < records.length) {
-    throw refuse("Batch entry IDs are not distinct.");
+    throw invalidBatch("Batch entry IDs are not distinct.");
   }
-  if (records.length === 0) throw refuse("Empty batch.");
-  if (records.length > ENTRIES_MAX) throw refuse("Too many entries in batch.");
+  if (records.length === 0) throw invalidBatch("Empty batch.");
+  if (records.length > ENTRIES_MAX) throw invalidBatch("Too many entries in batch.");
   const { client, visit: { asker } } = call;
   const [clusterId, topic] = [call.part("cluster"), call.part("topic")];
   await using producer = new RecordProducer({ services, client, asker, clusterId, topic });
@@ -235,26 +231,26 @@ async function produceBatch(services: Services, call: Call) {
   return { successes, failures };
 }
 
-export function produceRoutes(services: Services): readonly Route[] {
+export function produceOperations(services: Services): readonly ProxyOperation[] {
   return [
-    [`${CLUSTER}/topics/:topic/records`, {
-      POST: {
-        ...WITH_BODY,
-        summary: "Writes a record, or many that follow each other, each answered in a line",
-        takes: RECORD,
-        gives: WRITTEN,
-        run: (call) => produce(services, call),
-      },
-    }],
-    [`${CLUSTER}/topics/:topic/records:batch`, {
-      POST: {
-        ...WITH_BODY,
-        summary: "Writes some records together",
-        takes: BATCH,
-        status: 207,
-        gives: WRITTEN_BATCH,
-        run: async (call) => new Answer(207, await produceBatch(services, call)),
-      },
-    }],
+    {
+      method: "post",
+      path: `${CLUSTER}/topics/{topic}/records`,
+      ...WITH_BODY,
+      summary: "Writes a record, or many that follow each other, each answered in a line",
+      body: RECORD,
+      response: WRITTEN,
+      run: (call) => produce(services, call),
+    },
+    {
+      method: "post",
+      path: `${CLUSTER}/topics/{topic}/records:batch`,
+      ...WITH_BODY,
+      summary: "Writes some records together",
+      body: BATCH,
+      status: 207,
+      response: WRITTEN_BATCH,
+      run: async (call) => new Answer(207, await produceBatch(services, call)),
+    },
   ];
 }

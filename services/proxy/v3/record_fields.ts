@@ -1,25 +1,12 @@
 /** A record as version 3 of the API writes it: `{partition_id, headers, key, value, timestamp}`. */
+import type { z } from "zod";
 import { badBody } from "../http/errors.ts";
-import { Fields } from "../http/fields.ts";
 import { fromBase64, PLAIN_FORMATS } from "../records/plain.ts";
+import type { DATA_FORMATS, HEADER, RECORD, RECORD_DATA, STRATEGIES } from "./requests.ts";
 
-export const RECORD_FIELDS = ["partition_id", "headers", "key", "value", "timestamp"] as const;
-
-const DATA_FORMATS = [...PLAIN_FORMATS, "AVRO", "JSONSCHEMA", "PROTOBUF"] as const;
 type DataFormat = typeof DATA_FORMATS[number];
 
-const STRATEGIES = ["TOPIC_NAME", "RECORD_NAME", "TOPIC_RECORD_NAME"] as const;
 export type SubjectNameStrategy = typeof STRATEGIES[number];
-
-const DATA_FIELDS = [
-  "type",
-  "subject",
-  "subject_name_strategy",
-  "schema_id",
-  "schema_version",
-  "schema",
-  "data",
-] as const;
 
 /** A key or a value, and how it is to be written. */
 export interface RecordData {
@@ -71,28 +58,28 @@ function checkChoice(data: RecordData, where: string): void {
   }
 }
 
-function dataFrom(fields: Fields, name: "key" | "value"): RecordData | undefined {
-  const value = fields.any(name);
-  if (value === undefined) return undefined;
-  const own = Fields.of(value, DATA_FIELDS, name);
+function dataFrom(
+  fields: z.output<typeof RECORD_DATA> | null | undefined,
+  name: "key" | "value",
+): RecordData | undefined {
+  if (fields === undefined || fields === null) return undefined;
   const data = {
-    format: own.oneOf("type", DATA_FORMATS),
-    subject: own.text("subject"),
-    strategy: own.oneOf("subject_name_strategy", STRATEGIES),
-    schemaId: own.integer("schema_id"),
-    schemaVersion: own.integer("schema_version"),
-    schema: own.text("schema"),
-    data: own.any("data"),
+    format: fields.type,
+    subject: fields.subject,
+    strategy: fields.subject_name_strategy,
+    schemaId: fields.schema_id,
+    schemaVersion: fields.schema_version,
+    schema: fields.schema,
+    data: fields.data ?? undefined,
   };
-  if (!own.has("data")) throw badBody(`${name}.data is missing`);
   checkChoice(data, name);
   return data;
 }
 
-function headerFrom(fields: Fields): readonly [Uint8Array, Uint8Array | null] {
-  const name = encoder.encode(fields.required("name", fields.text("name")));
-  const value = fields.text("value");
-  if (value === undefined) return [name, null];
+function headerFrom(fields: z.output<typeof HEADER>): readonly [Uint8Array, Uint8Array | null] {
+  const name = encoder.encode(fields.name);
+  const { value } = fields;
+  if (value === undefined || value === null) return [name, null];
   try {
     if (value.length % 4 > 0) throw new SyntaxError("the end is missing");
     return [name, fromBase64(value)];
@@ -102,14 +89,12 @@ function headerFrom(fields: Fields): readonly [Uint8Array, Uint8Array | null] {
 }
 
 /** Throws an `HttpError` where something does not fit. */
-export function recordFrom(fields: Fields): RecordFields {
-  const partition = fields.integer("partition_id");
-  const headers = fields.objects("headers", ["name", "value"]) ?? [];
+export function recordFrom(fields: z.output<typeof RECORD>): RecordFields {
   return {
-    partition,
-    headers: headers.map(headerFrom),
-    key: dataFrom(fields, "key"),
-    value: dataFrom(fields, "value"),
-    timestamp: fields.time("timestamp"),
+    partition: fields.partition_id,
+    headers: fields.headers?.map(headerFrom) ?? [],
+    key: dataFrom(fields.key, "key"),
+    value: dataFrom(fields.value, "value"),
+    timestamp: fields.timestamp,
   };
 }

@@ -1,14 +1,14 @@
 /** What all resources of the API have: a kind, an address, a name. */
+import { JSON_TYPE } from "../../http/media_types.ts";
 import type { Call } from "../http/call.ts";
 import { notFound } from "../http/errors.ts";
 import { crn } from "../http/links.ts";
-import { JSON_TYPE } from "../http/media_types.ts";
 
-export const CLUSTER = "/v3/clusters/:cluster";
+export const CLUSTER = "/v3/clusters/{cluster}";
 
 /** Nearly all operations speak JSON and nothing else. */
-export const JSON_ONLY = { answers: [JSON_TYPE] } as const;
-export const WITH_BODY = { understands: [JSON_TYPE], answers: [JSON_TYPE] } as const;
+export const JSON_ONLY = { contentTypes: [JSON_TYPE] } as const;
+export const WITH_BODY = { bodyTypes: [JSON_TYPE], contentTypes: [JSON_TYPE] } as const;
 
 type Path = readonly (string | number)[];
 

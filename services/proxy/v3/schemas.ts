@@ -1,40 +1,28 @@
-/** What version 3 of the API takes and gives. */
-import {
-  ANY,
-  described,
-  FLAG,
-  listOf,
-  mapOf,
-  object,
-  oneOf,
-  orNull,
-  type Schema,
-  TEXT,
-  titled,
-  WHOLE,
-} from "../http/schemas.ts";
+/** The responses of API v3. */
+import { z } from "zod";
+import { INTEGER } from "../http/response_types.ts";
 import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from "./acl_names.ts";
 
-const RELATED = titled("Related", object({ related: TEXT }));
+const RELATED = z.object({ related: z.string() }).meta({ id: "Related" });
 
 /** A resource by its kind, such as `KafkaTopic`. */
-function resourceOf(
-  kind: string,
-  fields: Readonly<Record<string, Schema>>,
-  hasName = true,
-): Schema {
-  const metadata = hasName ? object({ self: TEXT, resource_name: TEXT }) : object({ self: TEXT });
-  return titled(kind, object({ kind: oneOf([kind]), metadata, cluster_id: TEXT, ...fields }));
+function resourceOf(kind: string, fields: z.ZodRawShape, hasName = true): z.ZodType {
+  const metadata = hasName
+    ? z.object({ self: z.string(), resource_name: z.string() })
+    : z.object({ self: z.string() });
+  return z.object({ kind: z.enum([kind]), metadata, cluster_id: z.string(), ...fields }).meta({
+    id: kind,
+  });
 }
 
-export function collectionOf(resource: Schema): Schema {
-  const kind = `${resource.title}List`;
-  const metadata = object({ self: TEXT, next: orNull(TEXT) });
-  return titled(kind, object({ kind: oneOf([kind]), metadata, data: listOf(resource) }));
+export function collectionOf(resource: z.ZodType): z.ZodType {
+  const kind = `${resource.meta()!.id}List`;
+  const metadata = z.object({ self: z.string(), next: z.string().nullable() });
+  return z.object({ kind: z.enum([kind]), metadata, data: z.array(resource) }).meta({ id: kind });
 }
 
 export const CLUSTER_DATA = resourceOf("KafkaCluster", {
-  controller: orNull(RELATED),
+  controller: RELATED.nullable(),
   acls: RELATED,
   brokers: RELATED,
   broker_configs: RELATED,
@@ -45,210 +33,164 @@ export const CLUSTER_DATA = resourceOf("KafkaCluster", {
 export const CLUSTERS = collectionOf(CLUSTER_DATA);
 
 export const BROKER = resourceOf("KafkaBroker", {
-  broker_id: WHOLE,
-  host: TEXT,
-  port: WHOLE,
-  rack: orNull(TEXT),
+  broker_id: INTEGER,
+  host: z.string(),
+  port: INTEGER,
+  rack: z.string().nullable(),
   configs: RELATED,
   partition_replicas: RELATED,
 });
 export const BROKERS = collectionOf(BROKER);
 
 export const TOPIC = resourceOf("KafkaTopic", {
-  topic_name: TEXT,
-  is_internal: FLAG,
-  replication_factor: WHOLE,
-  partitions_count: WHOLE,
+  topic_name: z.string(),
+  is_internal: z.boolean(),
+  replication_factor: INTEGER,
+  partitions_count: INTEGER,
   partitions: RELATED,
   configs: RELATED,
   partition_reassignments: RELATED,
-  authorized_operations: listOf(oneOf(OPERATIONS)),
+  authorized_operations: z.array(z.enum(OPERATIONS)),
 });
 export const TOPICS = collectionOf(TOPIC);
-export const WITH_RIGHTS = {
-  include_authorized_operations: described(FLAG, "true: also what the asker may do with it"),
-};
 
-export const NEW_TOPIC = titled(
-  "NewTopic",
-  object({ topic_name: TEXT }, {
-    partitions_count: WHOLE,
-    replication_factor: WHOLE,
-    replicas_assignments: described(
-      mapOf(listOf(WHOLE)),
-      "The brokers of each partition, instead of the two numbers",
-    ),
-    configs: listOf(object({ name: TEXT }, { value: orNull(TEXT) })),
-    validate_only: FLAG,
-  }),
-);
-export const PARTITIONS_COUNT = object({ partitions_count: WHOLE });
-
-const OF_PARTITION = { topic_name: TEXT, partition_id: WHOLE };
+const OF_PARTITION = { topic_name: z.string(), partition_id: INTEGER };
 
 export const PARTITION_DATA = resourceOf("KafkaPartition", {
   ...OF_PARTITION,
-  leader: orNull(RELATED),
+  leader: RELATED.nullable(),
   replicas: RELATED,
   reassignment: RELATED,
 });
 export const PARTITIONS_DATA = collectionOf(PARTITION_DATA);
 export const OFFSETS = resourceOf("KafkaPartitionWithOffsets", {
   ...OF_PARTITION,
-  earliest_offset: WHOLE,
-  latest_offset: WHOLE,
+  earliest_offset: INTEGER,
+  latest_offset: INTEGER,
 });
 export const REPLICA = resourceOf("KafkaReplica", {
   ...OF_PARTITION,
-  broker_id: WHOLE,
-  is_leader: FLAG,
-  is_in_sync: FLAG,
+  broker_id: INTEGER,
+  is_leader: z.boolean(),
+  is_in_sync: z.boolean(),
   broker: RELATED,
 });
 export const REPLICAS = collectionOf(REPLICA);
 export const REASSIGNMENT = resourceOf("KafkaReassignment", {
   ...OF_PARTITION,
-  adding_replicas: listOf(WHOLE),
-  removing_replicas: listOf(WHOLE),
+  adding_replicas: z.array(INTEGER),
+  removing_replicas: z.array(INTEGER),
   replicas: RELATED,
 });
 export const REASSIGNMENTS = collectionOf(REASSIGNMENT);
 
 /** A config of a topic, a broker or all brokers, by its kind. */
-export function configSchema(kind: string, fields: Readonly<Record<string, Schema>>): Schema {
-  const value = { name: TEXT, value: orNull(TEXT), source: TEXT };
+export function configSchema(kind: string, fields: z.ZodRawShape): z.ZodType {
+  const value = { name: z.string(), value: z.string().nullable(), source: z.string() };
   return resourceOf(kind, {
     ...fields,
     ...value,
-    is_default: FLAG,
-    is_read_only: FLAG,
-    is_sensitive: FLAG,
-    synonyms: listOf(object(value)),
+    is_default: z.boolean(),
+    is_read_only: z.boolean(),
+    is_sensitive: z.boolean(),
+    synonyms: z.array(z.object(value)),
   });
 }
-export const NEW_VALUE = object({}, { value: orNull(TEXT) });
-export const CHANGE = titled(
-  "ConfigChange",
-  object({ name: TEXT }, { value: orNull(TEXT), operation: oneOf(["SET", "DELETE"]) }),
-);
-export const CHANGES = object({ data: listOf(CHANGE) }, { validate_only: FLAG });
-export const TOPIC_CHANGES = object({ topic_name: TEXT, configs: listOf(CHANGE) });
-export const TOPICS_CHANGES = object({ data: listOf(TOPIC_CHANGES) }, { validate_only: FLAG });
 
-export const FAILED_TOPICS = object({
-  failures: listOf(object({ topic_name: TEXT, error_code: WHOLE, message: TEXT })),
+export const FAILED_TOPICS = z.object({
+  failures: z.array(z.object({ topic_name: z.string(), error_code: INTEGER, message: z.string() })),
 });
 
-const OF_MEMBER = { consumer_id: TEXT, instance_id: orNull(TEXT), client_id: TEXT };
+const OF_MEMBER = {
+  consumer_id: z.string(),
+  instance_id: z.string().nullable(),
+  client_id: z.string(),
+};
 
 export const GROUP_DATA = resourceOf("KafkaConsumerGroup", {
-  consumer_group_id: TEXT,
-  is_simple: FLAG,
-  partition_assignor: TEXT,
-  state: TEXT,
-  type: TEXT,
-  is_mixed_consumer_group: FLAG,
+  consumer_group_id: z.string(),
+  is_simple: z.boolean(),
+  partition_assignor: z.string(),
+  state: z.string(),
+  type: z.string(),
+  is_mixed_consumer_group: z.boolean(),
   coordinator: RELATED,
   consumers: RELATED,
   lag_summary: RELATED,
 });
 export const GROUPS = collectionOf(GROUP_DATA);
 export const MEMBER = resourceOf("KafkaConsumer", {
-  consumer_group_id: TEXT,
+  consumer_group_id: z.string(),
   ...OF_MEMBER,
   assignments: RELATED,
 });
 export const MEMBERS = collectionOf(MEMBER);
 export const ASSIGNMENT = resourceOf("KafkaConsumerAssignment", {
-  consumer_group_id: TEXT,
-  consumer_id: TEXT,
+  consumer_group_id: z.string(),
+  consumer_id: z.string(),
   ...OF_PARTITION,
   partition: RELATED,
   lag: RELATED,
 });
 export const ASSIGNMENTS = collectionOf(ASSIGNMENT);
 export const LAG = resourceOf("KafkaConsumerLag", {
-  consumer_group_id: TEXT,
+  consumer_group_id: z.string(),
   ...OF_PARTITION,
   ...OF_MEMBER,
-  current_offset: WHOLE,
-  log_end_offset: WHOLE,
-  lag: WHOLE,
+  current_offset: INTEGER,
+  log_end_offset: INTEGER,
+  lag: INTEGER,
 });
 export const LAGS = collectionOf(LAG);
 export const LAG_SUMMARY = resourceOf("KafkaConsumerGroupLagSummary", {
-  consumer_group_id: TEXT,
-  max_lag: WHOLE,
-  total_lag: WHOLE,
-  max_lag_consumer_id: TEXT,
+  consumer_group_id: z.string(),
+  max_lag: INTEGER,
+  total_lag: INTEGER,
+  max_lag_consumer_id: z.string(),
   max_lag_consumer: RELATED,
-  max_lag_client_id: TEXT,
-  max_lag_instance_id: orNull(TEXT),
-  max_lag_topic_name: TEXT,
-  max_lag_partition_id: WHOLE,
+  max_lag_client_id: z.string(),
+  max_lag_instance_id: z.string().nullable(),
+  max_lag_topic_name: z.string(),
+  max_lag_partition_id: INTEGER,
   max_lag_partition: RELATED,
 });
 
 const ACL_FIELDS = {
-  resource_type: oneOf(RESOURCE_TYPES),
-  resource_name: TEXT,
-  pattern_type: oneOf(PATTERN_TYPES),
-  principal: TEXT,
-  host: TEXT,
-  operation: oneOf(OPERATIONS),
-  permission: oneOf(PERMISSIONS),
+  resource_type: z.enum(RESOURCE_TYPES),
+  resource_name: z.string(),
+  pattern_type: z.enum(PATTERN_TYPES),
+  principal: z.string(),
+  host: z.string(),
+  operation: z.enum(OPERATIONS),
+  permission: z.enum(PERMISSIONS),
 };
-export const NEW_ACL = titled("NewAcl", object(ACL_FIELDS));
-export const NEW_ACLS = object({ data: listOf(NEW_ACL) });
 export const ACL = resourceOf("KafkaAcl", ACL_FIELDS, false);
 export const ACLS = collectionOf(ACL);
-export const DELETED_ACLS = object({ data: listOf(ACL) });
-/** In the query, small letters are as good. */
-export const ACL_FILTER: Readonly<Record<string, Schema>> = Object.fromEntries(
-  Object.keys(ACL_FIELDS).map((name) => [name, TEXT]),
-);
+export const DELETED_ACLS = z.object({ data: z.array(ACL) });
 
-const RECORD_DATA = titled(
-  "RecordData",
-  object({ data: ANY }, {
-    type: oneOf(["BINARY", "JSON", "STRING", "AVRO", "JSONSCHEMA", "PROTOBUF"]),
-    subject: TEXT,
-    subject_name_strategy: oneOf(["TOPIC_NAME", "RECORD_NAME", "TOPIC_RECORD_NAME"]),
-    schema_id: WHOLE,
-    schema_version: WHOLE,
-    schema: TEXT,
-  }),
-);
-const RECORD_FIELDS = {
-  partition_id: WHOLE,
-  headers: listOf(object({ name: TEXT }, { value: described(orNull(TEXT), "In base64") })),
-  key: orNull(RECORD_DATA),
-  value: orNull(RECORD_DATA),
-  timestamp: described(TEXT, "Such as 2026-02-05T19:14:42Z"),
-};
-export const RECORD = titled("Record", object({}, RECORD_FIELDS));
-
-const WRITTEN_DATA = object({ type: TEXT, size: described(WHOLE, "In bytes; -1 for null") }, {
-  subject: TEXT,
-  schema_id: WHOLE,
-  schema_version: WHOLE,
+const WRITTEN_DATA = z.object({
+  type: z.string(),
+  size: INTEGER.describe("In bytes; -1 for null"),
+  subject: z.string().optional(),
+  schema_id: INTEGER.optional(),
+  schema_version: INTEGER.optional(),
 });
-const WRITTEN_FIELDS = {
-  cluster_id: TEXT,
-  topic_name: TEXT,
-  partition_id: WHOLE,
-  offset: WHOLE,
-  timestamp: TEXT,
+const WRITTEN_FIELDS = z.object({
+  cluster_id: z.string(),
+  topic_name: z.string(),
+  partition_id: INTEGER,
+  offset: INTEGER,
+  timestamp: z.string(),
   key: WRITTEN_DATA,
   value: WRITTEN_DATA,
-};
+}).partial().shape;
 /** A stream's status says nothing of the records: each answer does. */
-export const WRITTEN = titled(
-  "Written",
-  object({ error_code: WHOLE }, { message: TEXT, ...WRITTEN_FIELDS }),
-);
-export const BATCH = object({ entries: listOf(object({ id: TEXT }, RECORD_FIELDS)) });
-export const WRITTEN_BATCH = object({
-  successes: listOf(object({ id: TEXT }, WRITTEN_FIELDS)),
-  failures: listOf(object({ id: TEXT, error_code: WHOLE, message: TEXT })),
+export const WRITTEN = z.object({
+  error_code: INTEGER,
+  message: z.string().optional(),
+  ...WRITTEN_FIELDS,
+}).meta({ id: "Written" });
+export const WRITTEN_BATCH = z.object({
+  successes: z.array(z.object({ id: z.string(), ...WRITTEN_FIELDS })),
+  failures: z.array(z.object({ id: z.string(), error_code: INTEGER, message: z.string() })),
 });

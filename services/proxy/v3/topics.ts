@@ -1,16 +1,17 @@
 /** Topics: list, create, add partitions, delete. */
+import { z } from "zod";
 import { topicNameProblem } from "../../host.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { CreatePartitions } from "../../../protocol/messages/37_create_partitions.ts";
-import { Answer, type Route } from "../http/app.ts";
+import { Answer, type ProxyOperation } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { badBody, payloadError } from "../http/errors.ts";
-import { Fields } from "../http/fields.ts";
-import { namesIn } from "../http/schemas.ts";
+import { arrayOf, mapOf, optional, validate } from "../http/validation.ts";
 import { describeTopic, listTopics, type TopicMetadata } from "../topics.ts";
 import { operationsOf } from "./acl_names.ts";
+import { NEW_TOPIC, PARTITIONS_COUNT, WITH_RIGHTS } from "./requests.ts";
 import {
   CLUSTER,
   collection,
@@ -20,7 +21,7 @@ import {
   resource,
   WITH_BODY,
 } from "./resources.ts";
-import { NEW_TOPIC, PARTITIONS_COUNT, TOPIC, TOPICS, WITH_RIGHTS } from "./schemas.ts";
+import { TOPIC, TOPICS } from "./schemas.ts";
 
 /** How long the controller may take, in milliseconds. */
 const TIMEOUT_MS = 30_000;
@@ -64,16 +65,17 @@ function isTrue(text: string | null): boolean {
   return text?.toLowerCase() === "true";
 }
 
+const ASSIGNMENTS = mapOf(optional(arrayOf(z.unknown())));
+
 /** Which brokers have the replicas of each partition: `{"0": [1, 2], ...}`. */
-function assignmentsFrom(fields: Fields) {
-  const given = fields.any("replicas_assignments");
-  if (given === undefined) return [];
+function assignmentsFrom(given: unknown) {
+  if (given === undefined || given === null) return [];
   if (typeof given !== "object" || Array.isArray(given)) {
     throw badBody("replicas_assignments must be an object of lists of broker ids");
   }
-  const numbers = Fields.of(given, Object.keys(given!), "replicas_assignments");
-  return Object.keys(given!).map((key) => {
-    const brokerIds = numbers.list(key) ?? [];
+  const assignments = validate(ASSIGNMENTS, given, ["replicas_assignments"]);
+  return Object.keys(given).map((key) => {
+    const brokerIds = assignments[key] ?? [];
     if (!/^\d+$/.test(key) || !brokerIds.every((id) => Number.isInteger(id))) {
       throw badBody(`replicas_assignments: partition ${key} must have a list of broker ids`);
     }
@@ -83,16 +85,11 @@ function assignmentsFrom(fields: Fields) {
 
 async function createTopic(call: Call): Promise<Answer> {
   const body = await call.requiredJson("Request body is empty. Data is required.");
-  const fields = Fields.of(body, namesIn(NEW_TOPIC));
-  const name = fields.required("topic_name", fields.text("topic_name"));
-  const assignments = assignmentsFrom(fields);
-  const partitions = fields.integer("partitions_count");
-  const replicas = fields.integer("replication_factor");
-  const configs = (fields.objects("configs", ["name", "value"]) ?? []).map((config) => ({
-    name: config.required("name", config.text("name")),
-    value: config.text("value") ?? null,
-  }));
-  const validateOnly = fields.flag("validate_only") ?? false;
+  const fields = validate(NEW_TOPIC, body);
+  const { topic_name: name, partitions_count: partitions, replication_factor: replicas } = fields;
+  const assignments = assignmentsFrom(fields.replicas_assignments);
+  const configs = (fields.configs ?? []).map(({ name, value }) => ({ name, value: value ?? null }));
+  const validateOnly = fields.validate_only ?? false;
   if (topicNameProblem(name) !== null) throw payloadError("Invalid topic name.");
   requireCluster(call);
   const isAssigned = assignments.length > 0;
@@ -136,8 +133,7 @@ async function addPartitions(call: Call) {
   const body = await call.requiredJson(
     "Request body is empty. Partitions_count is required.",
   );
-  const fields = Fields.of(body, namesIn(PARTITIONS_COUNT));
-  const count = fields.required("partitions_count", fields.integer("partitions_count"));
+  const count = validate(PARTITIONS_COUNT, body).partitions_count;
   requireCluster(call);
   const name = call.part("topic");
   const answer = await call.client.ask(CreatePartitions, {
@@ -148,52 +144,62 @@ async function addPartitions(call: Call) {
   return topicData(call, ofMetadata(await describeTopic(call.client, name)));
 }
 
-export const TOPIC_ROUTES: readonly Route[] = [
-  [`${CLUSTER}/topics`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "All topics but those of Kafka itself",
-      query: WITH_RIGHTS,
-      gives: TOPICS,
-      async run(call) {
-        requireCluster(call);
-        const withRights = isTrue(call.query("includeAuthorizedOperations")) ||
-          isTrue(call.query("include_authorized_operations"));
-        const topics = await listTopics(call.client, withRights);
-        const data = topics.map((topic) => topicData(call, ofMetadata(topic)));
-        return collection(call, "KafkaTopicList", ["topics"], data);
-      },
+export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
+  {
+    method: "get",
+    path: `${CLUSTER}/topics`,
+    ...JSON_ONLY,
+    summary: "All topics but those of Kafka itself",
+    query: WITH_RIGHTS,
+    response: TOPICS,
+    async run(call) {
+      requireCluster(call);
+      const withRights = isTrue(call.query("includeAuthorizedOperations")) ||
+        isTrue(call.query("include_authorized_operations"));
+      const topics = await listTopics(call.client, withRights);
+      const data = topics.map((topic) => topicData(call, ofMetadata(topic)));
+      return collection(call, "KafkaTopicList", ["topics"], data);
     },
-    POST: {
-      ...WITH_BODY,
-      summary: "Makes a topic",
-      takes: NEW_TOPIC,
-      status: 201,
-      gives: TOPIC,
-      orGives: { 200: TOPIC },
-      run: createTopic,
+  },
+  {
+    method: "post",
+    path: `${CLUSTER}/topics`,
+    ...WITH_BODY,
+    summary: "Makes a topic",
+    body: NEW_TOPIC,
+    status: 201,
+    response: TOPIC,
+    otherResponses: { 200: TOPIC },
+    run: createTopic,
+  },
+  {
+    method: "get",
+    path: `${CLUSTER}/topics/{topic}`,
+    ...JSON_ONLY,
+    summary: "A topic",
+    query: WITH_RIGHTS,
+    response: TOPIC,
+    async run(call) {
+      requireCluster(call);
+      const withRights = isTrue(call.query("include_authorized_operations"));
+      const topic = await describeTopic(call.client, call.part("topic"), withRights);
+      return topicData(call, ofMetadata(topic));
     },
-  }],
-  [`${CLUSTER}/topics/:topic`, {
-    GET: {
-      ...JSON_ONLY,
-      summary: "A topic",
-      query: WITH_RIGHTS,
-      gives: TOPIC,
-      async run(call) {
-        requireCluster(call);
-        const withRights = isTrue(call.query("include_authorized_operations"));
-        const topic = await describeTopic(call.client, call.part("topic"), withRights);
-        return topicData(call, ofMetadata(topic));
-      },
-    },
-    PATCH: {
-      ...WITH_BODY,
-      summary: "Adds partitions to a topic",
-      takes: PARTITIONS_COUNT,
-      gives: TOPIC,
-      run: addPartitions,
-    },
-    DELETE: { ...JSON_ONLY, summary: "Deletes a topic", run: deleteTopic },
-  }],
+  },
+  {
+    method: "patch",
+    path: `${CLUSTER}/topics/{topic}`,
+    ...WITH_BODY,
+    summary: "Adds partitions to a topic",
+    body: PARTITIONS_COUNT,
+    response: TOPIC,
+    run: addPartitions,
+  },
+  {
+    method: "delete",
+    path: `${CLUSTER}/topics/{topic}`,
+    ...JSON_ONLY,
+    summary: "Deletes a topic",
+    run: deleteTopic,
+  },
 ];

@@ -13,6 +13,7 @@ import { addServices } from "../../../services/console/grpc/services.ts";
 import { openConsole } from "../../../services/console/http/app.ts";
 import { OPERATIONS } from "../../../services/console/http/routes/mod.ts";
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
+import { routePath } from "../../../services/http/router.ts";
 import { RestProxy } from "../../../services/proxy/proxy.ts";
 import { openRegistryApp } from "../../../services/registry/http/app.ts";
 import { HttpNode, type Reply } from "./http_node.ts";
@@ -230,9 +231,7 @@ Deno.test("masking: every route is classified, and routes without records do not
       !(path.startsWith("/:service") ||
         OPERATIONS.some((own) => `/api/v1${own.path.replace(/\{(\w+)\}/g, ":$1")}` === path))
     ).map(({ method, path }) => `${method} ${path}`),
-    ...proxy.routes.flatMap(([path, methods]) =>
-      Object.keys(methods).map((method) => `${method} /proxy${path}`)
-    ),
+    ...proxy.operations.map((each) => `${each.method.toUpperCase()} /proxy${routePath(each)}`),
     ...openRegistryApp(surface).routes.map(({ method, path }) =>
       `${method} /registry${path.replace(/\{.*?\}/, "")}`
     ),
