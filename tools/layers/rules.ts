@@ -94,6 +94,7 @@ export const WRAPPERS: Readonly<Record<string, string>> = {
   "lz4-napi": "lib/compression/lz4.ts",
   pino: "lib/logging/log_output.ts",
   "playwright-core": "tests/web/browser.ts",
+  negotiator: "services/http/media_types.ts",
   re2js: "lib/text/re2.ts",
   react: "services/console/web",
   "react-dom/client": "services/console/web",
