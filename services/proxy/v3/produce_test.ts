@@ -4,8 +4,8 @@ import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { Call } from "../http/call.ts";
 import { Services } from "../services.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
-import { produceRoutes } from "./produce.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
+import { produceOperations } from "./produce.ts";
 
 const text = (bytes: Uint8Array | null) => bytes === null ? null : new TextDecoder().decode(bytes);
 
@@ -137,7 +137,7 @@ Deno.test("a client that hangs up in the middle of a record leaves nothing behin
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
   const services = new Services(proxy.node.broker.surface);
-  const [[, { POST }]] = produceRoutes(services);
+  const [stream] = produceOperations(services);
   const asker: Caller = {
     principal: { type: "User", name: "ANONYMOUS" },
     role: "admin",
@@ -149,7 +149,7 @@ Deno.test("a client that hangs up in the middle of a record leaves nothing behin
   const writer = body.writable.getWriter();
   const url = new URL("http://localhost/");
   const request = new Request(url, { method: "POST", body: body.readable });
-  const response = POST!.run(
+  const response = stream.run(
     new Call({
       surface: proxy.node.broker.surface,
       visit: { asker, url, base: "" },
