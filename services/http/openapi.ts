@@ -37,8 +37,8 @@ class Schemas {
       unrepresentable: "any",
       override: ({ zodSchema, jsonSchema }) => {
         // Responses may gain fields in later versions.
-        const isOpen = "catchall" in zodSchema._zod.def &&
-          zodSchema._zod.def.catchall === undefined;
+        const { def } = zodSchema._zod;
+        const isOpen = def.type === "object" && def.catchall === undefined;
         if (isOpen) delete jsonSchema.additionalProperties;
         const { example } = jsonSchema as Json;
         delete (jsonSchema as Json).example;
