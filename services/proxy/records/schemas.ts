@@ -1,4 +1,5 @@
 /** Keys and values that are written and read by schemas of the registry. */
+import { LRUCache } from "lru-cache";
 import type { Call } from "../http/call.ts";
 import { badRequest, HttpError, unprocessable } from "../http/errors.ts";
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
@@ -84,7 +85,7 @@ async function serdesOf(surface: ServiceHost): Promise<Serdes> {
 }
 
 export class RecordSchemas {
-  private readonly texts = new Map<string, RegisteredSchema>();
+  private readonly texts = new LRUCache<string, RegisteredSchema>({ max: TEXTS_MAX });
   /** What was found last, for keys and for values. */
   private readonly found = new Map<boolean, Found>();
   private writing: Awaited<ReturnType<typeof loadWriting>> | null = null;
@@ -210,7 +211,6 @@ export class RecordSchemas {
         );
       }
     });
-    if (this.texts.size >= TEXTS_MAX) this.texts.clear();
     this.texts.set(key, schema);
     return schema;
   }
