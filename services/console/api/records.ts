@@ -2,6 +2,7 @@
  * Records: `/topics/{topic}/records`. The same form is used by live pages, searches, exports and gRPC.
  */
 import { z } from "zod";
+import { ENCODINGS } from "../records/encodings.ts";
 import {
   Count,
   dryRunQuery,
@@ -19,7 +20,6 @@ export const RECORDS_LIMIT = 50;
 export const RECORDS_LIMIT_MAX = 500;
 export const RECORDS_BYTES_MAX = 4 * 1024 * 1024;
 
-export const ENCODINGS = ["text", "json", "hex", "base64", "schema"] as const;
 export const Encoding = z.enum(ENCODINGS).meta({
   id: "Encoding",
   description:
