@@ -73,7 +73,7 @@ const UNCHANGED: Partial<PartitionData> = { highWatermark: 100, logStartOffset: 
 function respond(
   context: FetchContext,
   overrides: Record<string, Partial<PartitionData>> = {},
-  method: "answer" | "preview" = "answer",
+  method: "respond" | "preview" = "respond",
 ) {
   const results = [...context.partitions].map((partition) => ({
     partition,
@@ -83,11 +83,13 @@ function respond(
       ...overrides[`${partition.topic}/${partition.index}`],
     },
   }));
-  const { errorCode, sessionId, responses = [] } = context[method](results);
+  const { errorCode, sessionId, responses = [] } = method === "preview"
+    ? context.preview(results)
+    : context.answer(results);
   const included = responses.flatMap(({ topic, topicId, partitions = [] }) =>
     partitions.map(({ partitionIndex }) => `${topic || topicId}/${partitionIndex}`)
   );
-  return { errorCode, sessionId: sessionId!, told: included };
+  return { errorCode, sessionId: sessionId!, included };
 }
 
 /** Returns the partitions that a fetch reads, in order. */
@@ -101,11 +103,11 @@ Deno.test("fetch sessions: epoch 0 creates a session, and epoch -1 does not", ()
   const { all: cache, begin: newContext } = sessions();
   const full = respond(newContext({ epoch: NEW, fetch: ["a/0", "b/1"] }));
   assertEquals(full.errorCode, ErrorCode.NONE);
-  assertEquals(full.told, ["a/0", "b/1"]);
+  assertEquals(full.included, ["a/0", "b/1"]);
   assert(full.sessionId > 0);
   assertEquals(cache.size, 1);
   const single = respond(newContext({ epoch: NONE, fetch: ["a/0"] }));
-  assertEquals(single, { errorCode: ErrorCode.NONE, sessionId: 0, told: ["a/0"] });
+  assertEquals(single, { errorCode: ErrorCode.NONE, sessionId: 0, included: ["a/0"] });
   assertEquals(cache.size, 1);
 });
 
@@ -114,21 +116,21 @@ Deno.test("fetch sessions: incremental requests and responses contain only chang
   const { sessionId } = respond(newContext({ epoch: NEW, fetch: ["a/0", "a/1", "b/0"] }));
   const second = newContext({ sessionId, epoch: 1 });
   assertEquals(reads(second), ["a/0@0", "a/1@0", "b/0@0"], "all partitions are read");
-  assertEquals(respond(second), { errorCode: ErrorCode.NONE, sessionId, told: [] });
+  assertEquals(respond(second), { errorCode: ErrorCode.NONE, sessionId, included: [] });
   const third = respond(newContext({ sessionId, epoch: 2 }), {
     "a/1": { records: new Uint8Array(9) },
   });
-  assertEquals(third.told, ["a/1"]);
+  assertEquals(third.included, ["a/1"]);
   const fourth = newContext({ sessionId, epoch: 3, fetch: ["a/1@7", "c/4@2"], forget: ["b/0"] });
   assertEquals(reads(fourth).toSorted(), ["a/0@0", "a/1@7", "c/4@2"]);
-  assertEquals(respond(fourth).told, ["c/4"], "a new partition is included");
+  assertEquals(respond(fourth).included, ["c/4"], "a new partition is included");
 });
 
 Deno.test("fetch sessions: a follower gets every partition that it lists, because it may have dropped a response", () => {
   const { begin: newContext } = sessions();
   const { sessionId } = respond(newContext({ epoch: NEW, fetch: ["a/0", "a/1"], follower: true }));
-  assertEquals(respond(newContext({ sessionId, epoch: 1, fetch: ["a/1@100"] })).told, ["a/1"]);
-  assertEquals(respond(newContext({ sessionId, epoch: 2 })).told, []);
+  assertEquals(respond(newContext({ sessionId, epoch: 1, fetch: ["a/1@100"] })).included, ["a/1"]);
+  assertEquals(respond(newContext({ sessionId, epoch: 2 })).included, []);
 });
 
 Deno.test("fetch sessions: a partition is included if it has records, an error or new offsets", () => {
@@ -136,7 +138,7 @@ Deno.test("fetch sessions: a partition is included if it has records, an error o
   const { sessionId } = respond(newContext({ epoch: NEW, fetch: ["a/0"] }));
   let epoch = 0;
   const isIncluded = (data: Partial<PartitionData>) =>
-    respond(newContext({ sessionId, epoch: ++epoch }), { "a/0": data }).told.length === 1;
+    respond(newContext({ sessionId, epoch: ++epoch }), { "a/0": data }).included.length === 1;
   assert(!isIncluded({}));
   assert(isIncluded({ records: new Uint8Array(1) }));
   assert(!isIncluded({ records: new Uint8Array(0) }));
@@ -173,7 +175,7 @@ Deno.test("fetch sessions: an unknown ID or invalid epoch fails without closing 
   assertEquals(unknown, {
     errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
     sessionId: 0,
-    told: [],
+    included: [],
   });
   for (const epoch of [2, 7]) {
     const { errorCode } = respond(newContext({ sessionId, epoch }));
@@ -206,7 +208,7 @@ Deno.test("fetch sessions: a session is closed when its last partition is remove
   const { all: cache, begin: newContext } = sessions();
   const { sessionId } = respond(newContext({ epoch: NEW, fetch: ["a/0"] }));
   const last = respond(newContext({ sessionId, epoch: 1, forget: ["a/0"] }));
-  assertEquals(last, { errorCode: ErrorCode.NONE, sessionId: 0, told: [] });
+  assertEquals(last, { errorCode: ErrorCode.NONE, sessionId: 0, included: [] });
   assertEquals(cache.size, 0);
 });
 
@@ -227,7 +229,7 @@ Deno.test("fetch sessions: an unknown topic ID is resolved once the topic is kno
   const fetch = [`${ID.orders}/0`, `${ID.users}/0`];
   const first = newContext({ epoch: NEW, fetch, version: BY_ID });
   assertEquals([...first.partitions].map(({ topic }) => topic), ["orders", null]);
-  const { sessionId, told: included } = respond(first);
+  const { sessionId, included } = respond(first);
   assertEquals(included, ["orders/0", `${ID.users}/0`]);
   topicNames.set(ID.users, "users");
   const second = newContext({ sessionId, epoch: 1, version: BY_ID });
@@ -262,7 +264,7 @@ Deno.test("fetch sessions: a fetch succeeds without a session if the cache is fu
   respond(newContext({ epoch: NEW, fetch: ["a/0"] }));
   respond(newContext({ epoch: NEW, fetch: ["a/0"] }));
   const third = respond(newContext({ epoch: NEW, fetch: ["a/0", "b/0"] }));
-  assertEquals(third, { errorCode: ErrorCode.NONE, sessionId: 0, told: ["a/0", "b/0"] });
+  assertEquals(third, { errorCode: ErrorCode.NONE, sessionId: 0, included: ["a/0", "b/0"] });
   assertEquals(cache.size, 2);
 });
 
@@ -316,13 +318,15 @@ Deno.test("fetch sessions: a follower's session evicts a consumer's, but not the
 Deno.test("fetch sessions: preview() returns the response without updating the session", () => {
   const { all: cache, begin: newContext } = sessions();
   const full = newContext({ epoch: NEW, fetch: ["a/0", "a/1"] });
-  assertEquals(respond(full, {}, "preview").told, ["a/0", "a/1"]);
+  assertEquals(respond(full, {}, "preview").included, ["a/0", "a/1"]);
   assertEquals(cache.size, 0);
   const { sessionId } = respond(full);
   const context = newContext({ sessionId, epoch: 1 });
   const overrides = { "a/0": { records: new Uint8Array(9), highWatermark: 101 } };
-  for (let i = 0; i < 2; i++) assertEquals(respond(context, overrides, "preview").told, ["a/0"]);
-  assertEquals(respond(context, overrides).told, ["a/0"]);
+  for (let i = 0; i < 2; i++) {
+    assertEquals(respond(context, overrides, "preview").included, ["a/0"]);
+  }
+  assertEquals(respond(context, overrides).included, ["a/0"]);
 });
 
 Deno.test("fetch sessions: changes omitted from a throttled response are in the next one", () => {
@@ -337,5 +341,5 @@ Deno.test("fetch sessions: changes omitted from a throttled response are in the 
   const moved = { "a/0": { highWatermark: 101 } };
   const { errorCode, ...throttled } = newContext({ sessionId, epoch: 1 }).throttled();
   assertEquals([errorCode, throttled], [ErrorCode.NONE, { sessionId, responses: [] }]);
-  assertEquals(respond(newContext({ sessionId, epoch: 2 }), moved).told, ["a/0"]);
+  assertEquals(respond(newContext({ sessionId, epoch: 2 }), moved).included, ["a/0"]);
 });

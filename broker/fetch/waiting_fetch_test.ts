@@ -52,9 +52,9 @@ class ManualClockNode implements AsyncDisposable {
     client = this.consumer,
   ) {
     const before = this.waiting;
-    const answer = fetchPartitions(client, partitions, { maxWaitMs: 30_000, ...limits });
+    const response = fetchPartitions(client, partitions, { maxWaitMs: 30_000, ...limits });
     await this.reaches(before + 1);
-    return { answer };
+    return { response };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -64,9 +64,9 @@ class ManualClockNode implements AsyncDisposable {
 
 Deno.test("waiting fetch: an append completes it immediately", async () => {
   await using fixture = await ManualClockNode.start();
-  const { answer } = await fixture.wait();
+  const { response } = await fixture.wait();
   await produceBatch(fixture.other, "t", batchOf(["now"]));
-  const [{ records, highWatermark }] = await answer;
+  const [{ records, highWatermark }] = await response;
   assertEquals(valuesIn(records), ["now"]);
   assertEquals(highWatermark, 1);
   assertEquals(fixture.waiting, 0);
@@ -75,34 +75,34 @@ Deno.test("waiting fetch: an append completes it immediately", async () => {
 Deno.test("waiting fetch: only an append to one of its partitions completes it", async () => {
   await using fixture = await ManualClockNode.start();
   await createTopic(fixture.other, "unwatched");
-  const { answer } = await fixture.wait([{ topic: "t" }, { topic: "t", partition: 1 }]);
+  const { response } = await fixture.wait([{ topic: "t" }, { topic: "t", partition: 1 }]);
   await produceBatch(fixture.other, "unwatched", batchOf(["not for us"]));
   assertEquals(fixture.waiting, 1);
   await produceBatch(fixture.other, "t", batchOf(["second"]), { partition: 1 });
-  assertEquals((await answer).map(({ records }) => valuesIn(records)), [[], ["second"]]);
+  assertEquals((await response).map(({ records }) => valuesIn(records)), [[], ["second"]]);
 });
 
 Deno.test("waiting fetch: waits until its partitions have minBytes in total", async () => {
   await using fixture = await ManualClockNode.start();
   await produceBatch(fixture.other, "t", batchOfSize(300));
   const both = [{ topic: "t" }, { topic: "t", partition: 1 }];
-  const { answer } = await fixture.wait(both, { minBytes: 1000 });
+  const { response } = await fixture.wait(both, { minBytes: 1000 });
   await produceBatch(fixture.other, "t", batchOfSize(300), { partition: 1 });
   assertEquals(fixture.waiting, 1, "600 bytes are available");
   await produceBatch(fixture.other, "t", batchOfSize(399));
   assertEquals(fixture.waiting, 1, "999 bytes are available");
   await produceBatch(fixture.other, "t", batchOfSize(100), { partition: 1 });
-  assertEquals((await answer).map(({ records }) => records!.length), [699, 400]);
+  assertEquals((await response).map(({ records }) => records!.length), [699, 400]);
 });
 
 Deno.test("waiting fetch: returns the available records when it times out", async () => {
   await using fixture = await ManualClockNode.start();
   await produceBatch(fixture.other, "t", batchOf(["a little"]));
-  const { answer } = await fixture.wait([{ topic: "t" }], { minBytes: 1000 });
+  const { response } = await fixture.wait([{ topic: "t" }], { minBytes: 1000 });
   fixture.clock.advance(29_999);
   assertEquals(fixture.waiting, 1);
   fixture.clock.advance(1);
-  const [{ records, errorCode }] = await answer;
+  const [{ records, errorCode }] = await response;
   assertEquals(errorCode, ErrorCode.NONE);
   assertEquals(valuesIn(records), ["a little"]);
 });
@@ -125,10 +125,10 @@ Deno.test("waiting fetch: does not wait if it has enough data, no wait time, or 
 
 Deno.test("waiting fetch: deleting the topic completes it with an error", async () => {
   await using fixture = await ManualClockNode.start();
-  const { answer } = await fixture.wait();
+  const { response } = await fixture.wait();
   const topics = [{ name: "t" }];
   await fixture.other.request(DeleteTopics, 6, { topics, timeoutMs: 1000 });
-  const [{ errorCode }] = await answer;
+  const [{ errorCode }] = await response;
   assertEquals(errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assertEquals(fixture.waiting, 0);
 });
@@ -136,8 +136,8 @@ Deno.test("waiting fetch: deleting the topic completes it with an error", async 
 Deno.test("waiting fetch: is removed when its client disconnects", async () => {
   await using fixture = await ManualClockNode.start();
   const leaving = await fixture.node.connect();
-  const { answer } = await fixture.wait([{ topic: "t" }], {}, leaving);
-  const failed = answer.then(() => false, () => true);
+  const { response } = await fixture.wait([{ topic: "t" }], {}, leaving);
+  const failed = response.then(() => false, () => true);
   leaving.close();
   await fixture.reaches(0);
   assert(await failed);
@@ -145,9 +145,9 @@ Deno.test("waiting fetch: is removed when its client disconnects", async () => {
 
 Deno.test("waiting fetch: completes before the node shuts down", async () => {
   await using fixture = await ManualClockNode.start();
-  const { answer } = await fixture.wait();
+  const { response } = await fixture.wait();
   const closed = fixture.node.broker.close();
-  const [{ errorCode, records }] = await answer;
+  const [{ errorCode, records }] = await response;
   assertEquals(errorCode, ErrorCode.NONE);
   assertEquals(valuesIn(records), []);
   await closed;

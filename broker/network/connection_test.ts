@@ -13,35 +13,35 @@ import {
 import { CloseConnectionError } from "./connection.ts";
 
 Deno.test("connection: a request starts after the previous response has been sent", async () => {
-  const { wire, handed, connection, ended } = connect();
+  const { wire, dispatched, connection, ended } = connect();
   wire.deliver(request(OTHER, 1), request(OTHER, 2), request(OTHER, 3));
   await settle();
-  assertEquals(ids(handed), [1]);
+  assertEquals(ids(dispatched), [1]);
   wire.stalled = true;
-  handed[0].answer();
+  dispatched[0].answer();
   await settle();
-  assertEquals(ids(handed), [1], "the response has not been sent yet");
+  assertEquals(ids(dispatched), [1], "the response has not been sent yet");
   wire.resume();
   await settle();
-  assertEquals(ids(handed), [1, 2]);
+  assertEquals(ids(dispatched), [1, 2]);
   assertEquals(wire.answers, [[1]]);
   connection.close();
   await ended;
 });
 
 Deno.test("connection: Produce requests are pipelined and get their responses in order", async () => {
-  const { wire, handed, connection, ended } = connect();
+  const { wire, dispatched, connection, ended } = connect();
   wire.deliver(...[1, 2, 3, 4].map((id) => request(PRODUCE, id)));
   await settle();
-  assertEquals(ids(handed), [1, 2, 3, 4]);
-  handed[2].answer();
-  handed[1].answer();
+  assertEquals(ids(dispatched), [1, 2, 3, 4]);
+  dispatched[2].answer();
+  dispatched[1].answer();
   await settle();
   assertEquals(wire.answers, [], "the first response is not ready yet");
-  handed[0].answer();
+  dispatched[0].answer();
   await settle();
   assertEquals(wire.answers, [[1, 2, 3]], "ready responses share one write");
-  handed[3].answer();
+  dispatched[3].answer();
   await settle();
   assertEquals(wire.answers, [[1, 2, 3], [4]]);
   connection.close();
@@ -49,48 +49,48 @@ Deno.test("connection: Produce requests are pipelined and get their responses in
 });
 
 Deno.test("connection: other requests are not pipelined with Produce requests", async () => {
-  const { wire, handed, connection, ended } = connect();
+  const { wire, dispatched, connection, ended } = connect();
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(OTHER, 3), request(PRODUCE, 4));
   await settle();
-  assertEquals(ids(handed), [1, 2]);
-  handed[0].answer();
+  assertEquals(ids(dispatched), [1, 2]);
+  dispatched[0].answer();
   await settle();
-  assertEquals(ids(handed), [1, 2]);
-  handed[1].answer();
+  assertEquals(ids(dispatched), [1, 2]);
+  dispatched[1].answer();
   await settle();
-  assertEquals(ids(handed), [1, 2, 3]);
-  handed[2].answer();
+  assertEquals(ids(dispatched), [1, 2, 3]);
+  dispatched[2].answer();
   await settle();
-  assertEquals(ids(handed), [1, 2, 3, 4]);
+  assertEquals(ids(dispatched), [1, 2, 3, 4]);
   assertEquals(wire.answers.flat(), [1, 2, 3]);
   connection.close();
   await ended;
 });
 
 Deno.test("connection: requests without a response do not block later ones", async () => {
-  const { wire, handed, connection, ended } = connect((id) => id === 2 ? null : undefined);
+  const { wire, dispatched, connection, ended } = connect((id) => id === 2 ? null : undefined);
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(PRODUCE, 3));
   await settle();
-  handed[1].answer();
-  handed[0].answer();
+  dispatched[1].answer();
+  dispatched[0].answer();
   await settle();
   assertEquals(wire.answers.flat(), [1, 3]);
   const withoutResponse = request(PRODUCE, 2);
   wire.deliver(withoutResponse, withoutResponse, request(OTHER, 9));
   await settle();
-  assertEquals(ids(handed), [1, 3, 9]);
+  assertEquals(ids(dispatched), [1, 3, 9]);
   connection.close();
   await ended;
 });
 
 Deno.test("connection: at most 64 Produce requests wait for acknowledgment", async () => {
-  const { wire, handed, connection, ended } = connect();
+  const { wire, dispatched, connection, ended } = connect();
   wire.deliver(...Array.from({ length: 100 }, (_, id) => request(PRODUCE, id)));
   await settle();
-  assertEquals(handed.length, 64);
-  handed[0].answer();
+  assertEquals(dispatched.length, 64);
+  dispatched[0].answer();
   await settle();
-  assertEquals(handed.length, 65);
+  assertEquals(dispatched.length, 65);
   connection.close();
   await ended;
 });
@@ -122,15 +122,15 @@ Deno.test("connection: a large response is sent in bounded chunks", async () => 
 });
 
 Deno.test("connection: an invalid request closes it after the earlier responses are sent", async () => {
-  const { wire, handed, logger, ended } = connect((id) => {
+  const { wire, dispatched, logger, ended } = connect((id) => {
     if (id === 3) throw new CloseConnectionError("request 3 is invalid");
     return undefined;
   });
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(PRODUCE, 3), request(PRODUCE, 4));
   await settle();
   assert(!wire.closed);
-  handed[0].answer();
-  handed[1].answer();
+  dispatched[0].answer();
+  dispatched[1].answer();
   await ended;
   assertEquals(wire.answers.flat(), [1, 2]);
   assert(wire.closed);
@@ -152,10 +152,10 @@ Deno.test("connection: an invalid request size closes it and logs the reason", a
 });
 
 Deno.test("connection: a handler failure closes it and logs the reason", async () => {
-  const { wire, handed, logger, ended } = connect();
+  const { wire, dispatched, logger, ended } = connect();
   wire.deliver(request(OTHER, 1));
   await settle();
-  handed[0].fail(new CloseConnectionError("acks=0 failed"));
+  dispatched[0].fail(new CloseConnectionError("acks=0 failed"));
   await ended;
   assert(wire.closed);
   assertEquals(logger.closeReasons, ["acks=0 failed"]);
@@ -200,12 +200,12 @@ Deno.test("connection: a half-closed client gets its responses for up to 30 seco
   inTime.wire.end();
   await settle();
   inTime.clock.advance(29_000);
-  for (const each of inTime.handed) each.answer();
+  for (const each of inTime.dispatched) each.answer();
   await inTime.ended;
   assertEquals(inTime.wire.answers, [[1, 2]]);
 
   const waiting = connect();
-  waiting.client.waitFor({ complete: () => waiting.handed[0].answer() }, 1000, waiting.clock);
+  waiting.client.waitFor({ complete: () => waiting.dispatched[0].answer() }, 1000, waiting.clock);
   waiting.wire.deliver(request(OTHER, 1));
   await settle();
   waiting.wire.end();
@@ -235,22 +235,22 @@ Deno.test("connection: draining completes in-flight requests and accepts no new 
   busy.connection.drain();
   await settle();
   assert(!busy.wire.closed);
-  for (const each of busy.handed) each.answer();
+  for (const each of busy.dispatched) each.answer();
   await busy.ended;
-  assertEquals(ids(busy.handed), [1, 2], "the third request was not started");
+  assertEquals(ids(busy.dispatched), [1, 2], "the third request was not started");
   assertEquals(busy.wire.answers, [[1, 2]]);
   assertEquals(busy.logger.lines, []);
 });
 
 Deno.test("connection: closing completes the delayed operation and sends nothing", async () => {
-  const { wire, client, clock, handed, connection, logger, inputPool, ended } = connect();
+  const { wire, client, clock, dispatched, connection, logger, inputPool, ended } = connect();
   let completions = 0;
   client.waitFor({ complete: () => void completions++ }, 1000, clock);
   wire.deliver(request(OTHER, 1));
   await settle();
   connection.closeBecause("idle");
   connection.closeBecause("again");
-  handed[0].answer();
+  dispatched[0].answer();
   await ended;
   assertEquals(completions, 1);
   assertEquals(wire.writes, []);
@@ -259,7 +259,7 @@ Deno.test("connection: closing completes the delayed operation and sends nothing
 });
 
 Deno.test("connection: idle time starts when traffic was last observed", async () => {
-  const { wire, handed, connection, ended } = connect();
+  const { wire, dispatched, connection, ended } = connect();
   const start = 1000;
   assertEquals(connection.idleSince(start), start);
   assertEquals(connection.idleSince(start + 10), start);
@@ -267,7 +267,7 @@ Deno.test("connection: idle time starts when traffic was last observed", async (
   await settle();
   assertEquals(connection.idleSince(start + 20), start + 20);
   assertEquals(connection.idleSince(start + 30), start + 20);
-  handed[0].answer();
+  dispatched[0].answer();
   await settle();
   assertEquals(connection.idleSince(start + 40), start + 40);
   assertEquals(connection.idleSince(start + 50), start + 40);
@@ -278,15 +278,15 @@ Deno.test("connection: idle time starts when traffic was last observed", async (
 Deno.test("connection: request time lasts until the entire response is sent", async () => {
   const took: number[] = [];
   const counts = { took: (ms: number) => void took.push(ms) };
-  const { wire, clock, handed, connection, ended } = connect();
+  const { wire, clock, dispatched, connection, ended } = connect();
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
   await settle();
   clock.advance(5);
-  handed[0].answer({ ...answerTo(1)!, counts });
+  dispatched[0].answer({ ...answerTo(1)!, counts });
   await settle();
   clock.advance(2);
   wire.stalled = true;
-  handed[1].answer({ ...largeAnswerTo(2, 100_000)!, counts });
+  dispatched[1].answer({ ...largeAnswerTo(2, 100_000)!, counts });
   await settle();
   assertEquals(took, [5]);
   clock.advance(10);
@@ -299,15 +299,15 @@ Deno.test("connection: request time lasts until the entire response is sent", as
 
 Deno.test("connection: the time of a request without a response lasts until it is handled", async () => {
   const took: number[] = [];
-  const unanswered = { took: (ms: number) => void took.push(ms) };
-  const { wire, clock, handed, connection, ended } = connect(
+  const noResponseTimes = { took: (ms: number) => void took.push(ms) };
+  const { wire, clock, dispatched, connection, ended } = connect(
     (id) => id === 1 ? null : undefined,
-    { unanswered },
+    { unanswered: noResponseTimes },
   );
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
   await settle();
   clock.advance(4);
-  handed[0].answer(null);
+  dispatched[0].answer(null);
   await settle();
   assertEquals(took, [0, 4]);
   connection.close();

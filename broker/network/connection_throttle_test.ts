@@ -99,19 +99,19 @@ Deno.test("throttled connection: a Produce request without a response also mutes
 });
 
 Deno.test("throttled connection: Produce requests are not pipelined if quotas are configured", async () => {
-  const { wire, client, clock, handed, connection, ended } = connect(undefined, {
+  const { wire, client, clock, dispatched, connection, ended } = connect(undefined, {
     mayPipeline: false,
   });
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
   await settle();
-  assertEquals(ids(handed), [1]);
+  assertEquals(ids(dispatched), [1]);
   mute(client);
-  handed[0].answer();
+  dispatched[0].answer();
   await settle();
-  assertEquals([ids(handed), wire.answers], [[1], [[1]]]);
+  assertEquals([ids(dispatched), wire.answers], [[1], [[1]]]);
   clock.advance(THROTTLE_MS);
   await settle();
-  assertEquals(ids(handed), [1, 2]);
+  assertEquals(ids(dispatched), [1, 2]);
   connection.close();
   await ended;
 });
@@ -132,7 +132,7 @@ Deno.test("throttled connection: draining or closing it does not wait for the th
 });
 
 Deno.test("throttled connection: send time counts toward the request quota (KIP-124)", async () => {
-  const { wire, clock, client, handed, connection, ended } = connect();
+  const { wire, clock, client, dispatched, connection, ended } = connect();
   const windows = { windows: 11, windowMs: 1000 };
   const timeSensor = new RateSensor(1, windows, START_MS);
   client.sensors = {
@@ -154,7 +154,7 @@ Deno.test("throttled connection: send time counts toward the request quota (KIP-
       return 1;
     },
   };
-  handed[0].answer({
+  dispatched[0].answer({
     message: FetchResponse,
     version: 4,
     headerVersion: 0,

@@ -177,7 +177,10 @@ export class FrameReader {
     return delay?.then(grow);
   }
 
-  /** Makes room for more of a frame without reserving all of it. Returns false if the caller should reserve it. */
+  /**
+   * Grows the buffer for more of a frame without reserving all of it. Returns false if the caller
+   * should reserve it.
+   */
   private growPartially(frameBytes: number): boolean {
     const arrived = this.end;
     const justified = Math.max(arrived * GROWTH, this.previousFrameBytes * PREVIOUS_FRAME_FACTOR);

@@ -215,9 +215,9 @@ Deno.test("server: a connection that exceeds the listener's rate limit is delaye
   using third = await served.connect();
   await clock.awaited(DELAY_MS, 2);
   assertEquals(served.server.connectionCount, 1);
-  const answer = second.ask(2);
+  const response = second.ask(2);
   clock.advance(DELAY_MS);
-  assertEquals(await answer, 2);
+  assertEquals(await response, 2);
   await clock.awaited(DELAY_MS, 4);
   assertEquals(served.server.connectionCount, 2, "the third connection is still delayed");
   const last = third.ask(3);
@@ -235,9 +235,9 @@ Deno.test("server: a connection that exceeds the per-IP rate limit is closed aft
   using second = await served.connect();
   await clock.awaited(DELAY_MS, 2);
   let closed = false;
-  const end = second.answer().then((answer) => {
+  const end = second.answer().then((response) => {
     closed = true;
-    return answer;
+    return response;
   });
   assertEquals(await first.ask(2), 2);
   assert(!closed);

@@ -3,10 +3,18 @@ import { SlowRequests } from "./slow_requests.ts";
 
 const MIB = 1024 * 1024;
 
-const sender = (receivedBytes = 0) => ({ isAwaited: true, receivedBytes });
+interface FakeSender {
+  isAwaited: boolean;
+  receivedBytes: number;
+}
+
+const sender = (transferredBytes = 0): FakeSender => ({
+  isAwaited: true,
+  receivedBytes: transferredBytes,
+});
 
 Deno.test("slow requests: reports a sender of less than 512 KiB in 5 seconds only while it blocks others", () => {
-  const slowRequests = new SlowRequests<ReturnType<typeof sender>>();
+  const slowRequests = new SlowRequests<FakeSender>();
   const [paused, trickling, fast, uncontended] = [sender(5 * MIB), sender(), sender(), sender()];
   uncontended.isAwaited = false;
   const found: Record<number, unknown[]> = {};

@@ -274,8 +274,8 @@ function appendPartition(
   const { topicId, index, records } = requested;
   const topic = requested.topic!;
   const rejected = (code: number) => notAppended(requested, plainAnswer(index, code));
-  if (verification !== undefined && "refusal" in verification) {
-    const { refusal: rejection, message: errorMessage } = verification;
+  if (verification !== undefined && "rejection" in verification) {
+    const { rejection, message: errorMessage } = verification;
     return notAppended(requested, { ...plainAnswer(index, rejection), errorMessage });
   }
   if (acks < -1 || acks > 1) return rejected(ErrorCode.INVALID_REQUIRED_ACKS);

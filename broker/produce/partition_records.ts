@@ -21,6 +21,6 @@ export type Verification =
   | { readonly guard: VerificationGuard | null }
   /** Handled as if the log had thrown it. */
   | { readonly error: KafkaError }
-  | { readonly refusal: number; readonly message: string | null };
+  | { readonly rejection: number; readonly message: string | null };
 
 export type Verifications = ReadonlyMap<PartitionRecords, Verification>;

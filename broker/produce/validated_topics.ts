@@ -58,8 +58,8 @@ export class ValidatedTopics {
   }
 
   /** Returns null if these records need no further validation. */
-  private rulesFor({ topic, records, refusal }: PartitionRecords): SchemaRules | null {
-    const rules = refusal === ErrorCode.NONE ? this.rules.get(topic!) : undefined;
+  private rulesFor({ topic, records, refusal: rejection }: PartitionRecords): SchemaRules | null {
+    const rules = rejection === ErrorCode.NONE ? this.rules.get(topic!) : undefined;
     if (rules === undefined) return null;
     return this.validator?.accepts(new BatchView(records), topic!, rules) ? null : rules;
   }
@@ -74,8 +74,8 @@ export class ValidatedTopics {
     // partition.
     await Promise.all(requested.map(async (each) => {
       const rules = this.rulesFor(each);
-      const refusal = rules && await this.refusalOf(each, rules);
-      if (refusal !== null) rejected.set(each, refusal);
+      const rejection = rules && await this.refusalOf(each, rules);
+      if (rejection !== null) rejected.set(each, rejection);
     }));
     return rejected;
   }
@@ -89,7 +89,7 @@ export class ValidatedTopics {
       const message =
         `Topic ${topic} requires schema validation, but this node has no schema registry; ` +
         "disable confluent.*.schema.validation for the topic";
-      return { refusal: ErrorCode.INVALID_RECORD, message };
+      return { rejection: ErrorCode.INVALID_RECORD, message };
     }
     const lookUp = async () => {
       this.validator = await this.opening!;
@@ -99,7 +99,7 @@ export class ValidatedTopics {
       return toVerification(await atMost(this.options.clock, LOOKUP_MS_MAX, lookUp()));
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      return { refusal: codeOf(error), message: error.message };
+      return { rejection: codeOf(error), message: error.message };
     }
   }
 }
@@ -108,7 +108,7 @@ export class ValidatedTopics {
 function toVerification(rejected: readonly RefusedRecord[] | null): Verification | null {
   if (rejected === null) {
     const message = `Schema lookup timed out after ${LOOKUP_MS_MAX} ms`;
-    return { refusal: ErrorCode.NOT_ENOUGH_REPLICAS, message };
+    return { rejection: ErrorCode.NOT_ENOUGH_REPLICAS, message };
   }
   if (rejected.length === 0) return null;
   const message = `${rejected.length} records in the batch failed schema validation: ${

@@ -42,7 +42,7 @@ Deno.test("schema validation: the lookup timeout applies once per request, not p
   const rejected = await verifying;
   const codes = requested.map((each) => {
     const verdict = rejected.get(each)!;
-    return "refusal" in verdict && verdict.refusal;
+    return "rejection" in verdict && verdict.rejection;
   });
   assertEquals(codes, requested.map(() => ErrorCode.NOT_ENOUGH_REPLICAS));
 });

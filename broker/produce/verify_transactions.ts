@@ -112,7 +112,7 @@ function startVerification(
     return { guard: partition.beginVerification(new BatchView(records), bumpsEpoch(support)) };
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
-    return { refusal: codeOf(error), message: null };
+    return { rejection: codeOf(error), message: null };
   }
 }
 
@@ -127,13 +127,13 @@ const RETRIABLE: ReadonlySet<ErrorName> = new Set([
 function rejectionOf(code: number, support: TransactionSupport): Verification {
   const name = errorName(code);
   if (name === "INVALID_TXN_STATE") {
-    return { refusal: code, message: "Partition was not added to the transaction" };
+    return { rejection: code, message: "Partition was not added to the transaction" };
   }
   const isRetriable = RETRIABLE.has(name) ||
     (name === "CONCURRENT_TRANSACTIONS" && !bumpsEpoch(support));
-  if (!isRetriable) return { refusal: code, message: null };
+  if (!isRetriable) return { rejection: code, message: null };
   return {
-    refusal: ErrorCode.NOT_ENOUGH_REPLICAS,
+    rejection: ErrorCode.NOT_ENOUGH_REPLICAS,
     message: "Unable to verify the partition has been added to the transaction. " +
       `Underlying error: ${name}`,
   };

@@ -58,7 +58,10 @@ interface DispatchedRequest {
  */
 export function connect(
   process?: (id: number, client: Client) => Outcome | Promise<Outcome> | undefined,
-  { mayPipeline = true, unanswered }: { mayPipeline?: boolean; unanswered?: RequestTimes } = {},
+  { mayPipeline = true, unanswered: noResponseTimes }: {
+    mayPipeline?: boolean;
+    unanswered?: RequestTimes;
+  } = {},
 ) {
   const wire = new FakeTransport();
   const logger = new LogRecorder();
@@ -67,7 +70,7 @@ export function connect(
   client.requestBytesMax = 1 << 20;
   const inputPool = new RequestBuffers(1 << 24);
   const outputPool = new BufferPool(1 << 20);
-  const handed: DispatchedRequest[] = [];
+  const dispatched: DispatchedRequest[] = [];
   const connection = new Connection({
     transport: wire,
     client,
@@ -77,18 +80,18 @@ export function connect(
       if (outcome !== undefined) return outcome;
       return new Promise((resolve, reject) => {
         const respond = (outcome: Outcome = answerTo(id)) => resolve(outcome);
-        handed.push({ id, answer: respond, fail: reject });
+        dispatched.push({ id, answer: respond, fail: reject });
       });
     },
     inputPool,
     outputPool,
     mayPipeline: () => mayPipeline,
-    unanswered,
+    unanswered: noResponseTimes,
     clock,
     logger,
   });
   const ended = connection.run();
-  return { wire, logger, clock, client, inputPool, outputPool, handed, connection, ended };
+  return { wire, logger, clock, client, inputPool, outputPool, dispatched, connection, ended };
 }
 
 /** Runs pending microtasks. */
@@ -96,4 +99,4 @@ export async function settle(): Promise<void> {
   for (let i = 0; i < 200; i++) await Promise.resolve();
 }
 
-export const ids = (handed: readonly DispatchedRequest[]) => handed.map(({ id }) => id);
+export const ids = (dispatched: readonly DispatchedRequest[]) => dispatched.map(({ id }) => id);
