@@ -2,7 +2,13 @@
  * Replication from a leader to its followers, and known data loss scenarios. Each scenario also
  * runs with its bug injected, to show that it detects the bug.
  */
-import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
+import {
+  assert,
+  assertEquals,
+  AssertionError,
+  assertRejects,
+  assertThrows,
+} from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { FetchResponse } from "../../protocol/messages/01_fetch.ts";
@@ -367,7 +373,7 @@ for (const [name, fault, run] of SCENARIOS) {
   Deno.test(`replication: detects the injected bug: ${fault}`, async () => {
     const undo = REPLICATION_BUGS[fault]();
     try {
-      await assertRejects(run);
+      await assertRejects(run, AssertionError);
     } finally {
       undo();
     }

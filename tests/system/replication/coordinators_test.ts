@@ -185,14 +185,18 @@ const FETCH_ATTEMPTS_MAX = 1000;
 /** Returns the values that a read_committed consumer gets once no transaction is open. */
 async function committedIn(client: ClusterClient, partition: number): Promise<string[]> {
   const leader = await client.leader(TOPIC, partition);
-  const partitions = [{ partition, fetchOffset: 0, partitionMaxBytes: 1 << 20 }];
-  const request = { maxBytes: 1 << 20, isolationLevel: 1, topics: [{ topic: TOPIC, partitions }] };
-  for (let attempt = 0; attempt < FETCH_ATTEMPTS_MAX; attempt++) {
+  const values: string[] = [];
+  for (let attempt = 0, fetchOffset = 0; attempt < FETCH_ATTEMPTS_MAX; attempt++) {
+    const partitions = [{ partition, fetchOffset, partitionMaxBytes: 1 << 20 }];
+    const request = { isolationLevel: 1, topics: [{ topic: TOPIC, partitions }] };
     const [fetched] = (await leader.request(Fetch, NAMED_VERSION, request)).responses[0].partitions;
     if (!isRetriable(fetched.errorCode)) assertEquals(errorName(fetched.errorCode), "NONE");
-    const { records, next } = visibleRecords(fetched.records, 0, fetched.abortedTransactions ?? []);
-    if (next > 0 && next === fetched.highWatermark) return records.map(({ value }) => value);
-    await client.pause();
+    const aborted = fetched.abortedTransactions ?? [];
+    const { records, next } = visibleRecords(fetched.records, fetchOffset, aborted);
+    values.push(...records.map(({ value }) => value));
+    if (next > 0 && next === fetched.highWatermark) return values;
+    if (next === fetchOffset) await client.pause();
+    fetchOffset = next;
   }
   throw new Error(`${TOPIC}-${partition} still has an open transaction`);
 }
