@@ -12,10 +12,10 @@ import { FaultInjector } from "../faults/fault_injector.ts";
 import type { Scenario } from "./scenario.ts";
 
 /** Each of these partitions has one producer. */
-const WRITTEN: readonly TopicPartition[] = [{ topic: "a", partition: 0 }, {
-  topic: "a",
-  partition: 1,
-}];
+const WRITTEN: readonly TopicPartition[] = [
+  { topic: "a", partition: 0 },
+  { topic: "a", partition: 1 },
+];
 
 /** Transactions copy the first written partition to this one. */
 const COPY: TopicPartition = { topic: "b", partition: 0 };
