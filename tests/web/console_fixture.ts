@@ -19,6 +19,27 @@ export interface PageOptions {
   readonly zone?: string;
 }
 
+/** Returns the URL of a node's console, without a trailing slash. */
+export function consoleUrl(node: NodeProcess): string {
+  return node.log.find(({ message }) => message === "takhin is ready")!.http as string;
+}
+
+/** Opens a blank page in a fresh browser context. */
+export async function newPage(browser: Browser, options: PageOptions): Promise<Page> {
+  const { colorScheme = "light", locale = "en-US" } = options;
+  const { size = SIZE, scale = 1, zone = "Asia/Shanghai" } = options;
+  const context = await browser.newContext({
+    viewport: size,
+    deviceScaleFactor: scale,
+    colorScheme,
+    locale,
+    timezoneId: zone,
+    permissions: ["clipboard-read", "clipboard-write"],
+  });
+  context.setDefaultTimeout(PAGE_TIMEOUT_MS);
+  return await context.newPage();
+}
+
 export class ConsoleFixture implements AsyncDisposable {
   /** Uncaught errors and CSP violations from all pages. Any entry fails the scenario. */
   readonly pageErrors: string[] = [];
@@ -26,25 +47,24 @@ export class ConsoleFixture implements AsyncDisposable {
 
   private constructor(
     private readonly browser: Browser,
-    private readonly folder: TemporaryFolder,
+    private readonly directory: TemporaryFolder,
     private readonly settings: Readonly<Record<string, string>>,
     private running: NodeProcess,
   ) {}
 
   static async open(browser: Browser, settings: Readonly<Record<string, string>> = {}) {
-    const folder = await TemporaryFolder.make();
+    const directory = await TemporaryFolder.make();
     const all = { "takhin.http.address": "127.0.0.1:0", ...settings };
-    const node = await NodeProcess.start({ dataFolder: folder.path, settings: all });
-    return new ConsoleFixture(browser, folder, all, node);
+    const node = await NodeProcess.start({ dataFolder: directory.path, settings: all });
+    return new ConsoleFixture(browser, directory, all, node);
   }
 
   get node(): NodeProcess {
     return this.running;
   }
 
-  /** The console's URL, without a trailing slash. */
   get url(): string {
-    return this.running.log.find(({ message }) => message === "takhin is ready")!.http as string;
+    return consoleUrl(this.running);
   }
 
   /** Restarts the node on the same address. `whileDown` runs while it is stopped. */
@@ -53,23 +73,12 @@ export class ConsoleFixture implements AsyncDisposable {
     await this.running.stop();
     await whileDown();
     const settings = { ...this.settings, "takhin.http.address": address };
-    this.running = await NodeProcess.start({ dataFolder: this.folder.path, settings });
+    this.running = await NodeProcess.start({ dataFolder: this.directory.path, settings });
   }
 
   /** Opens a view, such as `topics/orders`, in a fresh browser context. */
   async page(view = "", options: PageOptions = {}): Promise<Page> {
-    const { colorScheme = "light", locale = "en-US", url = this.url } = options;
-    const { size = SIZE, scale = 1, zone = "Asia/Shanghai" } = options;
-    const context = await this.browser.newContext({
-      viewport: size,
-      deviceScaleFactor: scale,
-      colorScheme,
-      locale,
-      timezoneId: zone,
-      permissions: ["clipboard-read", "clipboard-write"],
-    });
-    context.setDefaultTimeout(PAGE_TIMEOUT_MS);
-    const page = await context.newPage();
+    const page = await newPage(this.browser, options);
     page.on("pageerror", (error) => this.pageErrors.push(error.stack ?? error.message));
     page.on("console", (message) => {
       const text = message.text();
@@ -77,7 +86,7 @@ export class ConsoleFixture implements AsyncDisposable {
       if (text.includes("Content Security Policy")) this.pageErrors.push(text);
     });
     this.pages.push(page);
-    await page.goto(`${url}/#/${view}`);
+    await page.goto(`${options.url ?? this.url}/#/${view}`);
     return page;
   }
 
@@ -88,6 +97,6 @@ export class ConsoleFixture implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.closePages();
     await this.running.kill();
-    await this.folder[Symbol.asyncDispose]();
+    await this.directory[Symbol.asyncDispose]();
   }
 }

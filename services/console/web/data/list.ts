@@ -137,15 +137,7 @@ export function useList<T>(
       setPages(next);
       setError(null);
     };
-    const loader = {
-      key,
-      path,
-      query,
-      signal: abort.signal,
-      cache,
-      visible,
-      onLoaded,
-    };
+    const loader = { key, path, query, signal: abort.signal, cache, visible, onLoaded };
     const run = async (isDue: boolean) => {
       if (isLoading) return;
       isLoading = true;

@@ -4,6 +4,7 @@ import { useSettings } from "../settings.ts";
 
 type Translation = (
   values: Notice["values"],
+  english: string,
 ) => { readonly message: string; readonly remedy?: string };
 
 /** Health notices have no `values`, so the count is the first number in the English message. */
