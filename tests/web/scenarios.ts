@@ -30,4 +30,4 @@ export const SUITES = {
   keys: { settings: { "takhin.http.auth": "required" }, scenarios: KEYS },
 } satisfies Record<string, Suite>;
 
-export type ActName = keyof typeof SUITES;
+export type SuiteName = keyof typeof SUITES;

@@ -1,10 +1,10 @@
 /** `console`: the web console in Chromium, as people use it, before a real node. */
 import type { Outcome } from "../../web/main.ts";
-import type { ActName } from "../../web/scenarios.ts";
+import type { SuiteName } from "../../web/scenarios.ts";
 import { run, succeeds } from "../processes.ts";
 import { CheckError, type Report } from "../report.ts";
 
-const ACTS: readonly ActName[] = [
+const SUITES: readonly SuiteName[] = [
   "topics",
   "messages",
   "produce",
@@ -23,10 +23,10 @@ export async function console(report: Report): Promise<void> {
   if (!await succeeds([Deno.env.get("CHROMIUM") ?? "chromium", "--version"])) {
     return report.skip("the console's pages", "there is no Chromium here; CHROMIUM may name one");
   }
-  const acts = report.some(ACTS, SMALL);
+  const suites = report.some(SUITES, SMALL);
   const { code, stdout, stderr } = await run([
     ...[Deno.execPath(), "run", "--allow-all", "--no-check", "tests/web/main.ts"],
-    ...acts,
+    ...suites,
   ]);
   const lines = new TextDecoder().decode(stdout).split("\n").filter((line) => line !== "");
   for (const line of lines) {

@@ -15,7 +15,7 @@ import { ListView } from "../list_view.tsx";
 
 const useText = texts({
   label: "ACLs",
-  filter: "Filter by principal or resource",
+  filter: "Filter ACLs",
   count: (n: number) => pluralize(n, "ACL"),
   principal: "Principal",
   operationColumn: "Operation",
@@ -49,7 +49,7 @@ const useText = texts({
   deletes: "Deletes: ",
 }, {
   label: "ACL",
-  filter: "按 Principal 或资源筛选",
+  filter: "筛选 ACL",
   count: (n: number) => `${n} 条 ACL`,
   principal: "Principal",
   operationColumn: "操作",

@@ -15,7 +15,7 @@ import { ListView } from "../list_view.tsx";
 
 const useText = texts({
   label: "Quotas",
-  filter: "Filter by user, client ID or IP",
+  filter: "Filter quotas",
   count: (n: number) => pluralize(n, "quota"),
   entity: "Entity",
   limits: "Limits",
@@ -40,7 +40,7 @@ const useText = texts({
   save: "Save",
 }, {
   label: "配额",
-  filter: "按用户、客户端 ID 或 IP 筛选",
+  filter: "筛选配额",
   count: (n: number) => `${n} 个配额`,
   entity: "对象",
   limits: "限制",
@@ -83,10 +83,10 @@ const ENTITY_TYPES = ["user", "clientId", "ip"] as const;
 function entityOf(
   input: Readonly<Record<typeof ENTITY_TYPES[number], string>>,
 ): QuotaEntity | null {
-  const given = ENTITY_TYPES.filter((part) => input[part] !== "");
-  if (given.length === 0) return null;
+  const specified = ENTITY_TYPES.filter((part) => input[part] !== "");
+  if (specified.length === 0) return null;
   return Object.fromEntries(
-    given.map((part) => [part, input[part] === "*" ? null : input[part]]),
+    specified.map((part) => [part, input[part] === "*" ? null : input[part]]),
   );
 }
 

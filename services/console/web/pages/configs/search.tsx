@@ -7,7 +7,7 @@ import { ListView } from "../list_view.tsx";
 import { formatConfigValue } from "./format_value.ts";
 
 const useText = texts({
-  filter: "Filter by name, value or description",
+  filter: "Name, value or description",
   count: (n: number) => pluralize(n, "config"),
   resource: "Resource",
   name: "Config",

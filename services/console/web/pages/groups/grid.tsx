@@ -18,7 +18,7 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
     {
       id: "groupId",
       title: text.name,
-      width: "minmax(150px, 3fr)",
+      width: "minmax(110px, 3fr)",
       sort: "groupId",
       cell: ({ groupId }) => (
         <a href={linkTo(["groups", groupId])} tabIndex={-1} title={groupId}>{groupId}</a>
@@ -53,7 +53,7 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
     {
       id: "lag",
       title: text.lag,
-      width: "minmax(112px, 1fr)",
+      width: "minmax(100px, 1fr)",
       isNumber: true,
       sort: "lag",
       cell: ({ lag, unavailablePartitions }) => total(lag, unavailablePartitions),
@@ -61,10 +61,10 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
     {
       id: "lagSeconds",
       title: text.lagSeconds,
-      width: "minmax(110px, 1.2fr)",
+      width: "minmax(176px, 1.4fr)",
       isNumber: true,
       sort: "lagSeconds",
-      minGridWidth: 360,
+      minGridWidth: 386,
       cell: ({ lagSeconds, trend, unavailablePartitions }) =>
         unavailablePartitions.length > 0
           ? total(lagSeconds, unavailablePartitions, duration)

@@ -108,9 +108,9 @@ function columnsOf(
     {
       id: "seconds",
       title: text.timeLag,
-      width: "minmax(110px, 1.2fr)",
+      width: "minmax(176px, 1.4fr)",
       isNumber: true,
-      minGridWidth: 420,
+      minGridWidth: 480,
       cell: ({ lagSeconds, trend }) => <TimeLag seconds={lagSeconds} trend={trend} />,
     },
     {

@@ -23,7 +23,7 @@ const useText = texts({
   copied: (name: string) => `${name} copied.`,
   copiedMasked: "Copied with *** in place of masked fields.",
   copiedLossy: "Copied with \ufffd in place of bytes that are not UTF-8.",
-  hasNul: "Not copied: the clipboard may cut text at a NUL byte. Use hex, or download it.",
+  hasNul: "Not copied: the clipboard may truncate text at a NUL byte. Use hex, or download it.",
   notCopied: "Not copied: the browser denied access to the clipboard. Retry, or download it.",
   tombstone: "Null (tombstone). In a compacted topic, it deletes the key.",
   truncated: (size: string) => `Only the start is shown. The full size is ${size}.`,

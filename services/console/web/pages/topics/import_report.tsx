@@ -21,7 +21,7 @@ function useLabels(): (message: string) => string {
     "keyMessage=": `“${text.keyMessage}”`,
     "keepTimestamps=false": text.unchecked(text.keepTimestamps),
   };
-  return (message) => message.replace(/(?<= )\w+=\w*/g, (name) => labels[name] ?? name);
+  return (message) => message.replace(/(?<=^|[ (])\w+=\w*/g, (name) => labels[name] ?? name);
 }
 
 export function ImportError({ error }: { readonly error: RequestError | null }) {
