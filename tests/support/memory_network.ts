@@ -1,5 +1,5 @@
 /** A network in memory: what is sent arrives at once and in order, until somebody closes or cuts it. */
-import type { ListeningSocket, Socket } from "../../lib/net/sockets.ts";
+import type { Connect, ListeningSocket, Socket } from "../../lib/net/sockets.ts";
 
 const ADDRESS = { transport: "tcp", hostname: "10.0.0.1" } as const;
 
@@ -92,6 +92,14 @@ export class MemoryNetwork {
     const listener = new Listener(port);
     this.listeners.set(port, listener);
     return listener;
+  };
+
+  /** For `StartOptions.connect`. */
+  readonly dial: Connect = ({ port }) => {
+    const socket = this.connect(port);
+    return socket === null
+      ? Promise.reject(new Deno.errors.ConnectionRefused(`no listener on port ${port}`))
+      : Promise.resolve(socket);
   };
 
   /** The client's end of a new connection, or null where nobody listens. */

@@ -1,6 +1,5 @@
 /** Several nodes in the test's own process, with disks and a network in memory. */
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import type { Connect } from "../../lib/net/sockets.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import type { Broker } from "../../server/broker.ts";
 import { startBroker } from "../../server/start_broker.ts";
@@ -61,13 +60,7 @@ export class TestCluster implements AsyncDisposable {
 
   async startNode(node: TestNode, configs: Configs = {}): Promise<Broker> {
     const { id, logger, files } = node;
-    const { listen } = this.network;
-    const connect: Connect = ({ port }) => {
-      const socket = this.network.connect(port);
-      return socket === null
-        ? Promise.reject(new Deno.errors.ConnectionRefused(`nobody listens on ${port}`))
-        : Promise.resolve(socket);
-    };
+    const { listen, dial: connect } = this.network;
     const folder = `${this.folder}/${id}`;
     await Deno.mkdir(folder, { recursive: true });
     const roles = configs["process.roles"] ?? "broker,controller";

@@ -1,0 +1,35 @@
+/** Every name that an earlier release offered to programs and scripts still exists. */
+import { COMMANDS } from "../../../cli/mod.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { readTestText } from "../../../lib/testing/testdata.ts";
+import { readArguments } from "../../../lib/text/args.ts";
+import * as exported from "../../../mod.ts";
+import { listPublicNames } from "./public_names.ts";
+
+/** This list was extracted from help text, which quoted a flag of kafka-configs.sh. Takhin never had it. */
+const NEVER_OFFERED = ["command client list --add-config"];
+
+async function readLines(path: string): Promise<string[]> {
+  return (await readTestText(`released/${path}`)).trim().split("\n");
+}
+
+Deno.test("release 6cd81bb: mod.ts still has its exports", async () => {
+  const missing = (await readLines("6cd81bb/exports.txt")).filter((name) => !(name in exported));
+  assertEquals(missing, []);
+});
+
+Deno.test("release 6cd81bb: every command still accepts its flags", async () => {
+  for (const line of await readLines("6cd81bb/flags.txt")) {
+    const [, name, flag] = /^(.*) (-\S+)$/.exec(line)!;
+    const command = COMMANDS.find((each) => each.name === name);
+    assert(command !== undefined, `command not found: ${name}`);
+    if (flag !== "--help") readArguments([flag, "1"], command.options);
+  }
+});
+
+Deno.test("release 1db13c1: no export, flag, config, route, JSON field or metric is missing", async () => {
+  const released = await readLines("1db13c1/surface.txt.gz");
+  assertEquals(released.length, 4124);
+  const current = new Set(await listPublicNames());
+  assertEquals(released.filter((name) => !current.has(name)), NEVER_OFFERED);
+});
