@@ -2,12 +2,14 @@
  * Clusters of real processes under load, whose nodes are killed, held and wiped, whose links are cut and disks
  * fill up. `CLUSTER_ROUNDS=20` does all that there is so many times, `CLUSTER_SEED=7` other things,
  * `CLUSTER_HURTS="kill a leader"` only some. `CLUSTER_LOGS=FOLDER` keeps what the nodes log.
+ * The five-node tests need `CLUSTER_ROUNDS`; CI runs five nodes in the `five_nodes` part of `compat`.
  */
 import { TemporaryFolder } from "../support/temporary_directory.ts";
 import { CUTS } from "./network_faults.ts";
-import { type HistoryOptions, hurtCluster, type HurtName } from "./history.ts";
+import { hurtCluster, type HurtName } from "./history.ts";
 import { HURTS } from "./node_faults.ts";
-import { inOwnNetwork, networkRefusal } from "./network.ts";
+import { networkRefusal } from "./network.ts";
+import { runInOwnNetwork } from "./own_network.ts";
 
 const rounds = Number(Deno.env.get("CLUSTER_ROUNDS") ?? 0);
 const seed = Number(Deno.env.get("CLUSTER_SEED") ?? 1);
@@ -58,27 +60,14 @@ Deno.test({
 const refusal = await networkRefusal();
 if (refusal !== null) console.log(`cluster: links cannot be cut here: ${refusal}`);
 
-/** The same in a process that has a network of its own. */
-async function cutCluster(nodes: number): Promise<void> {
-  await using folder = await TemporaryFolder.make();
-  const options: HistoryOptions = { folder: folder.path, nodes, seed, hurts: cuts };
-  const program = new URL("./network_fault_history.ts", import.meta.url).pathname;
-  const [command, ...args] = [
-    ...inOwnNetwork,
-    ...[Deno.execPath(), "run", "--allow-all", "--no-check", program, JSON.stringify(options)],
-  ];
-  const { success } = await new Deno.Command(command, { args, stdout: "inherit" }).spawn().status;
-  if (!success) throw new Error("something is wrong after the cuts, as it is said above");
-}
-
 Deno.test({
   name: "three nodes lose nothing, whichever link is cut",
   ignore: refusal !== null || cuts.length === 0,
-  fn: () => cutCluster(3),
+  fn: () => runInOwnNetwork({ nodes: 3, seed, hurts: cuts }),
 });
 
 Deno.test({
   name: "five nodes lose nothing, whichever link is cut",
   ignore: refusal !== null || rounds === 0 || cuts.length === 0,
-  fn: () => cutCluster(5),
+  fn: () => runInOwnNetwork({ nodes: 5, seed, hurts: cuts }),
 });

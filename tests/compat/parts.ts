@@ -12,6 +12,7 @@ import { differential } from "./parts/differential.ts";
 import { dump } from "./parts/dump.ts";
 import { executable } from "./parts/executable.ts";
 import { failover } from "./parts/failover.ts";
+import { fiveNodes } from "./parts/five_nodes.ts";
 import { folders } from "./parts/folders.ts";
 import { groups } from "./parts/groups.ts";
 import { kerberos } from "./parts/kerberos.ts";
@@ -214,6 +215,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "alone",
     seconds: { small: 20, full: 50 },
     protects: ["storage/", "broker/produce/"],
+  },
+  five_nodes: {
+    run: fiveNodes,
+    lane: "alone",
+    seconds: { small: 40, full: 300 },
+    protects: ["raft/", "cluster/replication/", "cluster/replicas/", "tests/cluster/"],
   },
   differential: {
     run: differential,
