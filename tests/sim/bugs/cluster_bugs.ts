@@ -52,7 +52,11 @@ const ignoreRemovalsAndConfigs = overrideMethod(
   (it) => it.applyImage,
   (applyImage) =>
     function (image, changes) {
-      applyImage.call(this, image, { ...changes, removedTopics: new Map(), configs: new Set() });
+      applyImage.call(this, image, {
+        ...changes,
+        removedTopics: new Map(),
+        configs: new Set<string>(),
+      });
     },
 );
 
