@@ -59,7 +59,7 @@ interface Loader<T> {
   readonly cache: RefObject<Pages<T> | null>;
   /** The indexes of the first and last rows in view. */
   readonly visible: RefObject<{ first: number; last: number }>;
-  /** Must update `known`. */
+  /** Must update `cache`. */
   readonly onLoaded: (pages: Pages<T>) => void;
 }
 
