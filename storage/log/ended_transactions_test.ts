@@ -6,7 +6,7 @@ import { TestManager } from "../testing/test_manager.ts";
 
 const PRODUCER_ID = 7;
 
-Deno.test("a follower that no consumer reads forgets transactions below its high watermark", () => {
+Deno.test("a follower without consumers evicts completed transactions below its high watermark", () => {
   const log = new TestManager().open("t");
   const marker = { committed: true, coordinatorEpoch: 0, timestamp: TEST_TIME_MS };
   for (let epoch = 0; epoch < 3; epoch++) {
@@ -17,7 +17,7 @@ Deno.test("a follower that no consumer reads forgets transactions below its high
     }
   }
   log.raiseHighWatermark(5);
-  // A high watermark of 0 reveals the oldest ended transaction that is still in memory.
+  // A high watermark of 0 reveals the oldest completed transaction that is still in memory.
   assertEquals(log.producerState.firstUndecidedOffset(0), 4);
   assertEquals(log.lastStableOffset, 4);
 });

@@ -1,8 +1,9 @@
 /**
- * The history of leader epochs of one log: at which offset each began (KIP-101, KIP-279).
+ * The leader epoch cache of a log: the start offset of each epoch (KIP-101, KIP-279).
  *
- * Kept in `leader-epoch-checkpoint`, ascending in epoch and offset. The file may lag behind: recovery
- * adds what batches past the recovery point say, and loading shortens it to what the log has.
+ * Entries are stored in `leader-epoch-checkpoint`, ascending by epoch and offset. The file may be
+ * out of date: recovery adds the epochs of batches after the recovery point, and loading drops
+ * epochs that are outside the log.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MissingDirectoryError } from "../../lib/fs/replace_file.ts";
@@ -13,7 +14,7 @@ import {
   readLeaderEpochs,
 } from "../text_formats.ts";
 
-/** A start removes what has this ending. */
+/** Files with this suffix are deleted on startup. */
 const TEMPORARY_SUFFIX = ".tmp";
 
 export const UNDEFINED_EPOCH = -1;
@@ -21,16 +22,15 @@ export const UNDEFINED_EPOCH_OFFSET = -1;
 
 export class LeaderEpochs {
   private entries: readonly EpochEntry[];
-  /** What the file has on the device; null where that is not known. */
+  /** The entries in the fsynced file, or null if unknown. */
   private written: readonly EpochEntry[] | null;
-  /** Whether the log's start was raised past epochs that the file may have. */
   private startRaised = false;
-  /** Set while the file is written off the event loop. */
+  /** The background write in progress, if any. */
   private replacing: Promise<void> | null = null;
   private isAbandoned = false;
-  /** How many want the file to stay as it is for now. */
+  /** The number of unreleased `hold` calls. */
   private holds = 0;
-  /** Whether a file that is to take the place of the history's own is there. */
+  /** Whether `beginClosing` has written a temporary file that is waiting to be renamed. */
   private isBeside = false;
 
   /** @param isNew Whether the file was just created empty, so that it need not be read. */
@@ -47,7 +47,7 @@ export class LeaderEpochs {
     this.files.writeFileAtomic(this.path, leaderEpochBytes(this.entries), true);
     this.written = this.entries;
     this.startRaised = false;
-    this.isBeside = false; // It had the name that this file was written under.
+    this.isBeside = false; // The atomic write used the same temporary file.
   }
 
   get earliest(): EpochEntry | undefined {
@@ -58,7 +58,7 @@ export class LeaderEpochs {
     return this.entries.at(-1);
   }
 
-  /** The latest epoch, or -1. */
+  /** The latest epoch, or -1 if there is none. */
   get latestEpoch(): number {
     return this.latest?.epoch ?? UNDEFINED_EPOCH;
   }
@@ -68,38 +68,39 @@ export class LeaderEpochs {
   }
 
   /**
-   * Notes that `epoch` begins at `startOffset`; what contradicts it is dropped. The log persists that
-   * before its recovery point passes the offset: until then recovery finds the epoch in the batches, and
-   * thousands of partitions that get their first record of an epoch wait for no device.
+   * Records that `epoch` starts at `startOffset` and drops conflicting entries. The log persists
+   * the entry before its recovery point passes that offset. Until then, recovery can rebuild it
+   * from the batches, so thousands of partitions can start a new epoch without waiting for an
+   * fsync.
    */
   assign(epoch: number, startOffset: number): void {
     const { latest } = this;
     if (latest?.epoch === epoch && startOffset >= latest.startOffset) return;
-    const kept = this.entries.filter((entry) =>
+    const retained = this.entries.filter((entry) =>
       entry.epoch < epoch && entry.startOffset < startOffset
     );
-    this.entries = [...kept, { epoch, startOffset }];
+    this.entries = [...retained, { epoch, startOffset }];
   }
 
-  /** Nothing more is written off the event loop: the folder is gone, or its disk is not to be touched. */
+  /** Stops background writes, because the directory was deleted or its disk is offline. */
   abandon(): void {
     this.isAbandoned = true;
   }
 
-  /** The log's folder has been renamed to this. */
+  /** Updates the path after the log's directory has been renamed. */
   movedTo(directory: string): void {
     this.directory = directory;
   }
 
-  /** Takes over the history of another log, of which this one is a copy. Writes nothing. */
+  /** Copies the entries of another log's cache, without writing the file. */
   copyFrom(other: LeaderEpochs): void {
     this.entries = other.entries;
   }
 
-  /** Drops epochs that begin at or after `endOffset`; `persist` is to follow. */
+  /** Drops epochs that start at or after `endOffset`. The caller must persist the change. */
   truncateFromEnd(endOffset: number): void {
-    const kept = this.entries.filter(({ startOffset }) => startOffset < endOffset);
-    if (kept.length < this.entries.length) this.entries = kept;
+    const retained = this.entries.filter(({ startOffset }) => startOffset < endOffset);
+    if (retained.length < this.entries.length) this.entries = retained;
   }
 
   /** Whether the log start offset has moved past epochs that the file may still have. */
@@ -107,7 +108,7 @@ export class LeaderEpochs {
     return this.startRaised;
   }
 
-  /** Whether the history is fsynced. */
+  /** Whether the current entries are fsynced. */
   get isWritten(): boolean {
     return this.hasWritten(this.entries);
   }
@@ -122,8 +123,8 @@ export class LeaderEpochs {
   }
 
   /**
-   * Leaves the file as it is until `release`: the log was cut, and a power loss could bring back what had been
-   * there, which must not count for an epoch that came later.
+   * Blocks writes to the file until `release`. After a truncation, a power failure could restore
+   * the truncated records, and they must not be attributed to a later epoch.
    */
   hold(): void {
     this.holds++;
@@ -133,12 +134,12 @@ export class LeaderEpochs {
     this.holds--;
   }
 
-  /** Fsyncs the history if it has changed. Blocks, so only recovery may call it. */
+  /** Fsyncs the entries if they have changed. Blocks, so only recovery may call it. */
   persist(): void {
     if (!this.isWritten && this.holds === 0) this.write();
   }
 
-  /** The same off the event loop; fulfils once all that the history has now is there. */
+  /** Like `persist`, but off the event loop. Resolves once the current entries are fsynced. */
   async persistInBackground(): Promise<void> {
     while (this.replacing !== null) await this.replacing;
     if (this.isWritten || this.isAbandoned || this.holds > 0) return;
@@ -155,13 +156,13 @@ export class LeaderEpochs {
     const { entries, path } = this;
     this.written = null;
     const isWritten = await this.files.replaceInBackground(path, leaderEpochBytes(entries));
-    if (isWritten) this.written ??= entries; // Unless `write` has come after it.
+    if (isWritten) this.written ??= entries; // Unless a later `write` has superseded it.
     else if (this.isAbandoned || this.written !== null) return;
-    else if (path !== this.path) await this.replace(); // The log has moved meanwhile.
+    else if (path !== this.path) await this.replace(); // The log was moved during the write.
     else throw new MissingDirectoryError(path);
   }
 
-  /** The same where the log's start was raised since, and not for what was only assigned. */
+  /** Like `persistInBackground`, but only if the log start offset has moved past an epoch. */
   async persistStart(): Promise<void> {
     if (!this.startRaised) return;
     this.startRaised = false;
@@ -174,9 +175,9 @@ export class LeaderEpochs {
   }
 
   /**
-   * First step of closing a log that ends at `endOffset`. An epoch without records is dropped, or the
-   * next start would rewrite the files of thousands of idle partitions. The history goes to a temporary
-   * file, which `endClosing` renames after one fsync of the whole disk.
+   * First step of closing a log that ends at `endOffset`. An epoch without records is dropped, or
+   * the next startup would rewrite the files of thousands of idle partitions. The entries go to a
+   * temporary file, which `endClosing` renames after one fsync of the whole disk.
    */
   beginClosing(endOffset: number): void {
     this.truncateFromEnd(endOffset);
@@ -190,7 +191,7 @@ export class LeaderEpochs {
     return this.isBeside || this.isWritten;
   }
 
-  /** Throws if the file would be left out of date, so that the shutdown does not count as clean. */
+  /** Throws if the file would be left out of date, so that the shutdown is not marked clean. */
   endClosing(): void {
     if (!this.canEndClosing && !this.isAbandoned) {
       throw new Error(`Failed to write ${this.path}: the log is still being truncated`);
@@ -202,8 +203,9 @@ export class LeaderEpochs {
   }
 
   /**
-   * Drops epochs that end at or before `startOffset`; the one it falls into begins there now.
-   * `persistStart` may follow late: a crash may bring the records back that the log had before.
+   * Drops epochs that end at or before `startOffset`, and moves the start of the epoch that
+   * contains it. `persistStart` may be called later, because a crash can restore the deleted
+   * records.
    */
   truncateFromStart(startOffset: number): void {
     const before = this.entries.filter((entry) => entry.startOffset <= startOffset);
@@ -214,8 +216,8 @@ export class LeaderEpochs {
   }
 
   /**
-   * Where an epoch ends: the largest epoch at or below the requested one, and the offset at which
-   * the next began. Both -1 where nothing is known of it.
+   * Returns the largest epoch at or below `requested` and its end offset, which is the start offset
+   * of the next epoch. Both are -1 if the epoch is unknown.
    */
   endOffsetFor(requested: number, logEndOffset: number): { epoch: number; endOffset: number } {
     const undefinedEnd = { epoch: UNDEFINED_EPOCH, endOffset: UNDEFINED_EPOCH_OFFSET };

@@ -5,8 +5,8 @@ import { LeaderEpochs } from "./leader_epochs.ts";
 
 const PATH = "/data/demo-0/leader-epoch-checkpoint";
 
-/** A history of `[epoch, first offset]`, on a disk of its own. */
-function historyOf(...entries: [epoch: number, startOffset: number][]) {
+/** Creates a persisted cache with these entries on a new in-memory disk. */
+function cacheOf(...entries: [epoch: number, startOffset: number][]) {
   const files = new MemoryFiles();
   files.makeDirectory("/data/demo-0");
   const epochs = new LeaderEpochs(files, "/data/demo-0");
@@ -18,8 +18,8 @@ function historyOf(...entries: [epoch: number, startOffset: number][]) {
 const entriesOf = (epochs: LeaderEpochs) =>
   epochs.all.map(({ epoch, startOffset }) => [epoch, startOffset]);
 
-Deno.test("leader epochs: each begins where its first record lies", () => {
-  const { files, epochs } = historyOf([1, 0], [4, 10]);
+Deno.test("leader epochs: each epoch starts at the offset of its first record", () => {
+  const { files, epochs } = cacheOf([1, 0], [4, 10]);
   assertEquals(files.readText(PATH), "0\n2\n1 0\n4 10\n");
   assertEquals(epochs.earliest, { epoch: 1, startOffset: 0 });
   assertEquals(epochs.latest, { epoch: 4, startOffset: 10 });
@@ -27,28 +27,28 @@ Deno.test("leader epochs: each begins where its first record lies", () => {
   assertEquals(entriesOf(new LeaderEpochs(files, "/data/demo-0")), [[1, 0], [4, 10]]);
 });
 
-Deno.test("leader epochs: one that is cut while it is on its way to the disk does not get there", async () => {
-  const { files, epochs } = historyOf([1, 0]);
-  const device = Promise.withResolvers<void>();
-  files.slowness = device.promise;
+Deno.test("leader epochs: an epoch truncated during a background write is not persisted", async () => {
+  const { files, epochs } = cacheOf([1, 0]);
+  const diskReady = Promise.withResolvers<void>();
+  files.slowness = diskReady.promise;
   epochs.assign(2, 7);
   const persisted = epochs.persistInBackground();
   epochs.truncateFromEnd(7);
   epochs.persist();
-  device.resolve();
+  diskReady.resolve();
   await persisted;
   assertEquals(files.readText(PATH), "0\n1\n1 0\n");
 });
 
-Deno.test("leader epochs: a log without records has none", () => {
-  const { files, epochs } = historyOf();
+Deno.test("leader epochs: an empty log has no epochs", () => {
+  const { files, epochs } = cacheOf();
   assertEquals([epochs.earliest, epochs.latest, epochs.latestEpoch], [undefined, undefined, -1]);
   files.openWrite(PATH).close();
   assertEquals(entriesOf(new LeaderEpochs(files, "/data/demo-0")), []);
 });
 
-Deno.test("leader epochs: one that begins is known at once, on disk when the log says so", () => {
-  const { files, epochs } = historyOf([1, 0]);
+Deno.test("leader epochs: a new epoch is visible immediately and written only by persist()", () => {
+  const { files, epochs } = cacheOf([1, 0]);
   epochs.assign(2, 7);
   assertEquals(entriesOf(epochs), [[1, 0], [2, 7]]);
   epochs.persistStart();
@@ -58,9 +58,9 @@ Deno.test("leader epochs: one that begins is known at once, on disk when the log
   assertEquals(files.readText(PATH), "0\n2\n1 0\n3 7\n", "epoch 2 had no records");
 });
 
-Deno.test("leader epochs: one that ends without a record leaves the file as it was", () => {
-  const { files, epochs } = historyOf([1, 0], [2, 7]);
-  files.failure = (operation) => new Error(`nothing is to ${operation} here`);
+Deno.test("leader epochs: closing in an epoch without records leaves the file unchanged", () => {
+  const { files, epochs } = cacheOf([1, 0], [2, 7]);
+  files.failure = (operation) => new Error(`unexpected ${operation}`);
   epochs.assign(3, 9);
   epochs.beginClosing(9);
   epochs.endClosing();
@@ -71,19 +71,19 @@ Deno.test("leader epochs: one that ends without a record leaves the file as it w
   assertEquals(files.readText(PATH), "0\n1\n1 0\n");
 });
 
-Deno.test("leader epochs: further records of the latest epoch change nothing", () => {
-  const { files, epochs } = historyOf([1, 0]);
-  files.failure = () => new Error("nothing is to be written");
+Deno.test("leader epochs: assigning the latest epoch again changes nothing", () => {
+  const { files, epochs } = cacheOf([1, 0]);
+  files.failure = () => new Error("unexpected write");
   epochs.assign(1, 0);
   epochs.assign(1, 5);
   epochs.persist();
   assertEquals(entriesOf(epochs), [[1, 0]]);
 });
 
-Deno.test("leader epochs: a new entry drops what contradicts it", () => {
+Deno.test("leader epochs: a new entry removes conflicting entries", () => {
   const before: [number, number][] = [[1, 0], [3, 10], [5, 20]];
   const after = (epoch: number, startOffset: number) => {
-    const { epochs } = historyOf(...before);
+    const { epochs } = cacheOf(...before);
     epochs.assign(epoch, startOffset);
     return entriesOf(epochs);
   };
@@ -94,24 +94,24 @@ Deno.test("leader epochs: a new entry drops what contradicts it", () => {
   assertEquals(after(9, 0), [[9, 0]]);
 });
 
-Deno.test("leader epochs: cutting the log's end drops epochs that begin there or later", () => {
-  const cut = (endOffset: number) => {
-    const { files, epochs } = historyOf([1, 0], [3, 10], [5, 20]);
+Deno.test("leader epochs: truncateFromEnd() drops epochs that start at or after the offset", () => {
+  const truncate = (endOffset: number) => {
+    const { files, epochs } = cacheOf([1, 0], [3, 10], [5, 20]);
     epochs.truncateFromEnd(endOffset);
     epochs.persist();
     assertEquals(entriesOf(new LeaderEpochs(files, "/data/demo-0")), entriesOf(epochs));
     return entriesOf(epochs);
   };
-  assertEquals(cut(25), [[1, 0], [3, 10], [5, 20]]);
-  assertEquals(cut(21), [[1, 0], [3, 10], [5, 20]]);
-  assertEquals(cut(20), [[1, 0], [3, 10]]);
-  assertEquals(cut(10), [[1, 0]]);
-  assertEquals(cut(0), []);
+  assertEquals(truncate(25), [[1, 0], [3, 10], [5, 20]]);
+  assertEquals(truncate(21), [[1, 0], [3, 10], [5, 20]]);
+  assertEquals(truncate(20), [[1, 0], [3, 10]]);
+  assertEquals(truncate(10), [[1, 0]]);
+  assertEquals(truncate(0), []);
 });
 
-Deno.test("leader epochs: raising the log's start drops epochs before, the one there begins there", () => {
+Deno.test("leader epochs: truncateFromStart() drops earlier epochs and adjusts the first start offset", () => {
   const raise = (startOffset: number, ...entries: [number, number][]) => {
-    const { files, epochs } = historyOf(...entries);
+    const { files, epochs } = cacheOf(...entries);
     epochs.truncateFromStart(startOffset);
     epochs.persist();
     assertEquals(entriesOf(new LeaderEpochs(files, "/data/demo-0")), entriesOf(epochs));
@@ -127,32 +127,32 @@ Deno.test("leader epochs: raising the log's start drops epochs before, the one t
   assertEquals(raise(99), []);
 });
 
-Deno.test("leader epochs: an epoch ends where the next begins (KIP-101)", () => {
-  const { epochs } = historyOf([2, 5], [3, 10], [6, 20]);
+Deno.test("leader epochs: an epoch ends at the start offset of the next one (KIP-101)", () => {
+  const { epochs } = cacheOf([2, 5], [3, 10], [6, 20]);
   const end = (epoch: number) => {
     const { epoch: found, endOffset } = epochs.endOffsetFor(epoch, 30);
     return [found, endOffset];
   };
   assertEquals(end(2), [2, 10]);
   assertEquals(end(3), [3, 20]);
-  assertEquals(end(4), [3, 20], "between two epochs, the one before counts");
-  assertEquals(end(6), [6, 30], "the latest ends at the log's end");
-  assertEquals(end(0), [0, 5], "before the first, the log's first known offset counts");
-  assertEquals(end(7), [-1, -1], "of a later one nothing is known");
+  assertEquals(end(4), [3, 20], "a missing epoch resolves to the previous one");
+  assertEquals(end(6), [6, 30], "the latest epoch ends at the log end offset");
+  assertEquals(end(0), [0, 5], "an epoch before the first ends at the first start offset");
+  assertEquals(end(7), [-1, -1], "a future epoch is undefined");
   assertEquals(end(-1), [-1, -1]);
-  assertEquals(historyOf().epochs.endOffsetFor(0, 30), { epoch: -1, endOffset: -1 });
+  assertEquals(cacheOf().epochs.endOffsetFor(0, 30), { epoch: -1, endOffset: -1 });
 });
 
-Deno.test("leader epochs: what is on its way to the disk when the log is closed does not come last", async () => {
-  const { files, epochs } = historyOf([1, 0]);
-  const device = Promise.withResolvers<void>();
+Deno.test("leader epochs: a background write in flight during close does not overwrite newer entries", async () => {
+  const { files, epochs } = cacheOf([1, 0]);
+  const diskReady = Promise.withResolvers<void>();
   epochs.assign(2, 10);
-  files.slowness = device.promise;
+  files.slowness = diskReady.promise;
   const persisted = epochs.persistInBackground();
   epochs.assign(3, 20);
   epochs.beginClosing(30);
   assertEquals(epochs.canEndClosing, false);
-  device.resolve();
+  diskReady.resolve();
   await persisted;
   assertEquals(epochs.canEndClosing, false);
   await epochs.persistInBackground();
@@ -160,7 +160,7 @@ Deno.test("leader epochs: what is on its way to the disk when the log is closed 
   assertEquals(files.exists(`${PATH}.tmp`), false);
 });
 
-Deno.test("leader epochs: a sync that ends while the log is closed leaves the file whole", async () => {
+Deno.test("leader epochs: a background write that completes during close leaves the file intact", async () => {
   const directory = Deno.makeTempDirSync({ prefix: "takhin_" });
   const epochs = new LeaderEpochs(systemFiles, directory);
   epochs.assign(1, 0);

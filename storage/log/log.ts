@@ -1,9 +1,9 @@
 /**
- * The log of one partition: segments, indexes, leader epochs and producer state, on disk in
- * Kafka's formats.
+ * The log of one partition: segments, indexes, leader epochs and producer state, stored in Kafka's
+ * on-disk formats.
  *
- * What is appended can be read at once and is on file after `flush`, which the owner calls once per turn
- * of the event loop; only then may the high watermark pass it.
+ * Appended records are readable immediately. They reach the file on `flush`, which the owner calls
+ * once per event loop iteration. Only then may the high watermark pass them.
  */
 import { KafkaError } from "../../protocol/errors.ts";
 import type { LeaderEpochs } from "./leader_epochs.ts";
@@ -28,7 +28,7 @@ import { partitionDirectoryName, type TopicPartition } from "../topic_partition.
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import type { VerificationGuard } from "../producer/transaction_verification.ts";
 
-/** Nobody was asked about a transaction. */
+/** The context of an append that the transaction coordinator has not verified. */
 const NO_TRANSACTION: TransactionContext = { guard: null, markerVersion: 0 };
 
 export class PartitionLog {
@@ -41,7 +41,7 @@ export class PartitionLog {
   private readonly offsets: LogOffsets;
   private readonly parts: LogParts;
   private readonly health: LogHealth<PartitionLog>;
-  /** Made when it is needed: few logs are ever cut. */
+  /** Created lazily, because few logs are ever truncated. */
   private cuts: LogTruncation | null = null;
   /** `TOPIC-N`. */
   readonly name: string;
@@ -72,7 +72,7 @@ export class PartitionLog {
     return this.parts.segments.config;
   }
 
-  /** New settings hold from the next append on. */
+  /** A new config applies from the next append. */
   set config(config: LogConfig) {
     this.parts.segments.config = config;
   }
@@ -81,7 +81,7 @@ export class PartitionLog {
     return this.offsets.logStartOffset;
   }
 
-  /** The offset that the next record gets. */
+  /** The offset of the next record to be appended. */
   get logEndOffset(): number {
     return this.offsets.logEndOffset;
   }
@@ -90,20 +90,20 @@ export class PartitionLog {
     return this.offsets.highWatermark;
   }
 
-  /** Up to where readers of committed data may read. */
+  /** Consumers with `read_committed` may read up to this offset. */
   get lastStableOffset(): number {
     return this.offsets.lastStableOffset;
   }
 
   /**
-   * Everything before it is known to be on the device, indexes included: recovery begins here. Those
-   * of the active segment are only written when it is closed.
+   * Records and indexes below this offset are fsynced, so recovery starts here. The indexes of the
+   * active segment are written only when it is closed.
    */
   get recoveryPoint(): number {
     return this.parts.device.recoveryPoint;
   }
 
-  /** Everything before it is fsynced, except for the indexes of the active segment. */
+  /** Records below this offset are fsynced. The active segment's indexes may not be. */
   get durableOffset(): number {
     return this.parts.device.durableOffset;
   }
@@ -114,7 +114,7 @@ export class PartitionLog {
     return unsynced >= this.config.flushMessages || this.syncs.blocksAcks;
   }
 
-  /** Whether something has waited longer than `flush.ms` to go to the device. */
+  /** Whether any record has waited at least `flush.ms` for an fsync. */
   get isSyncDue(): boolean {
     const { sinceMs } = this.parts.device;
     const { flushMs } = this.config;
@@ -123,7 +123,7 @@ export class PartitionLog {
     return this.environment.clock.monotonic() - sinceMs >= flushMs;
   }
 
-  /** Whether nothing was written since the log was opened, and everything is on the device. */
+  /** Whether the log is fully fsynced and has not been modified since it was opened. */
   get isUntouched(): boolean {
     return this.parts.device.isUntouched;
   }
@@ -137,14 +137,14 @@ export class PartitionLog {
     return this.parts.segments.size;
   }
 
-  /** Where the segment begins that is still written. */
+  /** The base offset of the active segment. */
   get activeSegmentOffset(): number {
     return this.parts.segments.active.baseOffset;
   }
 
   /**
-   * Puts the `.cleaned` segment that was made from these neighbours in their place. Returns false,
-   * and gives it up, where one of them is gone or the log is not compacted any more.
+   * Replaces these adjacent segments with the `.cleaned` segment that was compacted from them.
+   * Discards it and returns false if one of them was deleted or the log is no longer compacted.
    */
   replaceSegments(replaced: readonly Segment[]): boolean {
     return this.health.guard(() => {
@@ -156,14 +156,14 @@ export class PartitionLog {
     });
   }
 
-  /** From now on the log answers KAFKA_STORAGE_ERROR; its files are closed, nothing is written. */
+  /** Closes the files without writing. Later operations throw KAFKA_STORAGE_ERROR. */
   takeOffline(failure: Error): void {
     this.health.takeOffline(failure);
   }
 
   /**
-   * Appends one batch as the partition's leader: validates it and gives it offsets, epoch and, where
-   * the topic says so, time. Throws `KafkaError` with Kafka's code for what is wrong with it.
+   * Validates a batch, assigns its offsets, leader epoch and (for LogAppendTime) timestamp, and
+   * appends it. Throws `KafkaError` with Kafka's error code if the batch is invalid.
    */
   appendAsLeader(
     bytes: Uint8Array,
@@ -181,26 +181,26 @@ export class PartitionLog {
     });
   }
 
-  /** Appends whole batches that have their offsets and epochs already, as a follower does. */
+  /** Appends complete batches that already have offsets and leader epochs, as a follower does. */
   appendAssigned(bytes: Uint8Array): void {
     this.environment.onDirty(this);
     this.health.guard(() => appendAssigned(this.parts, bytes));
   }
 
   /**
-   * Begins to ask the coordinator of a transaction about a batch: what to give to `appendAsLeader`;
-   * null where the transaction is known here. Throws INVALID_PRODUCER_EPOCH.
+   * Starts verifying a batch with the transaction coordinator. Returns the guard to pass to
+   * `appendAsLeader`, or null if the transaction is already open. Throws INVALID_PRODUCER_EPOCH.
    */
   beginVerification(batch: ProducedBy, bumpsEpoch: boolean): VerificationGuard | null {
     return this.producerState.beginVerification(batch, bumpsEpoch, this.environment.clock.now());
   }
 
-  /** The aborted transactions of which records may lie in a slice that was read from `offset` on. */
+  /** Returns the aborted transactions that may overlap a slice that was read from `offset`. */
   abortedTransactions(slice: LogSlice, offset: number): AbortedTransaction[] {
     return this.health.guard(() => this.parts.segments.abortedIn(slice, offset, this.logEndOffset));
   }
 
-  /** Writes what was appended to the file, and keeps it in memory unless no reader comes for it. */
+  /** Writes appended records to the file. They stay in the tail cache if `keepsTail` is true. */
   flush(keepsTail = true): void {
     const { segments } = this.parts;
     this.health.guard(() => segments.active.flush());
@@ -208,15 +208,15 @@ export class PartitionLog {
   }
 
   /**
-   * Forces everything that the log has to the device, off the event loop. Returns up to where all is
-   * there then: not up to the end that it has now where it was cut meanwhile.
+   * Fsyncs the log off the event loop and returns the offset up to which it is fsynced. If the log
+   * is truncated in the meantime, that may be lower than the current log end offset.
    */
   async sync(): Promise<number> {
     this.health.requireOnline();
-    const { device } = this.parts;
-    device.noteUnderWay();
+    const { device: progress } = this.parts;
+    progress.noteUnderWay();
     await this.health.guardLater(this.parts.syncs.everything());
-    return device.endOffset;
+    return progress.endOffset;
   }
 
   /** Raises the high watermark. Returns whether it moved. */
@@ -227,10 +227,10 @@ export class PartitionLog {
   }
 
   /**
-   * Reads at most `bytesMax` bytes from the batch that holds `offset` on, and nothing at or beyond
-   * `upperOffset`; null where there is nothing. A first batch that is larger comes whole with
-   * `minOneBatch` and not at all without.
-   * Throws OFFSET_OUT_OF_RANGE outside of what the log has.
+   * Reads up to `bytesMax` bytes, from the batch that contains `offset` to `upperOffset`
+   * (exclusive). Returns null if there is nothing to read. A first batch larger than `bytesMax` is
+   * returned in full if `minOneBatch` is true, and not at all otherwise. Throws OFFSET_OUT_OF_RANGE
+   * if `offset` is outside the log.
    */
   read(
     offset: number,
@@ -243,7 +243,8 @@ export class PartitionLog {
     if (!(offset >= logStartOffset && offset <= logEndOffset)) {
       throw new KafkaError(
         "OFFSET_OUT_OF_RANGE",
-        `Offset ${offset} of ${this.name} is not in [${logStartOffset}, ${logEndOffset}]`,
+        `Received request for offset ${offset} for partition ${this.name}, but we only have ` +
+          `log segments in the range ${logStartOffset} to ${logEndOffset}`,
       );
     }
     if (offset >= upperOffset) return null;
@@ -252,27 +253,29 @@ export class PartitionLog {
     );
   }
 
-  /** The first record at or after a time; null where there is none. */
+  /** Returns the first record at or after `timestamp`, or null if there is none. */
   findByTimestamp(timestamp: number): TimestampedOffset | null {
     const { segments } = this.parts;
     return this.health.guard(() => segments.findByTimestamp(timestamp, this.logStartOffset));
   }
 
-  /** The first record with the largest timestamp; null where no record has one. */
+  /** Returns the first record with the largest timestamp, or null if there is none. */
   findMaxTimestamp(): TimestampedOffset | null {
     return this.health.guard(() => this.parts.segments.findMaxTimestamp());
   }
 
   /**
-   * Lets the log begin at `offset`: what lies before is gone for readers, and whole segments before it
-   * are deleted, many of them bit by bit. Throws OFFSET_OUT_OF_RANGE beyond the high watermark.
+   * Advances the log start offset. Earlier records become unreadable immediately, and segments
+   * entirely below it are deleted incrementally. Throws OFFSET_OUT_OF_RANGE if `offset` is above
+   * the high watermark.
    */
   raiseLogStart(offset: number): void {
     const { logStartOffset, highWatermark } = this.offsets;
     if (offset > highWatermark) {
       throw new KafkaError(
         "OFFSET_OUT_OF_RANGE",
-        `Log of ${this.name} cannot begin at ${offset}: its high watermark is ${highWatermark}`,
+        `Cannot increment the log start offset to ${offset} of partition ${this.name} since ` +
+          `it is larger than the high watermark ${highWatermark}`,
       );
     }
     if (offset <= logStartOffset) return;
@@ -280,14 +283,14 @@ export class PartitionLog {
     if (!this.parts.isTrimming) trim(this.parts, this.health);
   }
 
-  /** Where the log begins is known for good: its history of epochs needs nothing from before. */
+  /** Called once the log start offset is checkpointed, so that earlier epochs can be dropped. */
   noteStartKept(): void {
     this.syncs.leaderEpochsStartSoon();
   }
 
   /**
-   * Deletes segments that retention no longer keeps, some at a time: it is to be called again until it
-   * returns none. Returns how many went, for each reason.
+   * Deletes a limited number of expired segments and returns the count for each reason. Call it
+   * repeatedly until the result is empty.
    */
   enforceRetention(): readonly Expired[] {
     const expired = this.health.guard(() => deleteExpired(this.parts));
@@ -296,35 +299,39 @@ export class PartitionLog {
   }
 
   /**
-   * Cuts the log so that it ends at `offset`, as a follower does that has what its leader has not
-   * (KIP-101); the batch that holds `offset` goes as a whole. Returns whether there was anything to cut
-   * (`UnifiedLog.truncateTo` in Kafka). Nothing may be appended before the promise fulfils. Where it
-   * `waitsForDevice`, a power loss brings nothing back afterwards.
+   * Truncates the log to `offset`, as a follower does after it has diverged from the leader
+   * (KIP-101, `UnifiedLog.truncateTo` in Kafka). The batch that contains `offset` is removed
+   * entirely. Resolves to whether anything was truncated; nothing may be appended until then. With
+   * `waitsForSync`, a later power failure cannot restore the truncated records.
    */
-  async truncateTo(offset: number, waitsForDevice = true): Promise<boolean> {
-    if (offset < 0) throw new RangeError(`${this.name} cannot be cut at ${offset}`);
+  async truncateTo(offset: number, waitsForSync = true): Promise<boolean> {
+    if (offset < 0) {
+      throw new RangeError(
+        `Cannot truncate partition ${this.name} to a negative offset (${offset})`,
+      );
+    }
     this.cuts ??= new LogTruncation(this.parts, this.health);
-    return await this.cuts.truncateTo(offset, waitsForDevice);
+    return await this.cuts.truncateTo(offset, waitsForSync);
   }
 
-  /** The same, but gives up all records; the log begins at `offset`, too (`truncateFullyAndStartAt`). */
-  truncateFullyAndStartAt(offset: number, waitsForDevice = true): Promise<void> {
+  /** Like `truncateTo`, but deletes all records and also sets the log start offset to `offset`. */
+  truncateFullyAndStartAt(offset: number, waitsForSync = true): Promise<void> {
     this.cuts ??= new LogTruncation(this.parts, this.health);
-    return this.cuts.startAnewAt(offset, waitsForDevice);
+    return this.cuts.startAnewAt(offset, waitsForSync);
   }
 
-  /** Does at once what is left of a cut: something is to be appended. Throws `KafkaError`. */
+  /** Completes a pending truncation synchronously, before an append. Throws `KafkaError`. */
   finishTruncation(): void {
     this.cuts?.finish();
   }
 
-  /** The next record gets `offset`, as in a log from whose end compaction has removed some. */
+  /** Advances the log end offset to `offset`, as if compaction had removed the last records. */
   skipTo(offset: number): void {
     this.offsets.setEnd(offset);
     this.health.guard(() => this.parts.roll(offset));
   }
 
-  /** Takes over what another log, of which this is a copy, knows besides records. */
+  /** Copies the leader epochs, producer state and offsets of the log that this one replaces. */
   takeOver(original: PartitionLog): void {
     this.health.guard(() => {
       this.leaderEpochs.copyFrom(original.leaderEpochs);
@@ -334,25 +341,25 @@ export class PartitionLog {
     this.raiseLogStart(original.logStartOffset);
   }
 
-  /** Forgets producers that were idle for too long. */
+  /** Evicts producers that have been idle for `producer.id.expiration.ms`. */
   expireProducers(): void {
     const nowMs = this.environment.clock.now();
     this.producerState.removeExpired(nowMs, this.config.producerIdExpirationMs);
   }
 
-  /** Closes the log in order: everything on file and device, a snapshot of the producers. */
+  /** Closes the log cleanly: writes a producer snapshot, then flushes and fsyncs the log. */
   async close(): Promise<void> {
     if (this.isOffline) return this.abandon();
-    const { leaderEpochs, device } = this.parts;
+    const { leaderEpochs, device: progress } = this.parts;
     this.parts.isClosing = true;
     leaderEpochs.truncateFromEnd(this.logEndOffset);
     if (!leaderEpochs.isWritten) await this.health.guardLater(this.syncs.leaderEpochs());
     this.finish();
-    if (!device.isUntouched) await this.sync();
+    if (!progress.isUntouched) await this.sync();
     this.closeFinished();
   }
 
-  /** Writes everything to its files that an orderly stop leaves; the device is yet to have it. */
+  /** Writes the files that a clean shutdown requires, without fsyncing them. */
   finish(): void {
     this.parts.isClosing = true;
     const { segments, producerState, leaderEpochs } = this.parts;
@@ -363,7 +370,7 @@ export class PartitionLog {
     });
   }
 
-  /** Closes the log after `finish`, once everything is on the device but, perhaps, the name of a file. */
+  /** Closes the log after `beginClosing` and an fsync. A final rename may not be fsynced yet. */
   closeFinished(): void {
     const { parts } = this;
     this.health.guard(() => parts.leaderEpochs.endClosing());
@@ -372,25 +379,25 @@ export class PartitionLog {
     parts.segments.close();
   }
 
-  /** The log's folder has been renamed to this; whoever reads goes on. */
+  /** Updates paths after the log's directory has been renamed. Reads in progress continue. */
   movedTo(directory: string): void {
     this.parts.segments.movedTo(directory);
     this.leaderEpochs.movedTo(directory);
     this.producerState.movedTo(directory);
   }
 
-  /** Whether the log may still be shortened: it is neither offline nor closed or deleted. */
+  /** Whether segments may still be deleted: the log is not offline, closed or deleted. */
   get isInUse(): boolean {
     return this.parts.isInUse && !this.isOffline;
   }
 
-  /** The log's folder is about to be moved out of its place. */
+  /** Called before the log's directory is renamed for removal. */
   retire(): void {
     this.release();
     this.parts.segments.retire();
   }
 
-  /** Gives up all files without writing. */
+  /** Closes all files without writing. */
   abandon(): void {
     this.release();
     this.parts.segments.close();

@@ -7,17 +7,16 @@ import { batchOfSize, producerBatch, TEST_TIME_MS, textBatch } from "../testing/
 import { settle } from "../testing/settle.ts";
 import { bytesOf, TestLog } from "../testing/test_log.ts";
 
-/** The name of the error that `run` throws. */
+/** Returns the name of the Kafka error that `run` throws. */
 const errorOf = (run: () => unknown) => assertThrows(run, KafkaError).errorName;
 
 const batchesIn = (test: TestLog, from = 0) => [...batchesOf(bytesOf(test.read(from)))];
 
-/** The log files of the folder. */
 const logFiles = (test: TestLog) => test.names.filter((name) => name.endsWith(".log"));
 
 const logName = (offset: number) => `${String(offset).padStart(20, "0")}.log`;
 
-Deno.test("appending: records get the offsets that follow, and come back", () => {
+Deno.test("append: records get consecutive offsets and can be read back", () => {
   const test = new TestLog();
   assertEquals(test.append("a", "b"), {
     firstOffset: 0,
@@ -34,7 +33,7 @@ Deno.test("appending: records get the offsets that follow, and come back", () =>
   assertEquals(test.log.size, batchesIn(test).reduce((sum, { size }) => sum + size, 0));
 });
 
-Deno.test("appending: the file has the client's bytes, but offset and epoch in the header", () => {
+Deno.test("append: the stored batch differs from the client's only in offset and leader epoch", () => {
   const test = new TestLog();
   test.append("before");
   const sent = textBatch(["a", "b"]);
@@ -47,7 +46,7 @@ Deno.test("appending: the file has the client's bytes, but offset and epoch in t
   assertEquals(file.subarray(stored.at + 16), sent.subarray(16));
 });
 
-Deno.test("appending: it is on file after the flush, which is asked for", () => {
+Deno.test("append: marks the log dirty, and flush() writes the batch to the file", () => {
   const test = new TestLog();
   test.log.appendAsLeader(textBatch(["a"]), 0, "client");
   assertEquals(test.dirtied, 1);
@@ -57,59 +56,63 @@ Deno.test("appending: it is on file after the flush, which is asked for", () => 
   assertEquals(test.files.readFile(test.path(logName(0))).length, test.log.size);
 });
 
-Deno.test("appending: a new epoch of the leader is noted with its first offset", () => {
+Deno.test("append: a new leader epoch is recorded with its start offset", () => {
   const test = new TestLog();
   test.appendBatch(textBatch(["a", "b"]), 2);
   test.appendBatch(textBatch(["c"]), 2);
   test.appendBatch(textBatch(["d"]), 5);
-  const noted = [{ epoch: 2, startOffset: 0 }, { epoch: 5, startOffset: 3 }];
-  assertEquals(test.log.leaderEpochs.all, noted);
+  const expected = [{ epoch: 2, startOffset: 0 }, { epoch: 5, startOffset: 3 }];
+  assertEquals(test.log.leaderEpochs.all, expected);
   test.log.flush();
-  assertEquals(test.crash().leaderEpochs.all, noted, "what is not on disk yet is in the batches");
+  assertEquals(
+    test.crash().leaderEpochs.all,
+    expected,
+    "unpersisted epochs are recovered from the batches",
+  );
 });
 
-Deno.test("appending: epochs are on disk before recovery looks past their batches", async () => {
+Deno.test("append: leader epochs are persisted before the recovery point passes their batches", async () => {
   const test = new TestLog({ segmentBytes: 100 });
   test.appendBatch(textBatch(["a", "b"]), 2);
-  const kept = () => test.files.readText(test.path("leader-epoch-checkpoint"));
-  assertEquals(kept(), "", "a first record waits for no device");
+  const checkpoint = () => test.files.readText(test.path("leader-epoch-checkpoint"));
+  assertEquals(checkpoint(), "", "the first append does not write the checkpoint");
   test.appendBatch(textBatch(["c"]), 5);
   await settle(() => test.log.recoveryPoint > 0);
-  assertEquals([test.log.segments.count, kept()], [2, "0\n2\n2 0\n5 2\n"]);
+  assertEquals([test.log.segments.count, checkpoint()], [2, "0\n2\n2 0\n5 2\n"]);
 });
 
-Deno.test("appending: a batch with a wrong checksum is refused", () => {
+Deno.test("append: a batch with an invalid CRC or magic is rejected", () => {
   const test = new TestLog();
-  const damaged = textBatch(["a"]);
-  damaged[damaged.length - 1] ^= 1;
-  assertEquals(errorOf(() => test.appendBatch(damaged)), "CORRUPT_MESSAGE");
+  const corrupt = textBatch(["a"]);
+  corrupt[corrupt.length - 1] ^= 1;
+  assertEquals(errorOf(() => test.appendBatch(corrupt)), "CORRUPT_MESSAGE");
   const old = textBatch(["a"]);
   old[16] = 1;
   assertEquals(errorOf(() => test.appendBatch(old)), "CORRUPT_MESSAGE");
   assertEquals(test.log.logEndOffset, 0);
 });
 
-Deno.test("appending: a client's batch begins at offset 0, a coordinator's may not", () => {
+Deno.test("append: only client batches must have base offset 0", () => {
   const test = new TestLog();
   const batch = () => textBatch(["a"], { baseOffset: 5 });
   assertEquals(errorOf(() => test.appendBatch(batch())), "INVALID_RECORD");
   assertEquals(test.log.appendAsLeader(batch(), 0, "coordinator").firstOffset, 0);
 });
 
-Deno.test("appending: an unknown codec is refused", () => {
+Deno.test("append: an unknown compression codec is rejected", () => {
   const batch = textBatch(["a"]);
   batch[22] = 5;
   new BatchView(batch).updateCrc();
   assertEquals(errorOf(() => new TestLog().appendBatch(batch)), "UNKNOWN_SERVER_ERROR");
 });
 
-Deno.test("appending: a batch of max.message.bytes is taken, a larger one is not", () => {
+Deno.test("append: a batch of max.message.bytes is accepted and a larger one is rejected", () => {
   const test = new TestLog({ maxMessageBytes: 1000 });
   assertEquals(test.appendBatch(batchOfSize(1000)).firstOffset, 0);
   assertEquals(errorOf(() => test.appendBatch(batchOfSize(1001))), "MESSAGE_TOO_LARGE");
 });
 
-Deno.test("appending: max.message.bytes holds for what the broker rewrote, too", () => {
+Deno.test("append: max.message.bytes also applies to a batch that the broker has rewritten", () => {
   const test = new TestLog({ maxMessageBytes: 1000, compressionType: "uncompressed" });
   const small = buildBatch([{ timestamp: TEST_TIME_MS, value: new Uint8Array(5000) }], {
     compression: 1,
@@ -117,27 +120,27 @@ Deno.test("appending: max.message.bytes holds for what the broker rewrote, too",
   assertEquals(errorOf(() => test.appendBatch(small)), "MESSAGE_TOO_LARGE");
 });
 
-Deno.test("appending: a batch must fit into one segment", () => {
+Deno.test("append: a batch larger than segment.bytes is rejected", () => {
   const test = new TestLog({ segmentBytes: 500 });
   assertEquals(test.appendBatch(batchOfSize(500)).firstOffset, 0);
   assertEquals(errorOf(() => test.appendBatch(batchOfSize(501))), "RECORD_LIST_TOO_LARGE");
 });
 
-Deno.test("appending: with log append time, the answer has the broker's time", () => {
+Deno.test("append: with LogAppendTime, the result has the broker's timestamp", () => {
   const test = new TestLog({ logAppendTime: true });
   test.clock.advance(777);
   assertEquals(test.append("a").logAppendTimeMs, TEST_TIME_MS + 777);
   assertEquals(test.records()[0].timestamp, TEST_TIME_MS + 777);
 });
 
-Deno.test("appending: new settings hold from the next batch on", () => {
+Deno.test("append: a config change applies to the next batch", () => {
   const test = new TestLog();
   test.append("a");
   test.log.config = { ...test.log.config, maxMessageBytes: 70 };
   assertEquals(errorOf(() => test.appendBatch(batchOfSize(71))), "MESSAGE_TOO_LARGE");
 });
 
-Deno.test("appending: a repeated batch of a producer is answered as the first time, not appended", () => {
+Deno.test("append: a duplicate batch returns the original offsets and is not appended", () => {
   const test = new TestLog();
   const batch = (sequence: number) => producerBatch(9, 0, sequence, { count: 2 }).bytes;
   test.append("before");
@@ -150,7 +153,7 @@ Deno.test("appending: a repeated batch of a producer is answered as the first ti
   assertEquals(test.log.logEndOffset, 5);
 });
 
-Deno.test("appending: assigned batches keep offsets and epochs, several at a time", () => {
+Deno.test("append: a follower appends multiple batches with their offsets and epochs unchanged", () => {
   const test = new TestLog();
   const [a, b] = [
     textBatch(["a"], { baseOffset: 3, leaderEpoch: 1 }),
@@ -162,14 +165,14 @@ Deno.test("appending: assigned batches keep offsets and epochs, several at a tim
   assertEquals(test.log.leaderEpochs.all.map(({ epoch }) => epoch), [1, 2]);
 });
 
-Deno.test("appending: an assigned batch before the end is a failure of the log", () => {
+Deno.test("append: a follower batch below the log end offset takes the log offline", () => {
   const test = new TestLog();
   test.append("a");
   const error = errorOf(() => test.log.appendAssigned(textBatch(["b"], { baseOffset: 0 })));
   assertEquals([error, test.log.isOffline], ["KAFKA_STORAGE_ERROR", true]);
 });
 
-Deno.test("rolling: a segment ends before the batch that would make it larger than segment.bytes", () => {
+Deno.test("roll: a segment rolls before it would exceed segment.bytes", () => {
   const test = new TestLog({ segmentBytes: 300 });
   for (let i = 0; i < 3; i++) test.appendBatch(batchOfSize(100));
   assertEquals(logFiles(test), [logName(0)]);
@@ -178,7 +181,7 @@ Deno.test("rolling: a segment ends before the batch that would make it larger th
   assertEquals(test.records().map(({ offset }) => offset), [0, 1, 2, 3]);
 });
 
-Deno.test("rolling: by the records' time, from the first batch of the segment on", () => {
+Deno.test("roll: segment.ms is measured in record time from the segment's first batch", () => {
   const test = new TestLog({ segmentMs: 1000 });
   test.appendAt(TEST_TIME_MS, "a");
   test.appendAt(TEST_TIME_MS + 1000, "b");
@@ -189,7 +192,7 @@ Deno.test("rolling: by the records' time, from the first batch of the segment on
   assertEquals(logFiles(test), [logName(0), logName(3)]);
 });
 
-Deno.test("rolling: by the records' time after a restart as well", async () => {
+Deno.test("roll: segment.ms is still measured in record time after a restart", async () => {
   const test = new TestLog({ segmentMs: 1000 });
   test.appendAt(TEST_TIME_MS, "a");
   await test.reopen();
@@ -197,7 +200,7 @@ Deno.test("rolling: by the records' time after a restart as well", async () => {
   assertEquals(test.log.segments.count, 2);
 });
 
-Deno.test("rolling: without times in the records, by the clock from the segment's making on", () => {
+Deno.test("roll: without record timestamps, segment.ms is measured from the segment's creation", () => {
   const test = new TestLog({ segmentMs: 1000 });
   test.appendAt(-1, "a");
   test.clock.advance(1000);
@@ -208,14 +211,14 @@ Deno.test("rolling: without times in the records, by the clock from the segment'
   assertEquals(test.log.segments.count, 2);
 });
 
-Deno.test("rolling: an empty segment is not rolled, however old", () => {
+Deno.test("roll: an empty segment is never rolled by age", () => {
   const test = new TestLog({ segmentMs: 1000 });
   test.clock.advance(10_000);
   test.append("a");
   assertEquals(logFiles(test), [logName(0)]);
 });
 
-Deno.test("rolling: the jitter takes part of segment.ms off", () => {
+Deno.test("roll: jitter is subtracted from segment.ms", () => {
   const test = new TestLog({ segmentMs: 1000, segmentJitterMs: 1000 });
   test.appendAt(TEST_TIME_MS, "a");
   let elapsed = 0;
@@ -225,15 +228,15 @@ Deno.test("rolling: the jitter takes part of segment.ms off", () => {
   assert(elapsed < 1000, `rolled after ${elapsed} ms`);
 });
 
-Deno.test("rolling: when the offset index is full", () => {
+Deno.test("roll: a segment rolls when its offset index is full", () => {
   const test = new TestLog({ segmentIndexBytes: 3 * 12, indexIntervalBytes: 0 });
   for (let i = 0; i < 3; i++) test.appendAt(TEST_TIME_MS - i, "x");
-  assertEquals(test.log.segments.count, 1); // Two offsets are indexed, and one time.
+  assertEquals(test.log.segments.count, 1); // Two offset entries and one time entry.
   for (let i = 0; i < 3; i++) test.appendAt(TEST_TIME_MS - i, "x");
   assertEquals(test.log.segments.count, 2);
 });
 
-Deno.test("rolling: when the time index is full but for its last place", () => {
+Deno.test("roll: a segment rolls when its time index has only one slot left", () => {
   const test = new TestLog({ segmentIndexBytes: 3 * 12, indexIntervalBytes: 0 });
   for (let i = 0; i < 3; i++) test.appendAt(TEST_TIME_MS + i, "x");
   assertEquals(test.log.segments.count, 1);
@@ -245,7 +248,7 @@ Deno.test("rolling: when the time index is full but for its last place", () => {
   );
 });
 
-Deno.test("rolling: when an offset is too far from the segment's base for its index", () => {
+Deno.test("roll: a segment rolls when a relative offset would overflow the index", () => {
   const test = new TestLog();
   const assigned = (baseOffset: number) =>
     test.log.appendAssigned(textBatch(["a"], { baseOffset, leaderEpoch: 0 }));
@@ -255,11 +258,11 @@ Deno.test("rolling: when an offset is too far from the segment's base for its in
   assertEquals(logFiles(test), [logName(0), logName(0x80000000)]);
   const far = new TestLog();
   far.log.appendAssigned(textBatch(["a"], { baseOffset: 2 ** 40, leaderEpoch: 0 }));
-  assertEquals(logFiles(far), [logName(0), logName(2 ** 40)], "an empty segment, too");
+  assertEquals(logFiles(far), [logName(0), logName(2 ** 40)], "even an empty segment rolls");
   assertEquals(far.records(2 ** 40).length, 1);
 });
 
-Deno.test("rolling: the old segment is complete on disk, with a snapshot of the producers", () => {
+Deno.test("roll: writes the old segment's indexes and a producer snapshot", () => {
   const test = new TestLog({ segmentBytes: 250, indexIntervalBytes: 50 });
   test.appendBatch(producerBatch(9, 0, 0).bytes);
   while (test.log.segments.count === 1) test.appendBatch(batchOfSize(80));
@@ -272,21 +275,21 @@ Deno.test("rolling: the old segment is complete on disk, with a snapshot of the 
   assert(test.files.readFile(test.path("00000000000000000000.timeindex")).length >= 12);
 });
 
-Deno.test("rolling: the recovery point follows once the old segment is on the device", async () => {
+Deno.test("roll: the recovery point advances once the old segment is fsynced", async () => {
   const test = new TestLog({ segmentBytes: 250 });
   for (let i = 0; i < 5; i++) test.appendBatch(batchOfSize(100));
   assertEquals(test.log.recoveryPoint, 0);
   await test.log.sync();
-  assertEquals(test.log.recoveryPoint, 4, "the active segment has no indexes on file yet");
+  assertEquals(test.log.recoveryPoint, 4, "the active segment's indexes are not written yet");
   test.files.crash();
   const sizes = [0, 2, 4].map((offset) => test.files.readFile(test.path(logName(offset))).length);
   assertEquals(sizes, [200, 200, 100]);
 });
 
-Deno.test("rolling: the recovery point does not pass an older segment that is not on the device", async () => {
+Deno.test("roll: the recovery point does not skip an older segment that is not fsynced", async () => {
   const test = new TestLog({ segmentBytes: 250 });
   for (let i = 0; i < 5; i++) test.appendBatch(batchOfSize(100));
-  test.crash(); // Nothing of it was forced to the device.
+  test.crash(); // Nothing has been fsynced.
   test.appendBatch(batchOfSize(100));
   test.appendBatch(batchOfSize(100));
   await settle(() => test.log.recoveryPoint === 6);
@@ -295,7 +298,7 @@ Deno.test("rolling: the recovery point does not pass an older segment that is no
   assertEquals(sizes, [200, 200, 200]);
 });
 
-Deno.test("failing: a disk that fails takes the log offline, once and for good", () => {
+Deno.test("disk failure: a write error takes the log offline permanently and is reported once", () => {
   const test = new TestLog();
   test.append("a");
   test.log.appendAsLeader(textBatch(["b"]), 0, "client");
@@ -310,7 +313,7 @@ Deno.test("failing: a disk that fails takes the log offline, once and for good",
   assertEquals(test.failures.map(String), ["Error: no space left"]);
 });
 
-Deno.test("failing: a large batch for which the disk has no room takes the log offline at once", () => {
+Deno.test("disk failure: a large batch on a full disk takes the log offline immediately", () => {
   const test = new TestLog();
   test.append("a");
   test.files.failure = (operation) => operation === "write" ? new Error("no space left") : null;
@@ -318,7 +321,7 @@ Deno.test("failing: a large batch for which the disk has no room takes the log o
   assertEquals([test.log.isOffline, test.log.logEndOffset], [true, 1]);
 });
 
-Deno.test("failing: a sync that fails takes the log offline and moves no recovery point", async () => {
+Deno.test("disk failure: a failed fsync takes the log offline without advancing the recovery point", async () => {
   const test = new TestLog();
   test.append("a");
   test.files.failure = (operation) => operation === "sync" ? new Error("input/output error") : null;
@@ -327,16 +330,16 @@ Deno.test("failing: a sync that fails takes the log offline and moves no recover
   assertEquals([test.log.isOffline, test.log.recoveryPoint], [true, 0]);
 });
 
-Deno.test("failing: a closed log that is offline writes nothing", async () => {
+Deno.test("disk failure: closing an offline log writes nothing", async () => {
   const test = new TestLog();
   test.log.appendAsLeader(textBatch(["b"]), 0, "client");
-  test.files.failure = () => new Error("the disk is gone");
+  test.files.failure = () => new Error("disk failure");
   assertThrows(() => test.log.flush());
   await test.log.close();
   assertEquals(test.files.copy().readFile(test.path(logName(0))).length, 0);
 });
 
-Deno.test("watermarks: the high watermark rises, never beyond the end, never back", () => {
+Deno.test("watermarks: the high watermark only rises, and stops at the log end offset", () => {
   const test = new TestLog();
   test.append("a", "b", "c");
   assertEquals(test.log.highWatermark, 0);
@@ -347,7 +350,7 @@ Deno.test("watermarks: the high watermark rises, never beyond the end, never bac
   assertEquals(test.log.highWatermark, 3);
 });
 
-Deno.test("watermarks: the last stable offset stays before an open transaction", () => {
+Deno.test("watermarks: the last stable offset stops at an open transaction", () => {
   const test = new TestLog();
   test.append("a");
   test.appendBatch(producerBatch(9, 0, 0, { transactional: true }).bytes);
@@ -357,7 +360,7 @@ Deno.test("watermarks: the last stable offset stays before an open transaction",
   assertEquals(test.log.lastStableOffset, 1);
 });
 
-Deno.test("producers that were idle for producer.id.expiration.ms are forgotten", () => {
+Deno.test("producers expire after being idle for producer.id.expiration.ms", () => {
   const test = new TestLog({ producerIdExpirationMs: 1000 });
   test.appendBatch(producerBatch(9, 0, 0).bytes);
   test.clock.advance(999);

@@ -1,4 +1,4 @@
-/** Appending batches to a log: as the partition's leader, which checks them, or as they are. */
+/** The append paths of a log: with validation on the leader, and verbatim on a follower. */
 import { isOutOfDescriptors } from "../../lib/fs/files.ts";
 import { BatchView, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
 import { requireFitsSegment, requireSize, requireSound } from "./batch_checks.ts";
@@ -13,8 +13,8 @@ import { RELATIVE_OFFSET_MAX, type Segment } from "../segment/segment.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 
 /**
- * Validates a batch and gives it offsets, epoch and, where the topic says so, time. Throws `KafkaError`
- * with Kafka's code for what is wrong with it.
+ * Validates a batch and assigns its offsets, leader epoch and (for LogAppendTime) timestamp. Throws
+ * `KafkaError` with Kafka's error code if the batch is invalid.
  */
 export function assignBatch(
   { segments, offsets }: LogParts,
@@ -23,20 +23,20 @@ export function assignBatch(
   { leaderEpoch, origin, nowMs }: { leaderEpoch: number; origin: AppendOrigin; nowMs: number },
 ): BatchView {
   const { config } = segments;
-  const given = new BatchView(bytes);
-  requireSound(given, origin, name, config);
-  // Kafka has no use for the bit; here it would be taken for that of an encrypted batch.
-  if (given.isSealed) given.setStored(given.size, false);
+  const incoming = new BatchView(bytes);
+  requireSound(incoming, origin, name, config);
+  // Kafka ignores this attribute bit, but here it would mark the batch as encrypted.
+  if (incoming.isSealed) incoming.setStored(incoming.size, false);
   const assigned = { config, origin, baseOffset: offsets.logEndOffset, leaderEpoch, nowMs };
-  const { batch, rebuilt } = validateAndAssign(given, assigned);
+  const { batch, rebuilt } = validateAndAssign(incoming, assigned);
   if (rebuilt) requireSize(batch, name, config);
   requireFitsSegment(batch, name, config);
   return batch;
 }
 
 /**
- * Appends a batch that was assigned, unless it is there already. Throws `KafkaError` for its producer's mistakes,
- * and without a key for a topic that is encrypted.
+ * Appends an assigned batch unless it is a duplicate. Throws `KafkaError` if a producer check
+ * fails, or if the topic is encrypted and no key is configured.
  */
 export function appendOnce(
   parts: LogParts,
@@ -49,13 +49,13 @@ export function appendOnce(
   const { logStartOffset } = parts.offsets;
   const { config } = parts.segments;
   if (batch.hasProducerId) {
-    const known = origin === "client" ? findDuplicate(parts, batch) : undefined;
-    if (known !== undefined) {
-      const { firstOffset, lastOffset, timestamp: logAppendTimeMs } = known;
+    const duplicate = origin === "client" ? findDuplicate(parts, batch) : undefined;
+    if (duplicate !== undefined) {
+      const { firstOffset, lastOffset, timestamp: logAppendTimeMs } = duplicate;
       return { firstOffset, lastOffset, logAppendTimeMs, logStartOffset, duplicate: true };
     }
-    const isAsked = batch.isControl || config.transactionPartitionVerification;
-    producerState.check(batch, origin, isAsked ? transaction : null);
+    const needsVerification = batch.isControl || config.transactionPartitionVerification;
+    producerState.check(batch, origin, needsVerification ? transaction : null);
   }
   const { cipher = KEYLESS } = parts.environment;
   appendBatch(parts, config.encrypted ? cipher.seal(batch) : batch);
@@ -68,50 +68,53 @@ function findDuplicate(
   { producerState, segments }: LogParts,
   batch: BatchView,
 ): ProducedBatch | undefined {
-  const known = producerState.findDuplicate(batch);
-  if (known !== undefined) return known;
-  const isRecalled = recallBatches(batch, producerState.entries.get(batch.producerId), segments);
-  return isRecalled ? producerState.findDuplicate(batch) : undefined;
+  const duplicate = producerState.findDuplicate(batch);
+  if (duplicate !== undefined) return duplicate;
+  const isRestored = recallBatches(batch, producerState.entries.get(batch.producerId), segments);
+  return isRestored ? producerState.findDuplicate(batch) : undefined;
 }
 
-/** Appends whole batches that have their offsets and epochs already. */
+/** Appends complete batches that already have offsets and leader epochs. */
 export function appendAssigned(parts: LogParts, bytes: Uint8Array): void {
   const batch = new BatchView(bytes);
   for (let at = 0; at < bytes.length; at += batch.size) {
     batch.moveTo(at);
     const { logEndOffset } = parts.offsets;
     if (batch.baseOffset < logEndOffset) {
-      throw new RangeError(`Offset ${batch.baseOffset} is before ${logEndOffset}, the end`);
+      throw new RangeError(
+        `Unexpected offset in append: ${batch.baseOffset} is less than the log end offset ` +
+          `${logEndOffset}`,
+      );
     }
     appendBatch(parts, batch);
   }
 }
 
 /**
- * Recovery takes a gap between two segments for lost records, so a gap that a follower copies from a
- * compacted log goes inside the new segment, unless its indexes cannot span it.
+ * Recovery treats a gap between two segments as lost records, so a gap that a follower copies from
+ * a compacted log goes inside the new segment, unless its indexes cannot span it.
  */
 function rollOffsetFor(logEndOffset: number, batch: BatchView): number {
   return batch.lastOffset - logEndOffset <= RELATIVE_OFFSET_MAX ? logEndOffset : batch.baseOffset;
 }
 
 function appendBatch(parts: LogParts, batch: BatchView): void {
-  const { segments, offsets, producerState, device, environment } = parts;
+  const { segments, offsets, producerState, device: progress, environment } = parts;
   parts.leaderEpochs.assign(batch.leaderEpoch, batch.baseOffset);
   if (segments.shouldRollFor(batch)) parts.roll(rollOffsetFor(offsets.logEndOffset, batch));
   const segment = segments.active;
   const aborted = producerState.abortedBy(batch);
-  if (aborted !== null) noteAborted(segment, aborted);
+  if (aborted !== null) indexAbortedTransaction(segment, aborted);
   const position = segment.size;
   segment.append(batch.bytes.subarray(batch.at, batch.end));
-  noteInIndexes(segment, batch, position);
+  indexBatch(segment, batch, position);
   producerState.update(batch);
   offsets.setEnd(batch.nextOffset);
-  device.noteAppend(environment.clock);
+  progress.noteAppend(environment.clock);
 }
 
-/** The batch is there: where an index cannot be written for lack of descriptors, it has an entry less. */
-function noteInIndexes(segment: Segment, batch: BatchView, position: number): void {
+/** The batch is already appended, so running out of file descriptors only skips an index entry. */
+function indexBatch(segment: Segment, batch: BatchView, position: number): void {
   try {
     segment.noteBatch(batch, position);
   } catch (error) {
@@ -120,10 +123,10 @@ function noteInIndexes(segment: Segment, batch: BatchView, position: number): vo
 }
 
 /**
- * Notes an aborted transaction before its marker is appended, since this may fail: the index may know a
- * marker that is not there, but not lack one.
+ * Indexes an aborted transaction before its marker is appended, because indexing can fail. An entry
+ * without a marker is harmless, but a marker without an entry is not.
  */
-function noteAborted({ transactionIndex }: Segment, aborted: AbortedTransaction): void {
-  transactionIndex.truncateTo(aborted.lastOffset); // An earlier attempt may have come so far.
+function indexAbortedTransaction({ transactionIndex }: Segment, aborted: AbortedTransaction): void {
+  transactionIndex.truncateTo(aborted.lastOffset); // A failed attempt may have left an entry.
   transactionIndex.append(aborted);
 }

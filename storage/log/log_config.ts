@@ -1,6 +1,6 @@
 /**
- * The settings of one log, typed: what the topic configs (and the broker's defaults behind them)
- * come to. Field names are the topic configs' in camelCase.
+ * The typed config of a log, resolved from the topic configs and the broker defaults. Field names
+ * are the topic config names in camelCase.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { TopicConfig } from "../../config/topic/topic_config.ts";
@@ -10,36 +10,36 @@ export type TopicCompression = "producer" | "uncompressed" | "gzip" | "snappy" |
 
 export interface LogConfig {
   readonly segmentBytes: number;
-  /** Whether the file of a new segment has `segmentBytes` from the beginning. */
+  /** Whether new segment files are preallocated to `segmentBytes`. */
   readonly preallocate: boolean;
   readonly segmentMs: number;
   readonly segmentJitterMs: number;
   readonly segmentIndexBytes: number;
   readonly indexIntervalBytes: number;
   readonly maxMessageBytes: number;
-  /** Whether `cleanup.policy` has compact: records need keys. */
+  /** Whether `cleanup.policy` includes `compact`, which requires record keys. */
   readonly compact: boolean;
-  /** Whether `cleanup.policy` has delete. */
+  /** Whether `cleanup.policy` includes `delete`. */
   readonly delete: boolean;
   /** In milliseconds; -1 for no limit. */
   readonly retentionMs: number;
   /** In bytes; -1 for no limit. */
   readonly retentionBytes: number;
-  /** Share of a log that must not be compacted yet before it is, from 0 to 1. */
+  /** The uncompacted fraction of a log (0 to 1) at which it becomes eligible for compaction. */
   readonly minCleanableDirtyRatio: number;
-  /** How long records are safe from compaction, in milliseconds. */
+  /** The minimum time that a record stays uncompacted. */
   readonly minCompactionLagMs: number;
-  /** After how long records have to be compacted, in milliseconds; Infinity for no limit. */
+  /** The maximum time that a record stays ineligible for compaction; Infinity for no limit. */
   readonly maxCompactionLagMs: number;
-  /** How long tombstones outlive compaction, in milliseconds. */
+  /** How long tombstones are retained after compaction. */
   readonly deleteRetentionMs: number;
-  /** After so many messages what was appended goes to the device before it is acknowledged. */
+  /** Once this many records are unsynced, acknowledgments wait for an fsync. */
   readonly flushMessages: number;
-  /** The longest time that appended messages stay off the device, in milliseconds. */
+  /** The maximum time that appended records stay unsynced. */
   readonly flushMs: number;
   readonly compressionType: TopicCompression;
   readonly compressionLevels: CompressionLevels;
-  /** Whether what is appended is encrypted (`takhin.encryption`). */
+  /** Whether appended batches are encrypted (`takhin.encryption`). */
   readonly encrypted: boolean;
   readonly logAppendTime: boolean;
   readonly messageTimestampBeforeMaxMs: number;
@@ -47,7 +47,7 @@ export interface LogConfig {
   readonly minInsyncReplicas: number;
   readonly fileDeleteDelayMs: number;
   readonly producerIdExpirationMs: number;
-  /** Whether a transaction is only begun that its coordinator knows of (KIP-890). */
+  /** Whether the coordinator must verify a transaction before its first append (KIP-890). */
   readonly transactionPartitionVerification: boolean;
 }
 
@@ -82,12 +82,11 @@ export const DEFAULT_LOG_CONFIG: LogConfig = {
   transactionPartitionVerification: true,
 };
 
-/** After how long a segment is rolled, in milliseconds: in time to be compacted where that has a limit. */
+/** The age at which a segment rolls. `max.compaction.lag.ms` caps it for compacted logs. */
 export function maxSegmentMs({ compact, segmentMs, maxCompactionLagMs }: LogConfig): number {
   return compact ? Math.min(segmentMs, maxCompactionLagMs) : segmentMs;
 }
 
-/** What a topic's configs come to for its logs. */
 export function logConfigOf(topic: TopicConfig, broker: BrokerConfig): LogConfig {
   const policies = topic.list("cleanup.policy");
   return {

@@ -1,6 +1,6 @@
 /**
- * Every topic config that acts on a log is altered while the log is written: the effect is there from
- * the next append, segment, look or pass on.
+ * Alters each topic config that affects a log while the log is in use. The change must take effect
+ * with the next append, segment, retention check or compaction pass.
  */
 import { assert, assertEquals, assertNotEquals } from "../../lib/testing/assert.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
@@ -16,7 +16,7 @@ import { bytesOf, TestLog } from "../testing/test_log.ts";
 
 type Values = { readonly [N in TopicConfigName]?: string };
 
-/** A log whose topic has some configs, which can be altered. */
+/** A log whose topic configs can be altered. */
 class AlteredLog extends TestLog {
   constructor(values: Values = {}) {
     super(configOf(values));
@@ -26,12 +26,12 @@ class AlteredLog extends TestLog {
     this.log.config = configOf(values);
   }
 
-  /** Appends a batch of one record of `size` bytes. */
+  /** Appends a single-record batch of `size` bytes. */
   appendBytes(size: number, timestamp = TEST_TIME_MS): void {
     this.appendBatch(batchOfSize(size, timestamp));
   }
 
-  /** The name of the error with which a batch of one record is refused; null where it is taken. */
+  /** Appends one record. Returns the error name, or null if the record is accepted. */
   refusal(timestamp = TEST_TIME_MS): string | null {
     try {
       this.appendAt(timestamp, "a");
@@ -42,7 +42,7 @@ class AlteredLog extends TestLog {
     }
   }
 
-  /** The last batch as it is stored. */
+  /** The last batch, as stored. */
   get stored(): BatchView {
     return new BatchView(bytesOf(this.read(this.log.logEndOffset - 1)));
   }
@@ -63,16 +63,16 @@ function configOf(values: Values) {
   return logConfigOf(new TopicConfig(new Map(Object.entries(values)), broker), broker);
 }
 
-/** Text that compresses, the better the higher the level. */
+/** Text that compresses better at higher compression levels. */
 const PROSE = Array.from({ length: 4000 }, (_, i) => `${i * i % 977} ${i % 31 ** 2}`).join(" ");
 
-/** How many bytes the text takes as it is stored. */
+/** Appends `PROSE` and returns the size of the stored batch. */
 function storedSize(test: AlteredLog): number {
   test.appendBatch(textBatch([PROSE]));
   return test.stored.size;
 }
 
-/** A log of three closed segments of one batch each, a minute apart, and an active one. */
+/** Creates three closed segments and an active one, with one batch each, a minute apart. */
 function segmented(values: Values): AlteredLog {
   const test = new AlteredLog({ "internal.segment.bytes": "100", ...values });
   for (let i = 0; i < 4; i++) test.appendBytes(100, TEST_TIME_MS + i * 60_000);
@@ -81,7 +81,7 @@ function segmented(values: Values): AlteredLog {
   return test;
 }
 
-/** How many segments retention deletes with these configs, and no more. */
+/** Applies only these configs and returns how many segments retention deletes. */
 function deletedWith(test: AlteredLog, values: Values): number {
   test.alter({ "internal.segment.bytes": "100", ...values });
   return test.log.enforceRetention().reduce((sum, { count }) => sum + count, 0);
@@ -101,7 +101,7 @@ const EFFECTS: { readonly [N in TopicConfigName]?: () => void } = {
   "cleanup.policy"() {
     const test = segmented({ "retention.bytes": "0" });
     assertEquals(deletedWith(test, { "retention.bytes": "0", "cleanup.policy": "compact" }), 0);
-    assertEquals(test.refusal(), "INVALID_RECORD", "a compacted topic wants keys");
+    assertEquals(test.refusal(), "INVALID_RECORD", "a compacted topic requires keys");
     assertEquals(deletedWith(test, { "retention.bytes": "0", "cleanup.policy": "" }), 0);
     assertEquals(test.refusal(), null);
     assert(deletedWith(test, { "retention.bytes": "0", "cleanup.policy": "delete" }) > 0);
@@ -181,10 +181,10 @@ const EFFECTS: { readonly [N in TopicConfigName]?: () => void } = {
     test.alter({ ...aged, "segment.jitter.ms": String(DAY_MS) });
     test.appendBytes(100);
     test.appendBytes(100, TEST_TIME_MS + DAY_MS);
-    assertEquals(test.log.segments.count, 1, "the present segment was made without");
+    assertEquals(test.log.segments.count, 1, "the current segment was created without jitter");
     test.appendBytes(100, TEST_TIME_MS + DAY_MS + 1);
     test.appendBytes(100, TEST_TIME_MS + 2 * DAY_MS + 1);
-    assertEquals(test.log.segments.count, 3, "the next one was not");
+    assertEquals(test.log.segments.count, 3, "the next segment has jitter");
   },
   "segment.index.bytes"() {
     const dense = { "index.interval.bytes": "0" };
@@ -193,7 +193,7 @@ const EFFECTS: { readonly [N in TopicConfigName]?: () => void } = {
     test.alter({ ...small, "segment.index.bytes": "40" });
     for (let i = 0; i < 30; i++) test.appendBytes(100);
     const lengths = test.log.segments.closed.map(({ size }) => size);
-    assertEquals(lengths, [1000, 600, 600, 600], "full at five entries, from the next one on");
+    assertEquals(lengths, [1000, 600, 600, 600], "later segments are full at five index entries");
   },
   "index.interval.bytes"() {
     const small = { "internal.segment.bytes": "500" };
@@ -204,13 +204,14 @@ const EFFECTS: { readonly [N in TopicConfigName]?: () => void } = {
   },
   "file.delete.delay.ms"() {
     const test = segmented({});
-    const doomed = () => test.names.filter((name) => name.endsWith(".log.deleted")).length;
+    const pendingDeletions = () =>
+      test.names.filter((name) => name.endsWith(".log.deleted")).length;
     assertEquals(deletedWith(test, { "retention.bytes": "300" }), 1);
     test.alter({ "file.delete.delay.ms": "5" });
     test.log.raiseLogStart(2);
-    assertEquals(doomed(), 2);
+    assertEquals(pendingDeletions(), 2);
     test.clock.advance(5);
-    assertEquals(doomed(), 1);
+    assertEquals(pendingDeletions(), 1);
   },
   "preallocate"() {
     const small = { "internal.segment.bytes": "300" };
@@ -263,7 +264,7 @@ const EFFECTS: { readonly [N in TopicConfigName]?: () => void } = {
   },
 };
 
-/** Where the others are altered, and their effect looked at. */
+/** The remaining configs, and the files that test them. */
 const ELSEWHERE: { readonly [N in TopicConfigName]?: string } = {
   "confluent.key.schema.validation": "services/registry/record_schemas_test.ts",
   "confluent.key.subject.name.strategy": "services/registry/record_schemas_test.ts",
@@ -279,11 +280,11 @@ const ELSEWHERE: { readonly [N in TopicConfigName]?: string } = {
 };
 
 for (const [name, check] of Object.entries(EFFECTS)) {
-  Deno.test(`altering ${name} acts on a log that is in use`, check);
+  Deno.test(`altering ${name} takes effect on an open log`, check);
 }
 
-Deno.test("altering: no topic config that has an effect is left out here", () => {
-  const acting = Object.entries(TOPIC_CONFIGS).filter(([, key]) => !("unused" in key));
-  const known = [...Object.keys(EFFECTS), ...Object.keys(ELSEWHERE)];
-  assertEquals(acting.map(([name]) => name).sort(), known.sort());
+Deno.test("every topic config that has an effect is covered by a test", () => {
+  const effective = Object.entries(TOPIC_CONFIGS).filter(([, key]) => !("unused" in key));
+  const covered = [...Object.keys(EFFECTS), ...Object.keys(ELSEWHERE)];
+  assertEquals(effective.map(([name]) => name).sort(), covered.sort());
 });

@@ -7,15 +7,15 @@ import { DEFAULT_LOG_CONFIG, type LogConfig, logConfigOf, maxSegmentMs } from ".
 const entries = (values: Record<string, string>) => new Map(Object.entries(values));
 
 function configOf(topic: Record<string, string>, broker: Record<string, string> = {}): LogConfig {
-  const given = new BrokerConfig(entries(broker));
-  return logConfigOf(new TopicConfig(entries(topic), given), given);
+  const brokerConfig = new BrokerConfig(entries(broker));
+  return logConfigOf(new TopicConfig(entries(topic), brokerConfig), brokerConfig);
 }
 
-Deno.test("log config: without any configs a log has Kafka's defaults", () => {
+Deno.test("log config: defaults match Kafka's", () => {
   assertEquals(configOf({}), DEFAULT_LOG_CONFIG);
 });
 
-Deno.test("log config: each field follows its topic config", () => {
+Deno.test("log config: each field is set by its topic config", () => {
   const topic: [key: string, value: string, field: keyof LogConfig, is: unknown][] = [
     ["segment.bytes", "1048576", "segmentBytes", 1048576],
     ["internal.segment.bytes", "700", "segmentBytes", 700],
@@ -40,12 +40,12 @@ Deno.test("log config: each field follows its topic config", () => {
     ["flush.messages", "15", "flushMessages", 15],
     ["flush.ms", "16", "flushMs", 16],
   ];
-  for (const [key, value, field, is] of topic) {
-    assertEquals(configOf({ [key]: value })[field], is as LogConfig[typeof field], key);
+  for (const [key, value, field, expected] of topic) {
+    assertEquals(configOf({ [key]: value })[field], expected as LogConfig[typeof field], key);
   }
 });
 
-Deno.test("log config: the cleanup policies are a list", () => {
+Deno.test("log config: cleanup.policy is parsed as a list", () => {
   const policies = (value: string) => {
     const { compact, delete: deletes } = configOf({ "cleanup.policy": value });
     return { compact, deletes };
@@ -54,7 +54,7 @@ Deno.test("log config: the cleanup policies are a list", () => {
   assertEquals(policies("compact, delete"), { compact: true, deletes: true });
 });
 
-Deno.test("log config: levels of compression are those of the topic", () => {
+Deno.test("log config: compression levels come from the topic", () => {
   const { compressionLevels } = configOf({
     "compression.gzip.level": "9",
     "compression.zstd.level": "-5",
@@ -62,12 +62,12 @@ Deno.test("log config: levels of compression are those of the topic", () => {
   assertEquals(compressionLevels, { gzip: 9, zstd: -5 });
 });
 
-Deno.test("log config: what the topic does not say comes from the broker", () => {
+Deno.test("log config: unset topic configs fall back to the broker config", () => {
   const config = configOf({}, { "log.roll.hours": "1", "producer.id.expiration.ms": "5000" });
   assertEquals([config.segmentMs, config.producerIdExpirationMs], [3_600_000, 5000]);
 });
 
-Deno.test("log config: each broker key behind a topic's acts as that, given or altered at run time", () => {
+Deno.test("log config: each broker synonym acts like its topic config, whether static or dynamic", () => {
   const other: { readonly [N in TopicConfigName]?: string } = {
     "cleanup.policy": "compact",
     "compression.type": "zstd",
@@ -87,7 +87,7 @@ Deno.test("log config: each broker key behind a topic's acts as that, given or a
   }
 });
 
-Deno.test("log config: compacted logs are rolled in time for max.compaction.lag.ms", () => {
+Deno.test("log config: max.compaction.lag.ms caps segment.ms for compacted logs", () => {
   const rolledAfter = (topic: Record<string, string>) =>
     maxSegmentMs(configOf({ "segment.ms": "500", ...topic }));
   const compacted = { "cleanup.policy": "compact" };

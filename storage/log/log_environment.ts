@@ -1,26 +1,26 @@
-/** What a log is opened with and lives in, and what it answers to an append. */
+/** The dependencies, initial state and append result of a `PartitionLog`. */
 import type { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
 import type { LeaderEpochs } from "./leader_epochs.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogSegments, SegmentEnvironment } from "../segment/log_segments.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
 
-/** What a log needs of the world. */
 export interface LogEnvironment extends SegmentEnvironment {
-  /** Called when a log has bytes to be flushed. */
+  /** Called when a log has unflushed bytes. */
   readonly onDirty: (log: PartitionLog) => void;
-  /** Called once when a log cannot be used any more, by its own work on the disk. */
+  /** Called once if a log goes offline because one of its disk operations failed. */
   readonly onFailure: (log: PartitionLog, error: Error) => void;
   /** The limit on concurrent fsyncs for the log at `path`. The metadata log has none. */
   readonly syncLimitOf?: (path: string) => ConcurrencyLimit | undefined;
   /**
-   * Called when the directory of a new log is created at `path`. If checkpoints still have offsets of
-   * an earlier partition with this name, returns a promise that resolves once they no longer do.
+   * Called when the directory of a new log is created at `path`. If the checkpoints still contain
+   * offsets of an earlier partition with this name, returns a promise that resolves once they are
+   * removed.
    */
   readonly onCreate?: (path: string, name: string) => Promise<unknown> | null;
 }
 
-/** What loading found out about a log. */
+/** The state of a log after loading. */
 export interface LogState {
   readonly segments: LogSegments;
   readonly logStartOffset: number;
@@ -33,13 +33,13 @@ export interface LogState {
   readonly isTopicIdDurable: boolean;
 }
 
-/** What became of an append. */
+/** The result of an append. */
 export interface AppendInfo {
   readonly firstOffset: number;
   readonly lastOffset: number;
-  /** The time that the broker gave the records, or -1. */
+  /** The timestamp that the broker assigned, or -1 for CreateTime. */
   readonly logAppendTimeMs: number;
   readonly logStartOffset: number;
-  /** Set where the batch was there already; nothing was appended then. */
+  /** True if the batch was already in the log, in which case nothing was appended. */
   readonly duplicate: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * Whether a log can be used: what fails on its disk takes it offline, damaged records do not, nor does a
- * lack of descriptors, which says nothing about the disk and passes.
+ * Tracks whether a log is online. A disk error takes it offline. Corrupt records do not, and
+ * neither does running out of file descriptors, which is transient and unrelated to the disk.
  */
 import { isOutOfDescriptors } from "../../lib/fs/files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -8,19 +8,19 @@ import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { DecompressError } from "../../protocol/records/compression/compression.ts";
 import { InvalidRecordError } from "../../protocol/records/record_cursor.ts";
 
-/** What reading records throws where their bytes are damaged. */
-const DAMAGE = [CorruptBatchError, DecompressError, InvalidRecordError];
+/** The errors that reading corrupt records can throw. */
+const CORRUPTION_ERRORS = [CorruptBatchError, DecompressError, InvalidRecordError];
 
 export interface GuardedLog {
   readonly name: string;
-  /** Gives up all files; called once when the log goes offline. */
+  /** Closes all files. Called once when the log goes offline. */
   abandon(): void;
 }
 
 export class LogHealth<Log extends GuardedLog> {
   private failure: Error | null = null;
 
-  /** @param onFailure Called once the log is offline, where its own work on the disk was the reason. */
+  /** @param onFailure Called after one of the log's own disk operations has taken it offline. */
   constructor(
     private readonly log: Log,
     private readonly onFailure: (log: Log, error: Error) => void,
@@ -30,7 +30,7 @@ export class LogHealth<Log extends GuardedLog> {
     return this.failure !== null;
   }
 
-  /** Throws KAFKA_STORAGE_ERROR where the log is offline. */
+  /** Throws KAFKA_STORAGE_ERROR if the log is offline. */
   requireOnline(): void {
     if (this.failure === null) return;
     throw new KafkaError(
@@ -39,7 +39,7 @@ export class LogHealth<Log extends GuardedLog> {
     );
   }
 
-  /** Runs what touches the disk. Throws `KafkaError` for whatever goes wrong. */
+  /** Runs a disk operation and converts any failure to a `KafkaError`. */
   guard<T>(run: () => T): T {
     this.requireOnline();
     try {
@@ -49,23 +49,23 @@ export class LogHealth<Log extends GuardedLog> {
     }
   }
 
-  /** The same for what touches the disk off the event loop. */
+  /** Like `guard`, for a disk operation that runs off the event loop. */
   async guardLater(work: Promise<void>): Promise<void> {
     await work.catch((error) => this.refuse(error));
-    this.requireOnline(); // The directory may have failed meanwhile.
+    this.requireOnline(); // The log directory may have failed in the meantime.
   }
 
-  /** Tells whoever wanted something of the log what has come in the way. */
+  /** Rethrows an error as a `KafkaError`, and takes the log offline if it is a disk error. */
   private refuse(error: unknown): never {
     if (error instanceof KafkaError) throw error;
-    if (DAMAGE.some((damage) => error instanceof damage)) {
+    if (CORRUPTION_ERRORS.some((errorClass) => error instanceof errorClass)) {
       throw new KafkaError("CORRUPT_MESSAGE", `${this.log.name}: ${(error as Error).message}`);
     }
     if (isOutOfDescriptors(error)) {
       throw new KafkaError(
         "KAFKA_STORAGE_ERROR",
-        `${this.log.name} cannot be used at the moment: the process has as many files and ` +
-          "connections open as it may (ulimit -n)",
+        `${this.log.name} is temporarily unavailable: too many open files. Raise the file ` +
+          "descriptor limit (ulimit -n).",
       );
     }
     this.fail(error);
@@ -74,8 +74,8 @@ export class LogHealth<Log extends GuardedLog> {
   }
 
   /**
-   * Takes the log offline for what has failed on its disk. A `KafkaError` is an answer of the log's own;
-   * where descriptors are short, whoever wanted something is told, and tries again.
+   * Takes the log offline after a disk error. Ignores a `KafkaError`, which the log threw on
+   * purpose, and file descriptor exhaustion, which the caller retries.
    */
   fail(error: unknown): void {
     if (this.failure !== null || isOutOfDescriptors(error) || error instanceof KafkaError) return;

@@ -1,9 +1,9 @@
 /**
- * Opening a partition's folder: a new one is made, an existing one is checked.
+ * Opens a partition directory: creates a new log or checks an existing one.
  *
- * What is quick is done here: after an orderly stop the names and sizes of files, the end of the active
- * segment and the newest producer snapshot say all. Where more has to be read, after an unclean stop or
- * for an index that is missing, opening comes to a `RecoveryJob`, and is repeated with its result.
+ * Only fast checks run here. After a clean shutdown, the file names and sizes, the tail of the
+ * active segment and the latest producer snapshot are enough. If more must be read, because of an
+ * unclean shutdown or a missing index, loading returns a `RecoveryJob` and resumes with its result.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { joinPath } from "../../lib/fs/files.ts";
@@ -46,11 +46,11 @@ import {
 
 export interface LoadOptions {
   readonly partition: TopicPartition;
-  /** The partition's own folder. */
+  /** The partition directory. */
   readonly directory: string;
   readonly topicId: string;
   readonly config: LogConfig;
-  /** Whether the folder above was closed in order. */
+  /** Whether the parent log directory was shut down cleanly. */
   readonly clean: boolean;
   readonly logStartOffset: number;
   /** See `RecoveryJob`. */
@@ -59,14 +59,14 @@ export interface LoadOptions {
   readonly isReplicated?: boolean;
   readonly recoveryPoint: number;
   readonly highWatermark: number;
-  /** Told in words what recovery did. */
+  /** Receives a message for each recovery action. */
   readonly report: (message: string) => void;
 }
 
 /**
- * Loads a partition's log, making its folder where there is none, and recovers it where it has to be.
- * Throws `MalformedFileError` where the folder is another topic's or cannot be understood, and
- * `DamagedLogError` where batches are damaged that whole ones follow.
+ * Loads a partition's log, creating or recovering it if necessary. Throws `MalformedFileError` if
+ * the directory is malformed or belongs to another topic, and `CorruptLogError` if corrupt batches
+ * are followed by intact ones.
  */
 export function loadLog(environment: LogEnvironment, options: LoadOptions): PartitionLog {
   const loaded = tryLoadLog(environment, options);
@@ -75,7 +75,7 @@ export function loadLog(environment: LogEnvironment, options: LoadOptions): Part
   return loadRecovered(environment, options, result);
 }
 
-/** The same where it needs no recovery; otherwise what is to be recovered first. */
+/** Like `loadLog`, but returns a `RecoveryJob` if the log needs recovery. */
 export function tryLoadLog(
   environment: LogEnvironment,
   options: LoadOptions,
@@ -86,30 +86,28 @@ export function tryLoadLog(
   const names = fileNames(files, options.directory);
   if (names.size === 0) return createLog(environment, options);
   if (options.isReplicated) requireSegments(files, names, options);
-  const folder = openFolder(environment, options, names);
-  const { unsafe, end } = checkFolder(folder, options);
-  if (unsafe.length > 0) return recoveryJob(environment, folder, options, unsafe);
-  const state = completeState(environment, folder, options, end);
-  // The snapshot is missing or damaged that an orderly stop leaves.
+  const opened = openDirectory(environment, options, names);
+  const { unsafe, end } = checkDirectory(opened, options);
+  if (unsafe.length > 0) return recoveryJob(environment, opened, options, unsafe);
+  const state = completeState(environment, opened, options, end);
+  // The producer snapshot that a clean shutdown writes is missing or corrupt.
   if (state.producerState.endOffset < state.logEndOffset) {
-    return recoveryJob(environment, folder, options, []);
+    return recoveryJob(environment, opened, options, []);
   }
   return openLog(environment, options, state);
 }
 
-/**
- * The same after recovery. Throws `DamagedLogError` where that came to no good end.
- */
+/** Loads a log after its recovery job has run. Throws `CorruptLogError` if recovery failed. */
 export function loadRecovered(
   environment: LogEnvironment,
   options: LoadOptions,
-  { damage, reports, recalled, rewritten }: RecoveryResult,
+  { damage: corruption, reports, recalled, rewritten }: RecoveryResult,
 ): PartitionLog {
-  if (damage !== null) throw new DamagedLogError(damage);
+  if (corruption !== null) throw new DamagedLogError(corruption);
   for (const report of reports) options.report(report);
   const names = fileNames(environment.files, options.directory);
-  const folder = openFolder(environment, options, names, rewritten);
-  const state = completeState(environment, folder, options);
+  const opened = openDirectory(environment, options, names, rewritten);
+  const state = completeState(environment, opened, options);
   state.producerState.remember(recalled);
   return openLog(environment, options, state);
 }
@@ -124,23 +122,23 @@ function openLog(
   return log;
 }
 
-/** A partition's folder without leftovers, its segments in order, and what is odd about them. */
-interface LogFolder {
+/** An opened partition directory, with temporary files removed and segments sorted. */
+interface OpenedDirectory {
   readonly segments: LogSegments;
   readonly leaderEpochs: LeaderEpochs;
-  /** The base offsets of segments whose indexes are missing or no indexes. */
+  /** The base offsets of segments whose indexes are missing or corrupt. */
   readonly unindexed: readonly number[];
-  /** Whether `partition.metadata` was there already. */
+  /** Whether `partition.metadata` already existed. */
   readonly hadTopicId: boolean;
 }
 
-/** `rewritten` are the base offsets of segments whose indexes are known to be right. */
-function openFolder(
+/** @param rewritten The base offsets of segments whose indexes recovery has just rebuilt. */
+function openDirectory(
   environment: LogEnvironment,
   options: LoadOptions,
   names: ReadonlySet<string>,
   rewritten: readonly number[] = [],
-): LogFolder {
+): OpenedDirectory {
   const { directory, config, report } = options;
   const { files } = environment;
   const hadTopicId = claimDirectory(files, names, options);
@@ -164,7 +162,7 @@ function fileNames(files: FileSystem, directory: string): Set<string> {
   return new Set(files.list(directory).map(({ name }) => name));
 }
 
-/** Reads a file; where that is damaged, whoever is told is told as well what to do. */
+/** Runs `read`. If the file is malformed, adds repair instructions to the error. */
 function withRemedy<T>(directory: string, read: () => T): T {
   try {
     return read();
@@ -190,13 +188,14 @@ function claimDirectory(
   const recorded = withRemedy(directory, () => readPartitionMetadata(files, directory));
   if (recorded !== topicId) {
     throw new MalformedFileError(
-      `${directory} belongs to topic id ${recorded}, not ${topicId}; move it away to start anew`,
+      `${directory} belongs to topic ID ${recorded}, not ${topicId}; move the directory away ` +
+        "to start with an empty log",
     );
   }
   return true;
 }
 
-/** Opens the segments. Returns the base offsets of those that need new indexes. */
+/** Opens the segments and returns the base offsets of those whose indexes must be rebuilt. */
 function openSegments(
   names: ReadonlySet<string>,
   segments: LogSegments,
@@ -216,50 +215,54 @@ function openSegments(
       else {
         indexes.checkFiles();
         indexes.distrust(nextBase);
-        // The end of the log is asked for at once; after a kill its indexes are built anew anyway.
+        // The log end offset is needed right away. After a crash, these indexes are rebuilt anyway.
         if (clean && segment === segments.active) indexes.check();
       }
       if (names.has(offsetFileName(baseOffset, TXN_INDEX_SUFFIX))) {
         transactionIndex.check(baseOffset);
       }
     } catch (error) {
-      unindexed.push(rebuilt(error, baseOffset, report));
+      unindexed.push(reportRebuild(error, baseOffset, report));
     }
   }
   return unindexed;
 }
 
-/** Tells that the indexes of a segment are built anew, for what is wrong with one of them. */
-function rebuilt(error: unknown, baseOffset: number, report: (message: string) => void): number {
+/** Reports that a segment's indexes will be rebuilt and returns its base offset. */
+function reportRebuild(
+  error: unknown,
+  baseOffset: number,
+  report: (message: string) => void,
+): number {
   if (!(error instanceof CorruptIndexError)) throw error;
   report(describeRebuild(error, baseOffset));
   return baseOffset;
 }
 
 /**
- * The base offsets of segments that have to be read before the log can be used, ascending, and where
- * the log ends, if that could be found.
+ * Returns the base offsets of the segments that need recovery, in ascending order, and the end of
+ * the log if it could be determined.
  */
-function checkFolder(
-  { segments, unindexed, leaderEpochs }: LogFolder,
+function checkDirectory(
+  { segments, unindexed, leaderEpochs }: OpenedDirectory,
   { clean, recoveryPoint, logStartOffset, isReplicated, report }: LoadOptions,
 ): { unsafe: number[]; end?: SegmentEnd } {
   if (segments.count === 0) return { unsafe: [] };
   const { active, baseOffsets } = segments;
   const isIndexed = !unindexed.includes(active.baseOffset);
   const end = isIndexed ? findEnd(segments, isReplicated) : undefined;
-  const isWhole = end?.position === active.size;
+  const isComplete = end?.position === active.size;
   // Without its epochs a follower cannot detect divergence, so they are rebuilt from the batches.
   const hasRecords = (end?.nextOffset ?? Infinity) > Math.max(logStartOffset, baseOffsets[0]);
   const isFsynced = hasRecords && (clean || recoveryPoint > baseOffsets[0]);
   if (isReplicated && isFsynced && !leaderEpochs.latest) return { unsafe: [...baseOffsets], end };
   if (clean) {
     const unsafe = [...unindexed];
-    if (isWhole) unsafe.push(...checkEnd(active, end, report));
+    if (isComplete) unsafe.push(...checkEnd(active, end, report));
     else if (isIndexed) unsafe.push(active.baseOffset);
     return { unsafe, end };
   }
-  if (isWhole && unindexed.length === 0 && isUntouched(segments, end, recoveryPoint)) {
+  if (isComplete && unindexed.length === 0 && isUntouched(segments, end, recoveryPoint)) {
     return { unsafe: [], end };
   }
   const first = Math.max(0, baseOffsets.findLastIndex((base) => base <= recoveryPoint));
@@ -267,7 +270,9 @@ function checkFolder(
   return { unsafe: baseOffsets.filter(isUnsafe), end };
 }
 
-/** What can be said of the last segment's indexes only once its end is known. */
+/**
+ * Checks the active segment's indexes against its end. Returns its base offset if they are corrupt.
+ */
 function checkEnd(
   { indexes, baseOffset }: Segment,
   { nextOffset }: SegmentEnd,
@@ -278,11 +283,11 @@ function checkEnd(
     indexes.check();
     return [];
   } catch (error) {
-    return [rebuilt(error, baseOffset, report)];
+    return [reportRebuild(error, baseOffset, report)];
   }
 }
 
-/** Where the last segment ends; undefined where that cannot be found for damage. */
+/** Returns the end of the active segment, or undefined if corruption hides it. */
 function findEnd({ active }: LogSegments, isReplicated = false): SegmentEnd | undefined {
   return unlessCorrupt(() => {
     active.indexes.check();
@@ -291,10 +296,10 @@ function findEnd({ active }: LogSegments, isReplicated = false): SegmentEnd | un
   });
 }
 
-/** Whether nothing was written since everything was brought to the device, indexes included. */
+/** Whether the log is unchanged since its records and indexes were last fsynced. */
 function isUntouched({ active }: LogSegments, end: SegmentEnd, recoveryPoint: number): boolean {
   if (active.baseOffset > recoveryPoint || end.nextOffset !== recoveryPoint) return false;
-  // Indexes may know records that a power loss has taken, or have zeros for them.
+  // After a power failure, the indexes may have entries or zeros for lost records.
   active.indexes.distrust(recoveryPoint);
   return unlessCorrupt(() => {
     active.indexes.check();
@@ -302,7 +307,7 @@ function isUntouched({ active }: LogSegments, end: SegmentEnd, recoveryPoint: nu
   }) ?? false;
 }
 
-/** What `read` finds; undefined where what it meets makes no sense. */
+/** Returns the result of `read`, or undefined if it finds a corrupt batch or index. */
 function unlessCorrupt<T>(read: () => T): T | undefined {
   try {
     return read();
@@ -313,14 +318,14 @@ function unlessCorrupt<T>(read: () => T): T | undefined {
 
 function recoveryJob(
   { clock }: LogEnvironment,
-  { segments }: LogFolder,
+  { segments }: OpenedDirectory,
   options: LoadOptions,
   scanned: readonly number[],
 ): RecoveryJob {
   const { partition, directory, config, clean, recoveryPoint, logStartOffset } = options;
   const { hasCopies = false } = options;
   const isScanned = new Set(scanned);
-  segments.close(); // Whoever recovers them opens them anew.
+  segments.close(); // Recovery reopens them.
   return {
     partition,
     directory,
@@ -340,10 +345,10 @@ function recoveryJob(
   };
 }
 
-/** What a log is made of whose files are as they have to be. */
+/** Builds the state of a log whose files are known to be valid. */
 function completeState(
   { files, clock }: LogEnvironment,
-  { segments, leaderEpochs, hadTopicId }: LogFolder,
+  { segments, leaderEpochs, hadTopicId }: OpenedDirectory,
   options: LoadOptions,
   end?: SegmentEnd,
 ) {
@@ -352,7 +357,10 @@ function completeState(
   if (end === undefined && segments.count > 0) logEndOffset = readNextOffset(segments.active);
   if (logEndOffset < options.logStartOffset) {
     if (segments.count > 0) {
-      options.report(`log ends at ${logEndOffset}, before its start ${options.logStartOffset}`);
+      options.report(
+        `log end offset ${logEndOffset} is less than log start offset ` +
+          `${options.logStartOffset}; deleting all segments`,
+      );
     }
     segments.deleteAfter(0);
     segments.add(segments.make(options.logStartOffset).create());

@@ -7,14 +7,14 @@ import { TEST_DIRECTORY, TEST_TOPIC_ID, TestLog } from "../testing/test_log.ts";
 
 const name = (offset: number, suffix: string) => `${String(offset).padStart(20, "0")}.${suffix}`;
 
-/** A log of records of 100 bytes, three to a segment, with an index entry for each but the first. */
+/** Creates 100-byte batches, three per segment, all indexed except each segment's first. */
 function segmented(records: number, options: { files?: MemoryFiles } = {}): TestLog {
   const test = new TestLog({ segmentBytes: 300, indexIntervalBytes: 50 }, {}, options.files);
   for (let i = 0; i < records; i++) test.appendBatch(batchOfSize(100, TEST_TIME_MS + i));
   return test;
 }
 
-/** Changes a file of the log as it lies on the disk. */
+/** Modifies one of the log's files directly on disk. */
 function rewrite(test: TestLog, file: string, change: (bytes: Uint8Array) => Uint8Array): void {
   test.files.put(test.path(file), change(test.files.readFile(test.path(file))));
 }
@@ -23,7 +23,7 @@ const offsets = (test: TestLog) => test.records().map(({ offset }) => offset);
 
 const upTo = (end: number, from = 0) => Array.from({ length: end - from }, (_, i) => from + i);
 
-Deno.test("loading: a new log is a folder with the files that Kafka makes", () => {
+Deno.test("load: a new log directory contains the same files as in Kafka", () => {
   const test = new TestLog();
   assertEquals(test.names, [
     name(0, "index"),
@@ -37,14 +37,14 @@ Deno.test("loading: a new log is a folder with the files that Kafka makes", () =
   assertEquals([test.log.logStartOffset, test.log.logEndOffset], [0, 0]);
 });
 
-Deno.test("loading: a new log may begin anywhere", () => {
+Deno.test("load: a new log can start at any offset", () => {
   const test = new TestLog({}, { logStartOffset: 70 });
   assertEquals(test.names.includes(name(70, "log")), true);
   test.append("a");
   assertEquals([test.log.logStartOffset, ...offsets(test)], [70, 70]);
 });
 
-Deno.test("loading: after an orderly stop all is as before, and nothing was recovered", async () => {
+Deno.test("load: after a clean shutdown, the log is unchanged and needs no recovery", async () => {
   const test = segmented(8);
   const before = test.log.leaderEpochs.all;
   await test.reopen({ highWatermark: 7 });
@@ -57,7 +57,7 @@ Deno.test("loading: after an orderly stop all is as before, and nothing was reco
   assertEquals(offsets(test), upTo(9));
 });
 
-Deno.test("loading: after an orderly stop the log is not read, but for its end", async () => {
+Deno.test("load: after a clean shutdown, only the tail of the log is read", async () => {
   const test = segmented(9);
   await test.log.close();
   rewrite(test, name(3, "log"), (bytes) => bytes.fill(0, 100));
@@ -65,7 +65,7 @@ Deno.test("loading: after an orderly stop the log is not read, but for its end",
   assertEquals(reopened.log.logEndOffset, 9);
 });
 
-Deno.test("loading: an end that cannot be found for damage is refused, naming the file", async () => {
+Deno.test("load: corruption that hides the log end throws an error that names the file", async () => {
   const test = segmented(5);
   await test.log.close();
   rewrite(test, name(3, "log"), (bytes) => bytes.fill(0, 100));
@@ -73,7 +73,7 @@ Deno.test("loading: an end that cannot be found for damage is refused, naming th
   assertThrows(load, DamagedLogError, test.path(name(3, "log")));
 });
 
-Deno.test("loading: high watermark and log start are kept within the log", async () => {
+Deno.test("load: the high watermark and log start offset are clamped to the log", async () => {
   const test = segmented(6);
   await test.reopen({ highWatermark: 99, logStartOffset: 4 });
   assertEquals([test.log.logStartOffset, test.log.highWatermark], [4, 6]);
@@ -81,7 +81,7 @@ Deno.test("loading: high watermark and log start are kept within the log", async
   assertEquals(test.log.highWatermark, 4);
 });
 
-Deno.test("recovery: what was written before a kill is all there", () => {
+Deno.test("recovery: flushed records survive a crash", () => {
   const test = segmented(8);
   test.crash();
   assertEquals(offsets(test), upTo(8));
@@ -89,28 +89,28 @@ Deno.test("recovery: what was written before a kill is all there", () => {
   assertEquals(test.reports, []);
 });
 
-Deno.test("recovery: what was not flushed when the process was killed is not", () => {
+Deno.test("recovery: unflushed records are lost in a crash", () => {
   const test = segmented(4);
   test.log.appendAsLeader(batchOfSize(100), 0, "client");
   test.crash();
   assertEquals(offsets(test), upTo(4));
 });
 
-Deno.test("recovery: a torn last batch is cut off, wherever it was torn", () => {
-  for (const kept of [1, 8, 16, 17, 60, 61, 99]) {
+Deno.test("recovery: a last batch that is torn at any position is truncated", () => {
+  for (const remaining of [1, 8, 16, 17, 60, 61, 99]) {
     const test = segmented(5);
-    rewrite(test, name(3, "log"), (bytes) => bytes.slice(0, 100 + kept));
+    rewrite(test, name(3, "log"), (bytes) => bytes.slice(0, 100 + remaining));
     test.crash();
     assertEquals(offsets(test), upTo(4));
     assertEquals(test.files.readFile(test.path(name(3, "log"))).length, 100);
     assertEquals(test.reports.length, 1);
-    assert(test.reports[0].includes(`cut ${kept} bytes`), test.reports[0]);
+    assert(test.reports[0].includes(`cut ${remaining} bytes`), test.reports[0]);
     test.append("next");
     assertEquals(offsets(test), upTo(5));
   }
 });
 
-Deno.test("recovery: garbage and zeros behind the last batch are cut off", () => {
+Deno.test("recovery: garbage or zeros after the last batch are truncated", () => {
   for (const garbage of [new Uint8Array(500), new Uint8Array(77).fill(0xab), Uint8Array.of(1)]) {
     const test = segmented(5);
     rewrite(test, name(3, "log"), (bytes) => Uint8Array.of(...bytes, ...garbage));
@@ -120,7 +120,7 @@ Deno.test("recovery: garbage and zeros behind the last batch are cut off", () =>
   }
 });
 
-Deno.test("recovery: nothing before the segment of the recovery point is read", () => {
+Deno.test("recovery: segments before the recovery point are not read", () => {
   for (const recoveryPoint of [6, 8]) {
     const test = segmented(9);
     rewrite(test, name(3, "log"), (bytes) => {
@@ -132,13 +132,13 @@ Deno.test("recovery: nothing before the segment of the recovery point is read", 
   }
 });
 
-Deno.test("recovery: the recovery point is never beyond the log's end", () => {
+Deno.test("recovery: the recovery point is clamped to the log end offset", () => {
   const test = segmented(3);
   test.crash({ recoveryPoint: 1000 });
   assertEquals(test.log.recoveryPoint, 3);
 });
 
-Deno.test("recovery: the indexes are built anew as they were when writing", async () => {
+Deno.test("recovery: rebuilt indexes are identical to the originals", async () => {
   const test = segmented(8);
   const crashed = test.files.copy();
   await test.log.close();
@@ -154,7 +154,7 @@ Deno.test("recovery: the indexes are built anew as they were when writing", asyn
   }
 });
 
-Deno.test("recovery: the largest time of a segment stays known when its end is cut off", () => {
+Deno.test("recovery: a segment keeps its max timestamp when its tail is truncated", () => {
   const test = new TestLog();
   test.appendAt(TEST_TIME_MS + 5, "a");
   test.appendAt(TEST_TIME_MS, "b");
@@ -165,7 +165,7 @@ Deno.test("recovery: the largest time of a segment stays known when its end is c
   assertEquals(test.files.readFile(test.path(name(0, "timeindex"))).length, 12);
 });
 
-Deno.test("recovery: epochs are taken from the batches, and those of cut ones forgotten", () => {
+Deno.test("recovery: leader epochs are rebuilt from the batches, without truncated epochs", () => {
   const test = new TestLog();
   for (const epoch of [1, 4, 6]) test.appendBatch(textBatch(["a", "b"]), epoch);
   test.files.put(test.path("leader-epoch-checkpoint"), new TextEncoder().encode("0\n1\n1 0\n"));
@@ -181,35 +181,35 @@ Deno.test("recovery: epochs are taken from the batches, and those of cut ones fo
 });
 
 for (const kind of ["index", "timeindex"]) {
-  Deno.test(`recovery: a missing or odd ${kind} is built anew, after an orderly stop too`, async () => {
+  Deno.test(`recovery: a missing or malformed ${kind} is rebuilt, even after a clean shutdown`, async () => {
     const test = segmented(8);
     await test.log.close();
     const before = test.files.readFile(test.path(name(3, kind)));
-    const damages: ((files: MemoryFiles, path: string) => void)[] = [
+    const corruptions: ((files: MemoryFiles, path: string) => void)[] = [
       (files, path) => files.remove(path),
       (files, path) => files.put(path, before.subarray(0, before.length - 1)),
       (files, path) => files.put(path, new Uint8Array(13)),
     ];
-    for (const damage of damages) {
+    for (const corrupt of corruptions) {
       const files = test.files.copy();
-      damage(files, test.path(name(3, kind)));
-      const again = new TestLog({ ...test.config }, {}, files);
+      corrupt(files, test.path(name(3, kind)));
+      const reopened = new TestLog({ ...test.config }, {}, files);
       assertEquals(files.readFile(test.path(name(3, kind))), before);
-      assertEquals(offsets(again), upTo(8));
-      assertEquals(again.log.findByTimestamp(TEST_TIME_MS + 4)?.offset, 4);
-      assertEquals(again.reports.length, 1);
-      assert(again.reports[0].includes("building the indexes of segment 3 anew"));
+      assertEquals(offsets(reopened), upTo(8));
+      assertEquals(reopened.log.findByTimestamp(TEST_TIME_MS + 4)?.offset, 4);
+      assertEquals(reopened.reports.length, 1);
+      assert(reopened.reports[0].includes("rebuilding the indexes of segment 3"));
     }
   });
 }
 
-/** What the log knows of producer 9, from wherever. */
-function known({ log }: TestLog) {
+/** Returns the state of producer 9, ignoring whether it came from a snapshot. */
+function producerEntry({ log }: TestLog) {
   const { isFromSnapshot: _, ...entry } = structuredClone(log.producerState.entries.get(9)!);
   return entry;
 }
 
-Deno.test("recovery: the producers' state is what it was, whatever snapshots are left", () => {
+Deno.test("recovery: producer state is restored regardless of which snapshots remain", () => {
   const test = new TestLog({ segmentBytes: 200 });
   let sequence = 0;
   const append = (count: number) => {
@@ -218,29 +218,29 @@ Deno.test("recovery: the producers' state is what it was, whatever snapshots are
   };
   for (const count of [1, 3, 2, 1, 2, 4]) append(count);
   assert(test.log.segments.count > 2);
-  const before = known(test);
+  const before = producerEntry(test);
   assertEquals(before.batches.length, 5);
   const snapshots = test.names.filter((file) => file.endsWith(".snapshot"));
-  for (let kept = 0; kept <= snapshots.length; kept++) {
-    for (const file of snapshots.slice(kept)) test.files.remove(test.path(file));
+  for (let remaining = 0; remaining <= snapshots.length; remaining++) {
+    for (const file of snapshots.slice(remaining)) test.files.remove(test.path(file));
     test.crash();
     assert(test.appendBatch(producerBatch(9, 2, 1, { count: 3 }).bytes).duplicate);
-    assertEquals(known(test), before);
+    assertEquals(producerEntry(test), before);
   }
 });
 
-Deno.test("recovery: batches of another epoch than the snapshot's are not remembered", () => {
+Deno.test("recovery: batches from an older producer epoch than the snapshot's are not restored", () => {
   const test = new TestLog({ segmentBytes: 200 });
   for (let i = 0; i < 4; i++) test.appendBatch(producerBatch(9, 2, i).bytes);
   for (let i = 0; i < 3; i++) test.appendBatch(producerBatch(9, 3, i).bytes);
-  const before = known(test);
+  const before = producerEntry(test);
   test.crash();
   assert(test.appendBatch(producerBatch(9, 3, 0).bytes).duplicate);
-  assertEquals(known(test), before);
+  assertEquals(producerEntry(test), before);
   assertEquals(before.batches.length, 3);
 });
 
-Deno.test("recovery: a damaged snapshot is as good as none", () => {
+Deno.test("recovery: a corrupt producer snapshot is ignored", () => {
   const test = new TestLog({ segmentBytes: 300 });
   for (let i = 0; i < 10; i++) test.appendBatch(producerBatch(9, 2, i).bytes);
   const snapshots = test.names.filter((file) => file.endsWith(".snapshot"));
@@ -251,7 +251,7 @@ Deno.test("recovery: a damaged snapshot is as good as none", () => {
   assertEquals(test.appendBatch(producerBatch(9, 2, 10).bytes).duplicate, false);
 });
 
-Deno.test("recovery: snapshots of no segment go, but for the newest", async () => {
+Deno.test("recovery: snapshots without a matching segment are deleted, except the latest", async () => {
   const test = segmented(8);
   for (const offset of [2, 5, 7]) {
     test.files.put(
@@ -264,7 +264,7 @@ Deno.test("recovery: snapshots of no segment go, but for the newest", async () =
   assertEquals(snapshots.map((file) => Number(file.slice(0, 20))), [3, 6, 8]);
 });
 
-Deno.test("recovery: snapshots behind the end that is left do not count", async () => {
+Deno.test("recovery: snapshots beyond the recovered log end offset are ignored", async () => {
   const test = new TestLog();
   test.appendBatch(producerBatch(9, 2, 0).bytes);
   test.appendBatch(producerBatch(9, 2, 1).bytes);
@@ -274,7 +274,7 @@ Deno.test("recovery: snapshots behind the end that is left do not count", async 
   assertEquals(test.appendBatch(producerBatch(9, 2, 1).bytes).firstOffset, 1);
 });
 
-Deno.test("recovery: the batch that the log's start falls into counts for its producer", () => {
+Deno.test("recovery: producer state includes the batch that contains the log start offset", () => {
   const test = new TestLog();
   test.appendBatch(producerBatch(9, 2, 0, { count: 3 }).bytes);
   test.log.raiseHighWatermark(3);
@@ -283,7 +283,7 @@ Deno.test("recovery: the batch that the log's start falls into counts for its pr
   assertEquals(test.appendBatch(producerBatch(9, 2, 0, { count: 3 }).bytes).duplicate, true);
 });
 
-Deno.test("recovery: an open transaction stays open, an ended one ended", async () => {
+Deno.test("recovery: an open transaction stays open after a crash or restart", async () => {
   const test = new TestLog();
   test.append("a");
   test.appendBatch(producerBatch(9, 2, 0, { transactional: true }).bytes);
@@ -295,18 +295,18 @@ Deno.test("recovery: an open transaction stays open, an ended one ended", async 
   }
 });
 
-Deno.test("loading: a log that ends before its start begins anew there", () => {
+Deno.test("load: a log that ends before its start offset is reset to that offset", () => {
   const test = segmented(5);
   test.crash({ logStartOffset: 50 });
   assertEquals([test.log.logStartOffset, test.log.logEndOffset], [50, 50]);
   assertEquals(offsets(test), []);
-  assert(test.reports[0].includes("ends at 5, before its start 50"));
+  assert(test.reports[0].includes("log end offset 5 is less than log start offset 50"));
   test.append("a");
   assertEquals(offsets(test), [50]);
   assertEquals(test.log.leaderEpochs.earliest?.startOffset, 50);
 });
 
-Deno.test("loading: without the log start's checkpoint, the log begins with its first segment", () => {
+Deno.test("load: without a checkpoint, the log start offset is the first segment's base offset", () => {
   const test = segmented(8);
   test.log.raiseHighWatermark(8);
   test.log.raiseLogStart(4);
@@ -314,22 +314,22 @@ Deno.test("loading: without the log start's checkpoint, the log begins with its 
   assertEquals([test.log.logStartOffset, ...offsets(test)], upTo(8, 3).toSpliced(0, 0, 3));
 });
 
-Deno.test("loading: files on their way out are removed, others stay", () => {
+Deno.test("load: temporary and orphaned files are deleted, and unrelated files are not", () => {
   const test = segmented(2);
-  const doomed = [
+  const leftovers = [
     `${name(0, "log")}.deleted`,
     `${name(9, "index")}.cleaned`,
     "leader-epoch-checkpoint.tmp",
-    name(7, "index"), // Of a segment whose log file was renamed already.
+    name(7, "index"), // Its log file has already been renamed.
     name(7, "timeindex"),
   ];
-  for (const file of [...doomed, "notes.txt"]) test.files.putText(test.path(file), "x");
+  for (const file of [...leftovers, "notes.txt"]) test.files.putText(test.path(file), "x");
   test.crash();
-  assertEquals(test.names.filter((file) => doomed.includes(file)), []);
+  assertEquals(test.names.filter((file) => leftovers.includes(file)), []);
   assertEquals(test.names.includes("notes.txt"), true);
 });
 
-Deno.test("loading: an interrupted compaction is completed", () => {
+Deno.test("load: an interrupted compaction swap is completed", () => {
   const test = segmented(5);
   for (const end of ["log", "index", "timeindex"]) {
     const path = test.path(name(0, end));
@@ -338,16 +338,16 @@ Deno.test("loading: an interrupted compaction is completed", () => {
   test.crash();
   assertEquals(offsets(test), upTo(5));
   assertEquals(test.names.filter((file) => file.endsWith(".swap")), []);
-  assertEquals(test.reports, ["put 1 compacted segments in place whose swap was interrupted"]);
+  assertEquals(test.reports, ["completed the interrupted swap of 1 compacted segment(s)"]);
 });
 
-Deno.test("loading: another topic's folder is refused", () => {
+Deno.test("load: a directory that belongs to another topic is rejected", () => {
   const test = segmented(2);
   const other = () => test.crash({ topicId: "AAAAAAAAAAAAAAAAAAAAAA" });
-  assertThrows(other, MalformedFileError, `${TEST_DIRECTORY} belongs to topic id ${TEST_TOPIC_ID}`);
+  assertThrows(other, MalformedFileError, `${TEST_DIRECTORY} belongs to topic ID ${TEST_TOPIC_ID}`);
 });
 
-Deno.test("loading: a folder from before topic ids becomes the topic's", () => {
+Deno.test("load: a directory that predates topic IDs is assigned the topic's ID", () => {
   const test = segmented(2);
   test.files.remove(test.path("partition.metadata"));
   test.crash();
@@ -355,7 +355,7 @@ Deno.test("loading: a folder from before topic ids becomes the topic's", () => {
   assertEquals(offsets(test), upTo(2));
 });
 
-Deno.test("loading: a log without its history of epochs is read, and the next epoch is noted", async () => {
+Deno.test("load: a log without a leader epoch checkpoint is readable and records the next epoch", async () => {
   for (const change of ["remove", "empty"]) {
     const test = segmented(5);
     await test.log.close();
@@ -371,7 +371,7 @@ Deno.test("loading: a log without its history of epochs is read, and the next ep
   }
 });
 
-Deno.test("closing: everything is on the device, with a snapshot at the end", async () => {
+Deno.test("close: fsyncs the log and writes a producer snapshot at the log end offset", async () => {
   const test = segmented(5);
   test.log.appendAsLeader(producerBatch(9, 0, 0).bytes, 0, "client");
   await test.log.close();
@@ -379,8 +379,9 @@ Deno.test("closing: everything is on the device, with a snapshot at the end", as
   test.files.crash();
   assertEquals(test.files.readFile(test.path(name(3, "log"))).length > 200, true);
   assertEquals(test.names.includes(name(6, "snapshot")), true);
-  test.files.put(test.path(name(6, "snapshot")), new Uint8Array(0)); // Not synced, so perhaps empty.
-  const again = new TestLog({ ...test.config }, {}, test.files);
-  assertEquals(offsets(again), upTo(6));
-  assertEquals(again.log.producerState.entries.size, 1);
+  // It is not fsynced, so it may be empty.
+  test.files.put(test.path(name(6, "snapshot")), new Uint8Array(0));
+  const reopened = new TestLog({ ...test.config }, {}, test.files);
+  assertEquals(offsets(reopened), upTo(6));
+  assertEquals(reopened.log.producerState.entries.size, 1);
 });

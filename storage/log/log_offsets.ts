@@ -43,7 +43,7 @@ export class LogOffsets {
     return this.committed;
   }
 
-  /** The offset that the next record gets. */
+  /** The offset of the next record to be appended. */
   get logEndOffset(): number {
     return this.end;
   }

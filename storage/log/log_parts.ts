@@ -1,7 +1,6 @@
 /**
- * What a log consists of while it is in use: its files in memory's terms, and the offsets that say how
- * much of them counts. `PartitionLog` owns it; what is done rarely to a log works on it from files of its
- * own (`log_trimming.ts`, `log_truncation.ts`, `log_sync.ts`).
+ * The mutable state of an open log. `PartitionLog` owns it and shares it with the modules that
+ * append to, trim, truncate and fsync the log.
  */
 import { DeviceProgress, type SyncScope } from "./sync_progress.ts";
 import type { LeaderEpochs } from "./leader_epochs.ts";
@@ -15,20 +14,20 @@ export class LogParts {
   readonly segments: LogSegments;
   readonly leaderEpochs: LeaderEpochs;
   readonly producerState: ProducerState;
-  /** How much of the log is on the device, and what brings it there. */
+  /** How much of the log is fsynced. */
   readonly device: DeviceProgress;
   readonly syncs: LogSync;
   readonly offsets: LogOffsets;
-  /** Whether the log was cut, and it is yet to be found out what its producers had written before. */
+  /** Whether the producer state must be rebuilt after a truncation. */
   hasStaleProducers = false;
-  /** Whether more segments before the log's start are to be deleted. */
+  /** Whether segments below the log start offset are still being deleted. */
   isTrimming = false;
-  /** The log is being closed in order. */
+  /** Whether a clean close is in progress. */
   isClosing = false;
-  /** The log was closed or deleted: its folder is not this log's any more. */
+  /** Whether the log was closed or deleted, and therefore no longer owns its directory. */
   isReleased = false;
 
-  /** @param onFailure Told of what fails later, or for a reader. */
+  /** @param onFailure Called if a background operation or a slice read fails. */
   constructor(
     readonly environment: LogEnvironment,
     state: LogState,
@@ -45,12 +44,12 @@ export class LogParts {
     this.offsets = new LogOffsets(state, state.producerState);
   }
 
-  /** Whether the log may still be shortened. */
+  /** Whether segments may still be deleted. */
   get isInUse(): boolean {
     return !this.isClosing && !this.isReleased;
   }
 
-  /** What there is to be brought to the device. */
+  /** The range that an fsync started now would cover. */
   get extent(): SyncScope {
     return {
       endOffset: this.offsets.logEndOffset,
@@ -59,8 +58,8 @@ export class LogParts {
   }
 
   /**
-   * Begins a new segment at `baseOffset`, or at the log's end where that is later; what lies before it goes
-   * to the device in the background.
+   * Starts a new segment at `baseOffset` or the log end offset, whichever is higher. Earlier
+   * segments are fsynced in the background.
    */
   roll(baseOffset: number): void {
     const { segments, producerState } = this;

@@ -7,7 +7,7 @@ import { bytesOf, recordsIn, TestLog, valuesIn } from "../testing/test_log.ts";
 
 const errorOf = (run: () => unknown) => assertThrows(run, KafkaError).errorName;
 
-/** A log of batches of 100 bytes with one record each, two to a segment. */
+/** Creates ten single-record batches of 100 bytes, two per segment. */
 function logOfTen(): TestLog {
   const test = new TestLog({ segmentBytes: 200 });
   for (let i = 0; i < 10; i++) test.appendBatch(batchOfSize(100));
@@ -17,7 +17,7 @@ function logOfTen(): TestLog {
 const offsetsIn = (slice: Parameters<typeof recordsIn>[0]) =>
   recordsIn(slice).map(({ offset }) => offset);
 
-Deno.test("reading: from the batch that holds the offset on", () => {
+Deno.test("read: starts at the batch that contains the offset", () => {
   const test = new TestLog();
   test.append("a", "b", "c");
   test.append("d");
@@ -26,7 +26,7 @@ Deno.test("reading: from the batch that holds the offset on", () => {
   assertEquals(valuesIn(test.read(3)), ["d"]);
 });
 
-Deno.test("reading: at the log's end there is nothing, beyond it and before its start an error", () => {
+Deno.test("read: returns null at the log end offset and throws outside the log", () => {
   const test = new TestLog();
   test.append("a", "b");
   assertEquals(test.read(2), null);
@@ -36,11 +36,11 @@ Deno.test("reading: at the log's end there is nothing, beyond it and before its 
   test.log.raiseHighWatermark(2);
   test.log.raiseLogStart(1);
   assertEquals(errorOf(() => test.read(0)), "OFFSET_OUT_OF_RANGE");
-  assertEquals(valuesIn(test.read(1)), ["a", "b"], "the batch comes whole");
+  assertEquals(valuesIn(test.read(1)), ["a", "b"], "the entire batch is returned");
   assertEquals(new TestLog().read(0), null);
 });
 
-Deno.test("reading: no more bytes than asked for, the last batch perhaps in part", () => {
+Deno.test("read: returns at most bytesMax bytes, even if the last batch is partial", () => {
   const test = new TestLog();
   for (let i = 0; i < 3; i++) test.appendBatch(batchOfSize(100));
   assertEquals(test.read(0, 250)?.byteLength, 250);
@@ -49,7 +49,7 @@ Deno.test("reading: no more bytes than asked for, the last batch perhaps in part
   assertEquals(test.read(0, 1000)?.byteLength, 300);
 });
 
-Deno.test("reading: a first batch that is larger comes whole, or not at all", () => {
+Deno.test("read: an oversized first batch is returned in full or not at all", () => {
   const test = new TestLog();
   for (const size of [100, 5000, 100]) test.appendBatch(batchOfSize(size));
   assertEquals(test.read(1, 10, true)?.byteLength, 5000);
@@ -59,14 +59,14 @@ Deno.test("reading: a first batch that is larger comes whole, or not at all", ()
   assertEquals(test.read(1, 0, false), null);
 });
 
-Deno.test("reading: a negative size is refused, and does no harm to the log", () => {
+Deno.test("read: a negative size is rejected without taking the log offline", () => {
   const test = new TestLog();
   test.append("a");
   assertEquals(errorOf(() => test.read(0, -1)), "UNKNOWN_SERVER_ERROR");
   assertEquals(test.log.isOffline, false);
 });
 
-Deno.test("reading: nothing at or beyond the upper offset, in the same segment or an earlier one", () => {
+Deno.test("read: stops before the upper offset, within a segment or at its end", () => {
   const test = logOfTen();
   const offsets = (from: number, upper: number) =>
     offsetsIn(test.log.read(from, 1000, upper, true));
@@ -77,7 +77,7 @@ Deno.test("reading: nothing at or beyond the upper offset, in the same segment o
   assertEquals(test.log.read(3, 1000, 2, true), null);
 });
 
-Deno.test("reading: within a batch, the upper offset keeps the whole batch back", () => {
+Deno.test("read: a batch that contains the upper offset is excluded entirely", () => {
   const test = new TestLog();
   test.append("a", "b", "c");
   assertEquals(test.log.read(0, 1000, 2, true), null);
@@ -85,18 +85,18 @@ Deno.test("reading: within a batch, the upper offset keeps the whole batch back"
   assertEquals(valuesIn(test.log.read(0, 1000, 3, true)), ["a", "b", "c"]);
 });
 
-Deno.test("reading: a slice ends with its segment and says whether more follows", () => {
+Deno.test("read: a slice ends at the segment boundary and reports whether more follows", () => {
   const test = logOfTen();
   const first = test.log.read(0, 10_000, 10, true)!;
   assertEquals([offsetsIn(first), first.continues], [[0, 1], true]);
   const last = test.log.read(8, 10_000, 10, true)!;
   assertEquals([offsetsIn(last), last.continues], [[8, 9], false]);
-  const cut = test.log.read(0, 10_000, 2, true)!;
-  assertEquals([offsetsIn(cut), cut.continues], [[0, 1], false]);
+  const bounded = test.log.read(0, 10_000, 2, true)!;
+  assertEquals([offsetsIn(bounded), bounded.continues], [[0, 1], false]);
   assertEquals(test.records().map(({ offset }) => offset), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
 });
 
-Deno.test("reading: an offset in a gap leads to the next batch, in a later segment too", () => {
+Deno.test("read: an offset in a gap returns the next batch, even from a later segment", () => {
   const test = new TestLog({ segmentBytes: 150 });
   for (const baseOffset of [0, 5, 20]) {
     test.log.appendAssigned(textBatch(["x".repeat(60)], { baseOffset, leaderEpoch: 0 }));
@@ -105,7 +105,7 @@ Deno.test("reading: an offset in a gap leads to the next batch, in a later segme
   assertEquals([1, 5, 6, 20].map((offset) => offsetsIn(test.read(offset))), [[5], [5], [20], [20]]);
 });
 
-Deno.test("reading: parts of a slice are copied from anywhere in it", () => {
+Deno.test("read: a slice can be copied from any position", () => {
   const test = new TestLog();
   for (let i = 0; i < 5; i++) test.append(`value ${i}`);
   const slice = test.read(0)!;
@@ -118,7 +118,7 @@ Deno.test("reading: parts of a slice are copied from anywhere in it", () => {
   assertEquals([count, tail.subarray(0, 20)], [20, whole.subarray(whole.length - 20)]);
 });
 
-Deno.test("reading: a slice does not grow with the log", () => {
+Deno.test("read: a slice does not include later appends", () => {
   const test = new TestLog();
   test.append("a");
   const slice = test.read(0)!;
@@ -126,8 +126,8 @@ Deno.test("reading: a slice does not grow with the log", () => {
   assertEquals(valuesIn(slice), ["a"]);
 });
 
-Deno.test("reading: memory and file give the same bytes", () => {
-  const small = new TestLog({}, {}, undefined, 1); // Keeps nothing in memory that is on file.
+Deno.test("read: the tail cache and the file return the same bytes", () => {
+  const small = new TestLog({}, {}, undefined, 1); // Caches no flushed bytes.
   const large = new TestLog({}, {}, undefined, 64 << 20);
   for (let i = 0; i < 40; i++) {
     for (const test of [small, large]) test.appendBatch(batchOfSize(100 + 997 * (i % 7)));
@@ -140,7 +140,7 @@ Deno.test("reading: memory and file give the same bytes", () => {
   }
 });
 
-Deno.test("reading: a slice of a segment that is deleted stays readable for a while", () => {
+Deno.test("read: a slice of a deleted segment stays readable for file.delete.delay.ms", () => {
   const test = logOfTen();
   const slice = test.read(0)!;
   const before = bytesOf(slice);
@@ -151,7 +151,7 @@ Deno.test("reading: a slice of a segment that is deleted stays readable for a wh
   assertEquals(bytesOf(slice).length, 0);
 });
 
-Deno.test("by time: the earliest record at or after it, over segments", () => {
+Deno.test("timestamp lookup: returns the earliest matching record across segments", () => {
   const test = new TestLog({ segmentBytes: 150 });
   const times = [10, 30, 20, 50, 40];
   for (const time of times) test.appendAt(time, "x".repeat(60));
@@ -160,20 +160,20 @@ Deno.test("by time: the earliest record at or after it, over segments", () => {
   assertEquals([0, 10, 11, 25, 31, 50, 51].map(found), [0, 0, 1, 1, 3, 3, null]);
 });
 
-Deno.test("by time: after a restart, clean or not, the answers are the same", async () => {
+Deno.test("timestamp lookup: results are the same after a clean or unclean restart", async () => {
   const test = new TestLog({ segmentBytes: 150 });
   for (const time of [10, 30, 20, 50, 40]) test.appendAt(time, "x".repeat(60));
-  const answers = () =>
+  const results = () =>
     [0, 11, 31, 50, 51].map((time) => test.log.findByTimestamp(time)?.offset ?? null);
-  const before = answers();
+  const before = results();
   const latest = test.log.findMaxTimestamp();
   await test.reopen();
-  assertEquals([answers(), test.log.findMaxTimestamp()], [before, latest]);
+  assertEquals([results(), test.log.findMaxTimestamp()], [before, latest]);
   test.crash();
-  assertEquals([answers(), test.log.findMaxTimestamp()], [before, latest]);
+  assertEquals([results(), test.log.findMaxTimestamp()], [before, latest]);
 });
 
-Deno.test("by time: records before the log's start are not found", () => {
+Deno.test("timestamp lookup: skips records below the log start offset", () => {
   const test = new TestLog();
   for (const time of [10, 20, 30]) test.appendAt(time, "x");
   test.log.raiseHighWatermark(3);
@@ -181,7 +181,7 @@ Deno.test("by time: records before the log's start are not found", () => {
   assertEquals(test.log.findByTimestamp(0), { timestamp: 20, offset: 1, leaderEpoch: 0 });
 });
 
-Deno.test("by time: the first record with the largest time of all segments", () => {
+Deno.test("timestamp lookup: findMaxTimestamp() returns the first match across segments", () => {
   const test = new TestLog({ segmentBytes: 150 });
   for (const time of [10, 50, 20, 50]) test.appendAt(time, "x".repeat(60));
   assertEquals(test.log.findMaxTimestamp(), { timestamp: 50, offset: 1, leaderEpoch: 0 });
@@ -189,7 +189,7 @@ Deno.test("by time: the first record with the largest time of all segments", () 
   assertEquals(new TestLog().log.findByTimestamp(0), null);
 });
 
-Deno.test("by time: a damaged batch on the way is an error of the request, not of the disk", async () => {
+Deno.test("timestamp lookup: a corrupt batch fails the request without taking the log offline", async () => {
   const test = new TestLog();
   test.append("a", "b");
   test.append("c");
@@ -205,7 +205,7 @@ Deno.test("by time: a damaged batch on the way is an error of the request, not o
   assertEquals([...batchesOf(bytesOf(fresh.read(0)))].length, 2);
 });
 
-Deno.test("reading: a damaged header is an error, and no way to pass over what follows it", async () => {
+Deno.test("read: a corrupt header throws instead of skipping the batches after it", async () => {
   const test = logOfTen();
   await test.log.close();
   const path = test.path("00000000000000000002.log");
@@ -218,7 +218,7 @@ Deno.test("reading: a damaged header is an error, and no way to pass over what f
   assertEquals(fresh.log.isOffline, false);
 });
 
-Deno.test("deleting records: the log begins later, and whole segments before go", () => {
+Deno.test("delete records: advances the log start offset and deletes the segments below it", () => {
   const test = logOfTen();
   test.log.raiseHighWatermark(8);
   test.log.raiseLogStart(5);
@@ -228,7 +228,7 @@ Deno.test("deleting records: the log begins later, and whole segments before go"
   assertEquals(test.log.size, 600);
 });
 
-Deno.test("deleting records: the files are renamed at once, and removed later", () => {
+Deno.test("delete records: segment files are renamed immediately and removed later", () => {
   const test = logOfTen();
   test.log.raiseHighWatermark(10);
   test.log.raiseLogStart(2);
@@ -243,7 +243,7 @@ Deno.test("deleting records: the files are renamed at once, and removed later", 
   assertEquals(present(segmentFiles(".deleted")), []);
 });
 
-Deno.test("deleting records: snapshots of the deleted segments go with them", () => {
+Deno.test("delete records: the producer snapshots of deleted segments are removed", () => {
   const test = logOfTen();
   test.log.raiseHighWatermark(10);
   test.log.raiseLogStart(6);
@@ -251,7 +251,7 @@ Deno.test("deleting records: snapshots of the deleted segments go with them", ()
   assertEquals(snapshots.map((name) => Number(name.slice(0, 20))), [6, 8]);
 });
 
-Deno.test("deleting records: all of them, and writing goes on", async () => {
+Deno.test("delete records: the log accepts appends after all records are deleted", async () => {
   const test = logOfTen();
   test.log.raiseHighWatermark(10);
   test.log.raiseLogStart(10);
@@ -262,7 +262,7 @@ Deno.test("deleting records: all of them, and writing goes on", async () => {
   assertEquals([test.log.logStartOffset, test.values()], [10, ["next"]]);
 });
 
-Deno.test("deleting records: not beyond the high watermark, and never back", () => {
+Deno.test("delete records: the log start offset neither passes the high watermark nor decreases", () => {
   const test = logOfTen();
   test.log.raiseHighWatermark(4);
   assertEquals(errorOf(() => test.log.raiseLogStart(5)), "OFFSET_OUT_OF_RANGE");
@@ -271,22 +271,22 @@ Deno.test("deleting records: not beyond the high watermark, and never back", () 
   assertEquals(test.log.logStartOffset, 4);
 });
 
-Deno.test("deleting records: epochs before the start are forgotten", async () => {
+Deno.test("delete records: leader epochs below the log start offset are dropped", async () => {
   const test = new TestLog({ segmentBytes: 100 });
   for (const epoch of [1, 2, 3]) test.appendBatch(textBatch(["a", "b"]), epoch);
   await new Promise<void>(inLaterTurn);
   test.log.raiseHighWatermark(6);
   test.log.raiseLogStart(3);
-  // Until the start is kept, a crash may bring records of all epochs back.
-  const kept = () => test.files.readText(test.path("leader-epoch-checkpoint"));
-  assertEquals(kept(), "0\n3\n1 0\n2 2\n3 4\n");
+  // Until the log start offset is checkpointed, a crash can restore records of any epoch.
+  const checkpoint = () => test.files.readText(test.path("leader-epoch-checkpoint"));
+  assertEquals(checkpoint(), "0\n3\n1 0\n2 2\n3 4\n");
   test.log.noteStartKept();
   await new Promise<void>(inLaterTurn);
-  assertEquals(kept(), "0\n2\n2 3\n3 4\n");
+  assertEquals(checkpoint(), "0\n2\n2 3\n3 4\n");
   assertNotEquals(test.log.leaderEpochs.earliest, undefined);
 });
 
-Deno.test("deleting records: a short file.delete.delay.ms does no harm to a sync under way", async () => {
+Deno.test("delete records: a short file.delete.delay.ms does not break an fsync in progress", async () => {
   const test = new TestLog({ segmentBytes: 200, fileDeleteDelayMs: 0 });
   for (let i = 0; i < 4; i++) test.appendBatch(batchOfSize(100));
   const synced = test.log.sync();

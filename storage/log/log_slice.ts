@@ -1,26 +1,27 @@
-/** A run of whole or partial batches of a log, to be sent without being decoded. */
+/** A byte range of a segment, sent without decoding. The last batch may be partial. */
 import type { RecordsSource, SendFile } from "../../protocol/schema/schema.ts";
 import type { Segment } from "../segment/segment.ts";
 
 export class LogSlice implements RecordsSource {
-  /** Whether nobody but other replicas may have it as it is. */
+  /** Whether the bytes are encrypted, in which case only replicas may receive them verbatim. */
   readonly isSealed: boolean;
 
   constructor(
     readonly segment: Segment,
     readonly position: number,
     readonly byteLength: number,
-    /** Whether records that the reader may have follow in a later segment. */
+    /** Whether a later segment has more records below the read's upper offset. */
     readonly continues: boolean,
-    /** Told when the disk fails under the reader. */
+    /** Called if reading from disk fails. */
     private readonly onFailure: (error: unknown) => void,
   ) {
     this.isSealed = segment.isSealed;
   }
 
   /**
-   * Copies bytes from `from` of the slice on into `target`, from the memory tail or the file.
-   * Returns how many; fewer than asked for only where the log was cut, or went offline, meanwhile.
+   * Copies bytes into `target` from the tail cache or the file, starting at position `from` of the
+   * slice. Returns the count, which is short only if the log has since been truncated or taken
+   * offline.
    */
   copyTo(target: Uint8Array, from: number): number {
     const length = Math.min(target.length, this.byteLength - from);
@@ -29,7 +30,7 @@ export class LogSlice implements RecordsSource {
     );
   }
 
-  /** Has what is on file sent from there; returns how many bytes were taken. */
+  /** Sends flushed bytes directly from the file and returns how many were sent. */
   sendTo(send: SendFile, from: number): number {
     return this.guard(() =>
       this.segment.sendFrom(this.position + from, this.byteLength - from, send)

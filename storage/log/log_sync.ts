@@ -1,11 +1,11 @@
 /**
- * Brings a log to the device, off the event loop: one segment after the other, in order, so that "on the
- * device up to" never skips one. What there is to do is looked up when its turn comes: however many
- * segments are rolled, and deleted again, while the device is busy, one sync is to come for all of them
- * (`UnifiedLog.flushUptoOffsetExclusive` in Kafka).
+ * Fsyncs a log off the event loop (`UnifiedLog.flushUptoOffsetExclusive` in Kafka). Segments are
+ * fsynced in order, so the recovery point never skips one. A queued task determines its work when
+ * it starts, so a single task covers all segments that are rolled or deleted while the disk is
+ * busy.
  *
- * `partition.metadata` is fsynced before any record counts as durable. So a log whose topic ID was lost
- * in a power failure holds only records that the same failure was allowed to lose.
+ * `partition.metadata` is fsynced before any record is considered durable. So a log whose topic ID
+ * was lost in a power failure holds only records that the same failure was allowed to lose.
  */
 import type { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
 import { OneAtATime } from "../../lib/async/serial_queue.ts";
@@ -18,23 +18,23 @@ import { syncFile } from "../segment/sync_file.ts";
 
 export class LogSync {
   private readonly queue = new OneAtATime();
-  /** Whether a sync of closed segments is to come that has not begun. */
+  /** Whether an fsync of the closed segments is queued and has not started. */
   private isWaiting = false;
-  /** Up to this segment the log's folder is on the device, with the names of all files; -1: nothing is. */
+  /** The base offset of the last segment whose directory entries are fsynced, or -1 for none. */
   private namedOffset: number;
   /** How many writes must complete before appended records may be acknowledged. */
   private blockers = 0;
   private readonly limit: ConcurrencyLimit | undefined;
 
-  /** @param onFailure Told of what fails where nobody waits for it. */
+  /** @param onFailure Called if an operation fails and no caller is awaiting it. */
   constructor(
     private readonly parts: LogParts,
     private isTopicIdDurable: boolean,
     private readonly onFailure: (error: unknown) => void,
   ) {
-    const { segments, device } = parts;
+    const { segments, device: progress } = parts;
     const { baseOffset } = segments.active;
-    this.namedOffset = device.recoveryPoint > baseOffset ? baseOffset : -1;
+    this.namedOffset = progress.recoveryPoint > baseOffset ? baseOffset : -1;
     this.limit = parts.environment.syncLimitOf?.(segments.directory);
   }
 
@@ -51,7 +51,7 @@ export class LogSync {
     return reached;
   }
 
-  /** The same, and no record is acknowledged until then. */
+  /** Like `delayUntil`, and also blocks acknowledgments until then. */
   blockAcksUntil(ready: Promise<unknown>): void {
     this.block(this.delayUntil(ready));
   }
@@ -80,12 +80,14 @@ export class LogSync {
     return this.run(() => this.parts.leaderEpochs.persistInBackground());
   }
 
-  /** The same, and no record is acknowledged until then: the file has epochs that the log has lost. */
+  /**
+   * Like `leaderEpochs`, but blocks acknowledgments, because the file has epochs that the log lost.
+   */
   leaderEpochsBeforeAcks(): void {
     this.block(this.leaderEpochs());
   }
 
-  /** The same if the log start offset has moved past epochs in the file. */
+  /** Schedules a checkpoint write if the log start offset has moved past epochs in the file. */
   leaderEpochsStartSoon(): void {
     const { leaderEpochs } = this.parts;
     if (leaderEpochs.isStartRaised) {
@@ -94,8 +96,8 @@ export class LogSync {
   }
 
   /**
-   * Does one thing after the other. Where descriptors are short it is tried until there are some: what is
-   * not on the device is not acknowledged meanwhile.
+   * Queues `work`. It is retried while file descriptors are exhausted, and records that need an
+   * fsync stay unacknowledged in the meantime.
    */
   private run(work: () => Promise<void>): Promise<void> {
     const { parts, limit } = this;
@@ -105,7 +107,7 @@ export class LogSync {
     );
   }
 
-  /** Brings the closed segments to the device a little later. */
+  /** Schedules an fsync of the closed segments. */
   closedSegmentsSoon(): void {
     if (this.isWaiting) return;
     this.isWaiting = true;
@@ -115,26 +117,26 @@ export class LogSync {
     }).catch(this.onFailure);
   }
 
-  /** Brings the names of the log's files to the device a little later: some were replaced. */
+  /** Schedules an fsync of the directory, after segment files have been replaced. */
   namesSoon(): void {
     this.namedOffset = -1;
     this.run(() => this.bringNames()).catch(this.onFailure);
   }
 
-  /** Brings everything to the device that the log has when its turn comes. */
+  /** Fsyncs all records that the log contains when the queued task starts. */
   everything(): Promise<void> {
     return this.run(async () => {
-      const { segments, extent, device } = this.parts;
+      const { segments, extent, device: progress } = this.parts;
       const { active } = segments;
-      const ended = device.begin(extent);
+      const complete = progress.begin(extent);
       await this.bringClosed();
       await active.syncData();
       await this.bringNames();
-      ended();
+      complete();
     });
   }
 
-  /** Brings the active segment to the device, whatever is known of it: it was cut. */
+  /** Fsyncs the active segment unconditionally, after a truncation. */
   activeSegment(): Promise<void> {
     this.namedOffset = -1;
     return this.run(async () => {
@@ -145,25 +147,25 @@ export class LogSync {
 
   private async bringClosed(): Promise<void> {
     const { parts } = this;
-    const { device } = parts;
+    const { device: progress } = parts;
     const end = parts.segments.active.baseOffset;
-    if (device.recoveryPoint >= end) return;
-    const ended = device.begin({ endOffset: end, activeSegmentOffset: end });
-    // Recovery looks for no epoch before its point.
+    if (progress.recoveryPoint >= end) return;
+    const complete = progress.begin({ endOffset: end, activeSegmentOffset: end });
+    // Recovery does not rebuild epochs below the recovery point.
     await parts.leaderEpochs.persistInBackground();
     await this.bringNames();
-    for (let at = device.recoveryPoint; at < end;) {
+    for (let at = progress.recoveryPoint; at < end;) {
       const next = this.nextWritten(at);
       if (next === null || parts.isReleased) break;
       at = next.end;
-      const synced = device.begin({ endOffset: at, activeSegmentOffset: at });
+      const synced = progress.begin({ endOffset: at, activeSegmentOffset: at });
       await next.segment.syncData();
       synced();
     }
-    ended();
+    complete();
   }
 
-  /** A new file is only there after a power loss if its directory is on the device, too. */
+  /** A new file survives a power failure only if its directory is fsynced as well. */
   private async bringNames(): Promise<void> {
     const { segments, environment: { files }, isReleased } = this.parts;
     const { baseOffset } = segments.active;
@@ -181,7 +183,7 @@ export class LogSync {
     }
   }
 
-  /** The first closed segment that reaches beyond `offset` and has something for the device. */
+  /** Returns the first closed segment that ends after `offset` and has data to fsync. */
   private nextWritten(offset: number): { segment: Segment; end: number } | null {
     let segment: Segment | null = null;
     for (const next of this.parts.segments) {

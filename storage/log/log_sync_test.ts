@@ -1,4 +1,4 @@
-/** When what was appended has to be on the device: `flush.messages` and `flush.ms`. */
+/** Tests when `flush.messages` and `flush.ms` cause an fsync. */
 import { assertEquals, assertGreater } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import type { PartitionLog } from "./log.ts";
@@ -7,10 +7,10 @@ import { batchOfSize, textBatch } from "../testing/batches.ts";
 import { settle } from "../testing/settle.ts";
 import { FLUSH_CHECK_MS, TestManager } from "../testing/test_manager.ts";
 
-/** A manager that notes what it says of its logs, and counts how often a log file is synced. */
+/** A log manager that records its notifications and counts the fsyncs of log files. */
 class Node {
   readonly test = new TestManager();
-  /** Up to where each log was said to be safe, in order. */
+  /** The end offsets reported by `onFlushed`, in order. */
   readonly flushed: number[] = [];
   readonly offline: string[] = [];
   syncs = 0;
@@ -36,7 +36,7 @@ class Node {
     log.appendAsLeader(textBatch(values), 0, "client");
   }
 
-  /** Lets the device take its time until what is returned is called. */
+  /** Stalls fsyncs until the returned function is called. */
   slowDown(): () => void {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.test.files.slowness = promise;
@@ -46,11 +46,11 @@ class Node {
     };
   }
 
-  /** Lets syncs that are under way come to their end. */
+  /** Waits for fsyncs in progress to complete. */
   settle = settle;
 }
 
-Deno.test("sync: without flush.messages what is on file is safe", () => {
+Deno.test("sync: without flush.messages, records are acknowledged without an fsync", () => {
   const node = new Node();
   const log = node.open({});
   node.append(log);
@@ -58,7 +58,7 @@ Deno.test("sync: without flush.messages what is on file is safe", () => {
   assertEquals([node.flushed, node.syncs], [[1], 0]);
 });
 
-Deno.test("sync: with flush.messages=1 only what is on the device is safe", async () => {
+Deno.test("sync: with flush.messages=1, records are acknowledged only after an fsync", async () => {
   const node = new Node();
   const log = node.open({ flushMessages: 1 });
   node.append(log);
@@ -68,10 +68,10 @@ Deno.test("sync: with flush.messages=1 only what is on the device is safe", asyn
   assertEquals([node.flushed, node.syncs], [[1], 1]);
 });
 
-Deno.test("sync: what is appended while the device works shares the next sync", async () => {
+Deno.test("sync: records appended during an fsync share the next fsync", async () => {
   const node = new Node();
   const log = node.open({ flushMessages: 1 });
-  const endSlowness = node.slowDown();
+  const resumeDisk = node.slowDown();
   node.append(log);
   node.test.endTurn();
   await node.settle();
@@ -79,12 +79,12 @@ Deno.test("sync: what is appended while the device works shares the next sync", 
     node.append(log);
     node.test.endTurn();
   }
-  endSlowness();
+  resumeDisk();
   await node.settle();
   assertEquals([node.flushed, node.syncs], [[1, 11], 2]);
 });
 
-Deno.test("sync: with flush.messages=3 every third message waits for the device", async () => {
+Deno.test("sync: with flush.messages=3, every third record waits for an fsync", async () => {
   const node = new Node();
   const log = node.open({ flushMessages: 3 });
   for (let i = 0; i < 4; i++) {
@@ -95,35 +95,35 @@ Deno.test("sync: with flush.messages=3 every third message waits for the device"
   assertEquals([node.flushed, node.syncs], [[1, 2, 3, 4], 1]);
 });
 
-Deno.test("sync: segments that are rolled while the device works go there once each", async () => {
+Deno.test("sync: segments rolled while the disk is busy are fsynced once each", async () => {
   const node = new Node();
   const log = node.open({ segmentBytes: 100 });
-  const endSlowness = node.slowDown();
+  const resumeDisk = node.slowDown();
   for (let i = 0; i < 100; i++) {
     log.appendAsLeader(batchOfSize(100), 0, "client");
     await settle();
   }
-  endSlowness();
+  resumeDisk();
   await settle(() => log.recoveryPoint === 99);
   assertEquals(node.syncs, 99);
 });
 
-Deno.test("sync: segments that are deleted before their turn do not go there", async () => {
+Deno.test("sync: segments deleted while queued are not fsynced", async () => {
   const node = new Node();
   const log = node.open({ segmentBytes: 100 });
-  const endSlowness = node.slowDown();
+  const resumeDisk = node.slowDown();
   for (let i = 0; i < 100; i++) log.appendAsLeader(batchOfSize(100), 0, "client");
   node.test.endTurn();
   await settle();
   log.raiseHighWatermark(100);
   log.raiseLogStart(98);
   node.test.clock.advance(0);
-  endSlowness();
+  resumeDisk();
   await settle(() => log.recoveryPoint === 99);
-  assertEquals(node.syncs, 1, "only the one that is left");
+  assertEquals(node.syncs, 1, "only the remaining closed segment is fsynced");
 });
 
-Deno.test("sync: with flush.ms what waits is forced to the device, once", async () => {
+Deno.test("sync: with flush.ms, pending records are fsynced once", async () => {
   const node = new Node();
   const log = node.open({ flushMs: 5000 });
   node.append(log);
@@ -139,7 +139,7 @@ Deno.test("sync: with flush.ms what waits is forced to the device, once", async 
   assertEquals(node.syncs, 1, "nothing was appended since");
 });
 
-Deno.test("sync: with flush.ms what a crash has left is forced to the device as well", async () => {
+Deno.test("sync: with flush.ms, records recovered after a crash are also fsynced", async () => {
   const node = new Node();
   node.append(node.open({}));
   node.test.endTurn();
@@ -152,7 +152,7 @@ Deno.test("sync: with flush.ms what a crash has left is forced to the device as 
   assertEquals([log.isSyncDue, crashed.crashed().open("t").logEndOffset], [false, 1]);
 });
 
-Deno.test("sync: a device that fails takes the log offline, and whoever waits is told", async () => {
+Deno.test("sync: a failed fsync takes the log offline and notifies listeners", async () => {
   const node = new Node();
   const log = node.open({ flushMessages: 1 });
   node.append(log);
@@ -166,7 +166,7 @@ Deno.test("sync: a device that fails takes the log offline, and whoever waits is
   assertEquals([node.flushed, node.offline, log.isOffline], [[1], ["t-0"], true]);
 });
 
-Deno.test("sync: what was acknowledged with flush.messages=1 is in files whose names survive as well", async () => {
+Deno.test("sync: with flush.messages=1, directory entries are fsynced before the acknowledgment", async () => {
   const node = new Node();
   const log = node.open({ flushMessages: 1, segmentBytes: 200 });
   for (let count = 1; count <= 6; count++) {
@@ -174,23 +174,23 @@ Deno.test("sync: what was acknowledged with flush.messages=1 is in files whose n
     node.test.endTurn();
     await node.settle();
     assertEquals(node.flushed.at(-1), count);
-    const again = new TestManager(node.test.files.withSyncedNames());
-    assertEquals(again.open("t").logEndOffset, count);
+    const restarted = new TestManager(node.test.files.withSyncedNames());
+    assertEquals(restarted.open("t").logEndOffset, count);
   }
 });
 
-Deno.test("closing: the names of all files are on the device when the folder is said to be clean", async () => {
+Deno.test("close: directory entries are fsynced before the shutdown is marked clean", async () => {
   const { test } = new Node();
   for (const topic of ["a", "b"]) test.append(test.open(topic, 0, { segmentBytes: 100 }), "x");
   test.manager.start();
   await test.manager.close(7);
-  const again = new TestManager(test.files.withSyncedNames());
-  assertEquals(again.manager.directories[0].state.clean, true);
-  assertEquals(["a", "b"].map((topic) => again.open(topic).logEndOffset), [1, 1]);
-  assertEquals(again.lines, []);
+  const restarted = new TestManager(test.files.withSyncedNames());
+  assertEquals(restarted.manager.directories[0].state.clean, true);
+  assertEquals(["a", "b"].map((topic) => restarted.open(topic).logEndOffset), [1, 1]);
+  assertEquals(restarted.lines, []);
 });
 
-Deno.test("deleting: a partition of the same name finds nothing of the last one, whatever names survive", () => {
+Deno.test("delete: a re-created partition is empty, even if unsynced directory entries are lost", () => {
   const { test } = new Node();
   test.append(test.open("t"), "x");
   test.manager.start();
@@ -199,7 +199,7 @@ Deno.test("deleting: a partition of the same name finds nothing of the last one,
   assertEquals(new TestManager(test.files.withSyncedNames()).open("t").logEndOffset, 0);
 });
 
-Deno.test("sync: what was acknowledged with flush.messages=1 survives a machine that loses its memory", async () => {
+Deno.test("sync: with flush.messages=1, acknowledged records survive a power failure", async () => {
   const node = new Node();
   const log = node.open({ flushMessages: 1 });
   for (let i = 0; i < 3; i++) {
@@ -211,7 +211,7 @@ Deno.test("sync: what was acknowledged with flush.messages=1 survives a machine 
   node.test.endTurn();
   assertEquals(node.flushed.at(-1), 3);
   for (let seed = 0; seed < 20; seed++) {
-    const again = new TestManager(node.test.files.afterPowerLoss(new SeededRandom(seed)));
-    assertGreater(again.open("t").logEndOffset, 2);
+    const restarted = new TestManager(node.test.files.afterPowerLoss(new SeededRandom(seed)));
+    assertGreater(restarted.open("t").logEndOffset, 2);
   }
 });

@@ -1,27 +1,27 @@
 /**
- * Cutting a log from its beginning: records that were deleted, and whole segments that are not kept any
- * longer. A log may have thousands of these, so that they go some at a time.
+ * Deletes segments from the start of a log, for DeleteRecords and retention. There may be
+ * thousands, so they are deleted a few at a time.
  */
 import type { LogHealth } from "./log_health.ts";
 import type { LogParts } from "./log_parts.ts";
 import { type Expired, expiredSegments } from "./retention.ts";
 
-/** How many segments are deleted in one turn of the event loop: each takes about ten system calls. */
-const SEGMENTS_PER_TURN = 4;
+/** The number of segments deleted per event loop iteration. Each takes about ten system calls. */
+const SEGMENTS_PER_ITERATION = 4;
 
-/** The log begins at `offset`; what lies before it is gone for readers. */
+/** Advances the log start offset, which makes earlier records unreadable. */
 export function beginAt(parts: LogParts, offset: number): void {
   parts.offsets.raiseStart(offset);
   parts.leaderEpochs.truncateFromStart(offset);
   parts.producerState.onLogStartIncremented(offset);
 }
 
-/** Deletes the segments that lie wholly before the log's start: some, and the others in later turns. */
+/** Deletes the segments entirely below the log start offset, over several event loop iterations. */
 export function trim(
   parts: LogParts,
   health: Pick<LogHealth<never>, "guard" | "isOffline" | "fail">,
 ): void {
-  parts.isTrimming = false; // Retention ends what an error interrupts.
+  parts.isTrimming = false; // If this throws, retention deletes the rest.
   parts.isTrimming = health.guard(() => deleteBeforeStart(parts));
   if (!parts.isTrimming) return;
   parts.environment.clock.schedule(0, () => {
@@ -34,16 +34,16 @@ export function trim(
   });
 }
 
-/** Deletes the first segments that lie wholly before the log's start. Returns whether more do. */
-function deleteBeforeStart(parts: LogParts, segmentsMax = SEGMENTS_PER_TURN): boolean {
+/** Deletes the oldest segments entirely below the log start offset. Returns whether more remain. */
+function deleteBeforeStart(parts: LogParts, segmentsMax = SEGMENTS_PER_ITERATION): boolean {
   const { segments, producerState, offsets } = parts;
-  const isMore = segments.deleteBefore(offsets.logStartOffset, segmentsMax);
+  const hasMore = segments.deleteBefore(offsets.logStartOffset, segmentsMax);
   producerState.removeSnapshotsBefore(segments.first.baseOffset, parts.onFailure);
-  return isMore;
+  return hasMore;
 }
 
-/** Deletes the first segments that retention no longer keeps. Returns how many, for each reason. */
-export function deleteExpired(parts: LogParts, segmentsMax = SEGMENTS_PER_TURN): Expired[] {
+/** Deletes the oldest expired segments and returns the count for each reason. */
+export function deleteExpired(parts: LogParts, segmentsMax = SEGMENTS_PER_ITERATION): Expired[] {
   const { segments, offsets, environment } = parts;
   const expired = expiredSegments([...segments], {
     ...segments.config,

@@ -1,12 +1,13 @@
 /**
- * Cutting a log from its end, as a follower does that has what its leader has not (KIP-101).
+ * Truncates a log, as a follower does after it has diverged from the leader (KIP-101).
  *
- * A log may lose thousands of segments, and what its producers wrote before may have to be read, so that this is
- * done in steps. The last segment goes first: whatever comes in between finds a whole log that ends earlier.
- * Where descriptors are short it is begun again until there are some.
+ * Truncation is incremental, because it may delete thousands of segments and replay the log to
+ * rebuild the producer state. Segments are deleted newest first, so concurrent operations always
+ * see a shorter but intact log. If file descriptors are exhausted, the truncation restarts until it
+ * succeeds.
  *
- * After a power loss the log may be there again as it was before. What was appended since is gone then, so that
- * no record lies where another one is expected, as long as the history of epochs knows of none that came later.
+ * A power failure may undo a truncation. Records appended since then are lost with it, so no offset
+ * holds an unexpected record, provided that the leader epoch checkpoint has no later epoch.
  */
 import { pause } from "../../lib/async/clock.ts";
 import { DESCRIPTOR_BACKOFF_MS } from "../../lib/fs/descriptor_retry.ts";
@@ -16,60 +17,59 @@ import type { LogHealth } from "./log_health.ts";
 import type { LogParts } from "./log_parts.ts";
 import { replayInSteps } from "../recovery/recover_producers.ts";
 
-/** How long one turn of the event loop is held, in milliseconds. */
-const TURN_MS_MAX = 5;
+/** How long a truncation may block the event loop before it yields. */
+const SLICE_MS_MAX = 5;
 
-/** How many steps are taken between two looks at the clock. */
-const STEPS_AT_ONCE = 32;
+const STEPS_PER_CLOCK_CHECK = 32;
 
-/** What is to become of a log. It may be begun anew at any point, until it has come to its end. */
-type Cut = () => Steps<void>;
+/** A truncation. It can be restarted at any point until it completes. */
+type TruncationTask = () => Steps<void>;
 
 export class LogTruncation {
-  private underWay: Cut | null = null;
+  private underWay: TruncationTask | null = null;
 
   constructor(
     private readonly parts: LogParts,
     private readonly health: Pick<LogHealth<never>, "guard" | "guardLater" | "fail">,
   ) {}
 
-  /** Has the log end at `offset`. Returns whether there was anything to cut. */
-  async truncateTo(offset: number, waitsForDevice: boolean): Promise<boolean> {
+  /** Truncates the log to `offset`. Resolves to whether anything was truncated. */
+  async truncateTo(offset: number, waitsForSync: boolean): Promise<boolean> {
     const { parts } = this;
-    const cut = () => cutInSteps(parts, offset);
+    const task = () => truncateInSteps(parts, offset);
     if (offset < parts.offsets.logEndOffset) {
-      await this.change(cut, waitsForDevice);
+      await this.change(task, waitsForSync);
       return true;
     }
-    await this.run(cut);
+    await this.run(task);
     if (!parts.leaderEpochs.isWritten) {
-      await this.settle(parts.syncs.leaderEpochs(), waitsForDevice);
+      await this.settle(parts.syncs.leaderEpochs(), waitsForSync);
     }
     return false;
   }
 
-  /** Gives up all records, and what is known of their epochs; the log begins and ends at `offset`. */
-  startAnewAt(offset: number, waitsForDevice: boolean): Promise<void> {
+  /** Deletes all records and leader epochs, so that the log starts and ends at `offset`. */
+  startAnewAt(offset: number, waitsForSync: boolean): Promise<void> {
     const { parts } = this;
-    const cut = () => startAnewInSteps(parts, offset);
-    // A power failure can bring nothing back into an empty log, so the next fsync is soon enough.
+    const task = () => truncateFullyInSteps(parts, offset);
+    // A power failure cannot restore anything to an empty log, so the next fsync is soon enough.
     const isEmpty = parts.segments.size === 0 && parts.leaderEpochs.hasWritten([]);
-    if (isEmpty && !waitsForDevice && offset > parts.offsets.logEndOffset) return this.run(cut);
-    return this.change(cut, waitsForDevice);
+    if (isEmpty && !waitsForSync && offset > parts.offsets.logEndOffset) return this.run(task);
+    return this.change(task, waitsForSync);
   }
 
-  /** Until the device has the change, no epoch gets there that begins behind it. */
-  private async change(cut: Cut, waitsForDevice: boolean): Promise<void> {
+  /** Truncates and fsyncs. No later leader epoch is persisted until the truncation is fsynced. */
+  private async change(task: TruncationTask, waitsForSync: boolean): Promise<void> {
     const { leaderEpochs, syncs } = this.parts;
     leaderEpochs.hold();
     try {
-      await this.run(cut);
+      await this.run(task);
     } catch (error) {
       leaderEpochs.release();
       throw error;
     }
-    const onDevice = syncs.activeSegment().finally(() => leaderEpochs.release());
-    await this.settle(onDevice.then(() => syncs.leaderEpochs()), waitsForDevice);
+    const synced = syncs.activeSegment().finally(() => leaderEpochs.release());
+    await this.settle(synced.then(() => syncs.leaderEpochs()), waitsForSync);
   }
 
   private async settle(work: Promise<void>, isAwaited: boolean): Promise<void> {
@@ -78,26 +78,28 @@ export class LogTruncation {
     else done.catch((error) => this.health.fail(error));
   }
 
-  /** What is few and small is done before this returns for the first time. */
-  private async run(cut: Cut): Promise<void> {
-    this.underWay = cut;
-    for (let steps = cut(); this.underWay === cut;) {
+  /** A small truncation completes synchronously, before the first `await`. */
+  private async run(task: TruncationTask): Promise<void> {
+    this.underWay = task;
+    for (let steps = task(); this.underWay === task;) {
       const outcome = this.health.guard(() => this.takeTurn(steps));
       if (outcome === "done") this.underWay = null;
       else {
-        if (outcome === "short") steps = cut();
+        if (outcome === "short") steps = task();
         await pause(this.parts.environment.clock, outcome === "short" ? DESCRIPTOR_BACKOFF_MS : 0);
       }
     }
   }
 
-  /** Goes on with a cut, and says whether it is done, or descriptors are short. */
+  /** Runs steps for one time slice. Returns "short" if file descriptors are exhausted. */
   private takeTurn(steps: Steps<void>): "done" | "more" | "short" {
     const { clock } = this.parts.environment;
-    const endMs = clock.monotonic() + TURN_MS_MAX;
+    const endMs = clock.monotonic() + SLICE_MS_MAX;
     try {
       do {
-        for (let i = 0; i < STEPS_AT_ONCE; i++) if (steps.next().done === true) return "done";
+        for (let i = 0; i < STEPS_PER_CLOCK_CHECK; i++) {
+          if (steps.next().done === true) return "done";
+        }
       } while (clock.monotonic() < endMs);
       return "more";
     } catch (error) {
@@ -106,21 +108,21 @@ export class LogTruncation {
     }
   }
 
-  /** Does at once what is left to be done: something is to be appended. Throws `KafkaError`. */
+  /** Completes a pending truncation synchronously, before an append. Throws `KafkaError`. */
   finish(): void {
-    const { underWay } = this;
-    if (underWay === null) return;
-    this.health.guard(() => atOnce(underWay()));
+    const { underWay: inProgress } = this;
+    if (inProgress === null) return;
+    this.health.guard(() => atOnce(inProgress()));
     this.underWay = null;
   }
 }
 
-function* cutInSteps(parts: LogParts, offset: number): Steps<void> {
+function* truncateInSteps(parts: LogParts, offset: number): Steps<void> {
   const { segments, leaderEpochs } = parts;
   yield* dropSegments(parts, offset);
   if (offset < segments.first.baseOffset) restartAt(parts, offset);
   else if (offset < parts.offsets.logEndOffset) {
-    // The batch that holds the offset goes as a whole.
+    // The batch that contains the offset is removed entirely.
     segments.truncateTo(offset);
     endAt(parts, offset);
   }
@@ -128,7 +130,7 @@ function* cutInSteps(parts: LogParts, offset: number): Steps<void> {
   if (parts.hasStaleProducers) yield* reloadProducers(parts);
 }
 
-/** Gives up the segments that lie behind `offset`. */
+/** Deletes the segments that start after `offset`. */
 function* dropSegments(parts: LogParts, offset: number): Steps<void> {
   const { segments } = parts;
   while (segments.count > 1 && segments.active.baseOffset > offset) {
@@ -145,7 +147,7 @@ function endAt(parts: LogParts, offset: number): void {
   parts.hasStaleProducers = true;
 }
 
-/** Finds out what the producers had written up to where the log ends now: each may repeat its last batches. */
+/** Restores the producer state as of the new log end offset, so that retries are deduplicated. */
 function* reloadProducers(parts: LogParts): Steps<void> {
   const { segments, producerState, environment } = parts;
   const { logStartOffset, logEndOffset } = parts.offsets;
@@ -163,7 +165,7 @@ function* reloadProducers(parts: LogParts): Steps<void> {
   parts.hasStaleProducers = false;
 }
 
-function* startAnewInSteps(parts: LogParts, offset: number): Steps<void> {
+function* truncateFullyInSteps(parts: LogParts, offset: number): Steps<void> {
   yield* dropSegments(parts, parts.segments.first.baseOffset);
   restartAt(parts, offset);
   parts.leaderEpochs.truncateFromEnd(0);

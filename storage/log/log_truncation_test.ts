@@ -1,4 +1,4 @@
-/** Cutting a log at its end, as followers do. */
+/** Tests truncation of a log's tail, as followers do it. */
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { NO_TIMESTAMP } from "../../protocol/records/batch.ts";
 import { FileSystemError } from "../../lib/testing/memory_files.ts";
@@ -9,10 +9,10 @@ import { TestLog } from "../testing/test_log.ts";
 import { TestManager } from "../testing/test_manager.ts";
 import { readTransactionIndex, transactionIndexBytes } from "../segment/transaction_index.ts";
 
-/** Each batch of two records begins a segment. */
+/** Each two-record batch starts a new segment. */
 const SMALL = { segmentBytes: 100, indexIntervalBytes: 0 };
 
-/** A log of so many batches of two records; `value n` is at offset n. */
+/** Creates a log of two-record batches, with `value n` at offset n. */
 function logOf(batches: number, config = {}): TestLog {
   const test = new TestLog(config);
   for (let i = 0; i < batches; i++) test.append(`value ${2 * i}`, `value ${2 * i + 1}`);
@@ -22,7 +22,7 @@ function logOf(batches: number, config = {}): TestLog {
 
 const valuesTo = (end: number) => Array.from({ length: end }, (_, i) => `value ${i}`);
 
-Deno.test("truncation: the log ends where it is cut, and goes on there", async () => {
+Deno.test("truncation: the log ends at the target offset and appends resume there", async () => {
   for (const config of [{}, SMALL]) {
     const test = logOf(5, config);
     assertEquals(await test.log.truncateTo(6), true);
@@ -35,14 +35,14 @@ Deno.test("truncation: the log ends where it is cut, and goes on there", async (
   }
 });
 
-Deno.test("truncation: a batch that holds the offset goes as a whole", async () => {
+Deno.test("truncation: the batch that contains the offset is removed entirely", async () => {
   const test = logOf(3);
   await test.log.truncateTo(3);
   assertEquals([test.log.logEndOffset, test.values()], [3, valuesTo(2)]);
   assertEquals(test.append("next").firstOffset, 3);
 });
 
-Deno.test("truncation: segments go from the last one back, so that a kill leaves no gap", async () => {
+Deno.test("truncation: segments are deleted newest first, so that a crash leaves no gap", async () => {
   const test = logOf(4, SMALL);
   const renamed: string[] = [];
   test.files.failure = (operation, path) => {
@@ -54,7 +54,7 @@ Deno.test("truncation: segments go from the last one back, so that a kill leaves
   assertEquals([test.log.activeSegmentOffset, test.values()], [2, valuesTo(2)]);
 });
 
-Deno.test("truncation: at the end or beyond it nothing is cut", async () => {
+Deno.test("truncation: an offset at or beyond the log end offset changes nothing", async () => {
   const test = logOf(2);
   assertEquals(await test.log.truncateTo(4), false);
   assertEquals(await test.log.truncateTo(9), false);
@@ -62,7 +62,7 @@ Deno.test("truncation: at the end or beyond it nothing is cut", async () => {
   await assertRejects(() => test.log.truncateTo(-1), RangeError);
 });
 
-Deno.test("truncation: before the log's start the log begins where it is cut", async () => {
+Deno.test("truncation: an offset below the log start offset lowers the log start offset", async () => {
   const test = logOf(5, SMALL);
   test.log.raiseLogStart(5);
   assertEquals(test.log.segments.first.baseOffset, 4);
@@ -70,7 +70,7 @@ Deno.test("truncation: before the log's start the log begins where it is cut", a
   assertEquals([test.log.logStartOffset, test.log.logEndOffset, test.log.highWatermark], [4, 4, 4]);
 });
 
-Deno.test("truncation: before the first segment the log begins anew", async () => {
+Deno.test("truncation: an offset below the first segment resets the log", async () => {
   const test = logOf(5, SMALL);
   test.log.raiseLogStart(6);
   await test.log.truncateTo(1);
@@ -80,7 +80,7 @@ Deno.test("truncation: before the first segment the log begins anew", async () =
   assertEquals(test.values(), ["next"]);
 });
 
-Deno.test("truncation: all can be given up for another start", async () => {
+Deno.test("truncation: truncateFullyAndStartAt() empties the log at any offset", async () => {
   for (const start of [0, 3, 10, 1000]) {
     const test = logOf(5, SMALL);
     await test.log.truncateFullyAndStartAt(start);
@@ -92,18 +92,18 @@ Deno.test("truncation: all can be given up for another start", async () => {
   }
 });
 
-Deno.test("truncation: epochs that begin at the new end or later are gone", async () => {
+Deno.test("truncation: leader epochs that start at or after the new end are dropped", async () => {
   const test = new TestLog();
   for (const epoch of [0, 3, 3, 7]) test.appendBatch(producerBatch(1, epoch, 0).bytes, epoch);
   await test.log.truncateTo(2);
   assertEquals(test.log.leaderEpochs.all.map(({ epoch }) => epoch), [0, 3]);
   test.log.leaderEpochs.assign(9, 2);
   await test.log.truncateTo(2);
-  assertEquals(test.log.leaderEpochs.latestEpoch, 3, "one that began to lead and wrote nothing");
+  assertEquals(test.log.leaderEpochs.latestEpoch, 3, "an epoch without records is dropped");
   assertEquals(test.crash().leaderEpochs.all.map(({ epoch }) => epoch), [0, 3]);
 });
 
-Deno.test("truncation: producers are known as they were at the new end", async () => {
+Deno.test("truncation: producer state is restored as of the new log end offset", async () => {
   const test = new TestLog(SMALL);
   const append = (sequence: number) => test.appendBatch(producerBatch(1, 0, sequence).bytes);
   for (let sequence = 0; sequence < 4; sequence++) append(sequence);
@@ -113,7 +113,7 @@ Deno.test("truncation: producers are known as they were at the new end", async (
   assertEquals([duplicate, firstOffset], [false, 2]);
 });
 
-Deno.test("truncation: the largest timestamp is one of what is left", async () => {
+Deno.test("truncation: the max timestamp comes from the remaining records", async () => {
   const test = new TestLog({ indexIntervalBytes: 10_000 });
   for (const later of [5, 20, 10, 30, 25]) test.appendAt(TEST_TIME_MS + later, "value");
   await test.reopen();
@@ -124,7 +124,7 @@ Deno.test("truncation: the largest timestamp is one of what is left", async () =
   assertEquals(test.log.findMaxTimestamp()?.timestamp ?? NO_TIMESTAMP, NO_TIMESTAMP);
 });
 
-Deno.test("truncation: aborted transactions whose marker is cut are forgotten", async () => {
+Deno.test("truncation: aborted transactions with a truncated marker are removed from the index", async () => {
   const test = logOf(4);
   const path = test.path("00000000000000000000.txnindex");
   const aborted = [2, 5].map((lastOffset) => ({
@@ -138,7 +138,7 @@ Deno.test("truncation: aborted transactions whose marker is cut are forgotten", 
   assertEquals(readTransactionIndex(test.files, path), aborted.slice(0, 1));
 });
 
-Deno.test("truncation: a power loss brings nothing back", async () => {
+Deno.test("truncation: truncated records stay deleted after a power failure", async () => {
   const test = logOf(4);
   await test.log.sync();
   await test.log.truncateTo(4);
@@ -148,7 +148,7 @@ Deno.test("truncation: a power loss brings nothing back", async () => {
   assertEquals(test.values(), valuesTo(4));
 });
 
-Deno.test("truncation: recovery begins with the segment that was cut", async () => {
+Deno.test("truncation: the recovery point moves back to the truncated segment", async () => {
   const test = logOf(4, SMALL);
   await test.log.sync();
   assertEquals(test.log.recoveryPoint, 6);
@@ -156,22 +156,22 @@ Deno.test("truncation: recovery begins with the segment that was cut", async () 
   assertEquals(test.log.recoveryPoint, 4);
 });
 
-Deno.test("truncation: a sync from before does not count for what comes after", async () => {
+Deno.test("truncation: an earlier fsync does not cover records appended afterward", async () => {
   const test = logOf(4);
-  const device = Promise.withResolvers<void>();
-  test.files.slowness = device.promise;
+  const diskReady = Promise.withResolvers<void>();
+  test.files.slowness = diskReady.promise;
   const synced = test.log.sync();
   await settle();
-  const cut = test.log.truncateTo(4);
+  const truncation = test.log.truncateTo(4);
   test.append("other");
-  device.resolve();
+  diskReady.resolve();
   test.files.slowness = null;
   assertEquals(await synced, 0);
-  await cut;
+  await truncation;
   assertEquals(await test.log.sync(), 5);
 });
 
-Deno.test("truncation: nothing that was cut is said to be safe afterwards", async () => {
+Deno.test("truncation: truncated offsets are never reported as flushed afterward", async () => {
   const node = new TestManager();
   const log = node.open("t", 0, { flushMessages: 1 });
   const flushed: number[] = [];
@@ -184,7 +184,7 @@ Deno.test("truncation: nothing that was cut is said to be safe afterwards", asyn
   assertEquals(flushed, [1, 1]);
 });
 
-Deno.test("truncation: no checkpoint of the node knows what was cut", async () => {
+Deno.test("truncation: no checkpoint refers to truncated offsets", async () => {
   const node = new TestManager();
   const log = node.open("t", 0, { ...SMALL, segmentBytes: 160, compact: true, delete: false });
   node.manager.start();
@@ -208,7 +208,7 @@ Deno.test("truncation: no checkpoint of the node knows what was cut", async () =
   assert(!log.isOffline);
 });
 
-Deno.test("truncation: producers are known as they were without a look at the log", async () => {
+Deno.test("truncation: the journal restores producer state without reading the log", async () => {
   const test = new TestLog();
   const append = (producerId: number, sequence: number, transactional = false) =>
     test.appendBatch(producerBatch(producerId, 0, sequence, { transactional }).bytes);
@@ -220,78 +220,81 @@ Deno.test("truncation: producers are known as they were without a look at the lo
   append(3, 0);
   const { producerState } = test.log;
   test.files.failure = (operation, path) =>
-    operation === "read" ? new Error(`${path} is read`) : null;
+    operation === "read" ? new Error(`unexpected read of ${path}`) : null;
   await test.log.truncateTo(4);
   test.files.failure = () => null;
-  const known = [...producerState.entries].map(([id, { batches }]) => [id, batches.length]);
-  assertEquals([known, producerState.firstOpenOffset], [[[1, 3], [2, 1]], 3]);
+  const batchCounts = [...producerState.entries].map(([id, { batches }]) => [id, batches.length]);
+  assertEquals([batchCounts, producerState.firstOpenOffset], [[[1, 3], [2, 1]], 3]);
   assertEquals(append(1, 0).duplicate, true);
   assertEquals(append(1, 3).firstOffset, 4);
   test.log.raiseHighWatermark(5);
   await test.log.truncateTo(2);
-  assertEquals(producerState.entries.get(1)?.batches.length, 2, "found in the log again");
+  assertEquals(producerState.entries.get(1)?.batches.length, 2, "rebuilt from the log");
 });
 
-Deno.test("truncation: many segments go in many turns, and nothing is missing in between", async () => {
+Deno.test("truncation: many segments are deleted incrementally, and the log stays intact", async () => {
   const test = logOf(200, SMALL);
   let nowMs = 0;
-  // Each look at the clock takes a while.
+  // Each clock read takes 3 ms.
   test.clock.monotonic = () => nowMs += 3;
-  const cut = test.log.truncateTo(4);
-  for (let turns = 0, end = test.log.logEndOffset; end > 4; turns++) {
-    assert(turns < 10 && end > 4 || turns > 1, "it was done in one turn");
+  const truncation = test.log.truncateTo(4);
+  for (let iterations = 0, end = test.log.logEndOffset; end > 4; iterations++) {
+    assert(
+      iterations < 10 && end > 4 || iterations > 1,
+      "truncation did not yield to the event loop",
+    );
     assertEquals(test.values().length, end);
     test.clock.advance(0);
     await settle();
     end = test.log.logEndOffset;
   }
-  assertEquals(await cut, true);
+  assertEquals(await truncation, true);
   assertEquals(test.values(), valuesTo(4));
 });
 
-Deno.test("truncation: what is left of it can be done at once", async () => {
+Deno.test("truncation: finishTruncation() completes it synchronously", async () => {
   const test = logOf(200, SMALL);
   let nowMs = 0;
   test.clock.monotonic = () => nowMs += 3;
-  const cut = test.log.truncateTo(4);
+  const truncation = test.log.truncateTo(4);
   assert(test.log.logEndOffset > 4);
   test.log.finishTruncation();
   assertEquals([test.log.logEndOffset, test.append("next").firstOffset], [4, 4]);
   test.clock.advance(0);
-  await cut;
+  await truncation;
   assertEquals(test.values(), [...valuesTo(4), "next"]);
 });
 
 for (const fully of [false, true]) {
-  Deno.test(`truncation: without descriptors a log is cut ${fully ? "fully " : ""}once there are some`, async () => {
+  Deno.test(`truncation: a ${fully ? "full " : ""}truncation is retried until file descriptors are available`, async () => {
     for (let opened = 0; opened < 8; opened++) {
       const test = logOf(5, SMALL);
       let left = opened;
       test.files.failure = (operation, path) =>
         operation === "open" && left-- <= 0 ? new FileSystemError("EMFILE", path) : null;
       const { log } = test;
-      const cut = fully ? log.truncateFullyAndStartAt(20) : log.truncateTo(3);
+      const truncation = fully ? log.truncateFullyAndStartAt(20) : log.truncateTo(3);
       await settle();
       test.files.failure = () => null;
       test.clock.advance(100);
       await settle();
       test.clock.advance(100);
-      await cut;
+      await truncation;
       assertEquals([log.logEndOffset, log.isOffline], [fully ? 20 : 3, false]);
-      const kept = fully ? [] : valuesTo(2);
+      const retained = fully ? [] : valuesTo(2);
       assertEquals(test.append("next").firstOffset, fully ? 20 : 3);
-      assertEquals(test.values(), [...kept, "next"]);
+      assertEquals(test.values(), [...retained, "next"]);
       await test.reopen();
-      assertEquals(test.values(), [...kept, "next"]);
+      assertEquals(test.values(), [...retained, "next"]);
     }
   });
 }
 
-Deno.test("truncation: where nobody waits for the device, no epoch takes over what comes back", async () => {
+Deno.test("truncation: records restored by a power failure are not attributed to a later epoch", async () => {
   const test = logOf(4);
   await test.log.sync();
-  const device = Promise.withResolvers<void>();
-  test.files.slowness = device.promise;
+  const diskReady = Promise.withResolvers<void>();
+  test.files.slowness = diskReady.promise;
   await test.log.truncateTo(4, false);
   test.log.appendAsLeader(textBatch(["other"]), 7, "client");
   test.log.flush();
@@ -302,12 +305,12 @@ Deno.test("truncation: where nobody waits for the device, no epoch takes over wh
   const found = new TestLog({}, { clean: false }, lost);
   assertEquals(found.values(), valuesTo(8));
   assertEquals(found.log.leaderEpochs.all, [{ epoch: 0, startOffset: 0 }]);
-  device.resolve();
+  diskReady.resolve();
   await persisted;
   await test.log.sync();
-  const kept = test.files.copy();
-  kept.crash();
-  const later = new TestLog({}, { clean: false }, kept);
+  const retained = test.files.copy();
+  retained.crash();
+  const later = new TestLog({}, { clean: false }, retained);
   assertEquals(later.values(), [...valuesTo(4), "other"]);
   assertEquals(later.log.leaderEpochs.latestEpoch, 7);
 });

@@ -1,4 +1,6 @@
-/** Index files without the records that they index: harmless leftovers, or evidence of a lost segment. */
+/**
+ * Handles index files without a log file, which are either leftovers or signs of a lost segment.
+ */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import type { LogConfig } from "./log_config.ts";

@@ -1,10 +1,10 @@
 /**
- * What a leader does to a batch before it is appended: checks it as Kafka does (`LogValidator`),
- * gives it its offsets, epoch and time in place, and rewrites it only where the topic's compression
- * differs or its inner offsets do not follow each other.
+ * Validates a batch on the leader as Kafka's `LogValidator` does, and assigns its offsets, leader
+ * epoch and timestamp in place. The batch is rebuilt only if the topic uses another compression
+ * codec or its inner offsets are not consecutive.
  *
- * The scan of the records allocates nothing; a compressed batch is decompressed for it, within a
- * bound, and stored as it came.
+ * Scanning the records allocates nothing. A compressed batch is decompressed for the scan, up to a
+ * size limit, and stored as received.
  */
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView, NO_PRODUCER_ID, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
@@ -20,16 +20,16 @@ import { InvalidRecordError, RecordCursor } from "../../protocol/records/record_
 import { MAX_DECOMPRESSED_BATCH_BYTES, recordsOf } from "../../protocol/records/read.ts";
 import type { LogConfig } from "./log_config.ts";
 
-/** Who appends: what is checked depends on it. */
+/** The source of an append, which determines the checks that apply. */
 export type AppendOrigin = "client" | "coordinator";
 
-/** A record that the topic does not accept. */
+/** The reason that one record was rejected. */
 export interface RecordError {
   readonly batchIndex: number;
   readonly message: string;
 }
 
-/** Some records of a batch are not acceptable; the whole batch is refused. */
+/** Rejects an entire batch because some of its records are invalid. */
 export class RecordValidationError extends KafkaError {
   override name = "RecordValidationError";
   constructor(
@@ -41,31 +41,31 @@ export class RecordValidationError extends KafkaError {
   }
 }
 
-/** How many record errors an answer lists at most. */
+/** The maximum number of record errors in a response. */
 const RECORD_ERRORS_MAX = 10_000;
 
 export interface ValidationContext {
   readonly config: LogConfig;
   readonly origin: AppendOrigin;
-  /** The offset that the first record gets. */
+  /** The offset to assign to the first record. */
   readonly baseOffset: number;
   readonly leaderEpoch: number;
-  /** Wall-clock time, in milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly nowMs: number;
 }
 
 export interface ValidatedBatch {
-  /** The batch to append: the one that was given, changed in place, or a new one. */
+  /** The batch to append: either the input, modified in place, or a rebuilt batch. */
   readonly batch: BatchView;
-  /** Whether it is a new one. */
   readonly rebuilt: boolean;
 }
 
 const cursor = new RecordCursor();
 
 /**
- * Validates one batch and gives it its place. Its length, magic and checksum are right already.
- * Throws `RecordValidationError` or another `KafkaError`; the batch may be half changed then.
+ * Validates a batch and assigns its offsets. The caller has already checked the length, magic and
+ * CRC. Throws `RecordValidationError` or another `KafkaError`, in which case the batch may be
+ * partially modified.
  */
 export function validateAndAssign(batch: BatchView, context: ValidationContext): ValidatedBatch {
   const { config, baseOffset, leaderEpoch, nowMs } = context;
@@ -94,16 +94,23 @@ function checkHeader(batch: BatchView, origin: AppendOrigin): void {
   if (origin !== "client") return;
   const { lastOffsetDelta, recordCount } = batch;
   const span = lastOffsetDelta + 1;
-  if (span <= 0) invalid(`Batch has invalid offset range: last offset delta ${lastOffsetDelta}`);
-  if (recordCount <= 0) invalid(`Batch has invalid record count ${recordCount}`);
-  if (span !== recordCount) invalid(`Batch spans ${span} offsets and has ${recordCount} records`);
+  if (span <= 0) invalid(`Batch has an invalid offset range: last offset delta ${lastOffsetDelta}`);
+  if (recordCount <= 0) invalid(`Invalid reported count for record batch: ${recordCount}`);
+  if (span !== recordCount) {
+    invalid(
+      `Inconsistent batch offset range (${span} offsets) and count of records ${recordCount}`,
+    );
+  }
   if (batch.isControl) invalid("Clients are not allowed to write control records");
   if (batch.hasProducerId && batch.baseSequence < 0) {
-    invalid(`Batch of producer ${batch.producerId} has invalid sequence ${batch.baseSequence}`);
+    invalid(
+      `Invalid sequence number ${batch.baseSequence} in record batch with producerId ` +
+        `${batch.producerId}`,
+    );
   }
 }
 
-/** The records part, decompressed: a view into the batch where it is not compressed. */
+/** Returns the decompressed records, or a view into the batch if it is uncompressed. */
 function recordsData(batch: BatchView, source: CompressionId): Uint8Array {
   const stored = batch.bytes.subarray(batch.recordsStart, batch.end);
   try {
@@ -116,7 +123,7 @@ function recordsData(batch: BatchView, source: CompressionId): Uint8Array {
 
 interface Scan {
   readonly maxTimestamp: number;
-  /** Whether the records' offsets follow each other from the batch's first. */
+  /** Whether the offset deltas are consecutive, starting at 0. */
   readonly consecutive: boolean;
 }
 
@@ -139,16 +146,17 @@ function scanRecords(batch: BatchView, data: Uint8Array, context: ValidationCont
       if (cursor.offsetDelta !== index) consecutive = false;
       let problem: string | null = null;
       if (config.compact && !cursor.hasKey) {
-        problem = "A compacted topic does not accept a record without a key";
+        problem = "Compacted topic cannot accept message without key";
       } else if (!config.logAppendTime && timestamp !== NO_TIMESTAMP) {
-        const isUsual = timestamp >= oldest && timestamp <= newest;
-        if (!isUsual && isOutOfRange(wideTimestamp(batch), context)) {
+        const isInRange = timestamp >= oldest && timestamp <= newest;
+        if (!isInRange && isOutOfRange(wideTimestamp(batch), context)) {
           timestampErrors = true;
-          problem = `Timestamp ${timestamp} is not within [${oldest}, ${newest}]`;
+          problem =
+            `Timestamp ${timestamp} is out of range. The timestamp should be within [${oldest}, ${newest}]`;
         }
       } else if (isLogAppendTime) {
         timestampErrors = true;
-        problem = "A producer must not set the timestamp type to LogAppendTime";
+        problem = "Producer should not set timestamp type to LogAppendTime";
       }
       if (problem !== null && errors.length < RECORD_ERRORS_MAX) {
         errors.push({ batchIndex: index, message: problem });
@@ -160,19 +168,21 @@ function scanRecords(batch: BatchView, data: Uint8Array, context: ValidationCont
   }
   if (errors.length > 0) {
     const name = timestampErrors ? "INVALID_TIMESTAMP" : "INVALID_RECORD";
-    const message = `${errors.length} records of the batch are refused: ${errors[0].message}`;
+    const message =
+      `One or more records have been rejected due to ${errors.length} record errors. First ` +
+      `error: ${errors[0].message}`;
     throw new RecordValidationError(name, message, errors);
   }
   return { maxTimestamp, consecutive };
 }
 
-/** The time of the cursor's record, which a number may not hold. */
+/** Returns the current record's timestamp as a bigint, because it may not be a safe integer. */
 function wideTimestamp(batch: BatchView): bigint {
   if (batch.isLogAppendTime) return batch.wideMaxTimestamp;
   return BigInt.asIntN(64, batch.wideBaseTimestamp + cursor.wideTimestampDelta);
 }
 
-/** As Kafka reckons it (`LogValidator`): what lies too far back wraps, and is from the far future. */
+/** Uses int64 arithmetic like `LogValidator`, so a very old timestamp wraps to the far future. */
 function isOutOfRange(timestamp: bigint, { config, nowMs }: ValidationContext): boolean {
   if (timestamp === BigInt(NO_TIMESTAMP)) return false;
   const age = BigInt.asIntN(64, BigInt(nowMs) - timestamp);
@@ -181,13 +191,14 @@ function isOutOfRange(timestamp: bigint, { config, nowMs }: ValidationContext): 
     isAbove(BigInt.asIntN(64, -age), config.messageTimestampAfterMaxMs);
 }
 
-/** What no batch can be built with; a batch that stays as it came is not asked (`MemoryRecordsBuilder`). */
+/** Rejects producer fields that `MemoryRecordsBuilder` rejects. Applies only to rebuilt batches. */
 function requireBuildable(batch: BatchView): void {
   const { producerId, producerEpoch, isTransactional } = batch;
   if (producerId === NO_PRODUCER_ID ? isTransactional : producerEpoch < 0) {
     throw new KafkaError(
       "UNKNOWN_SERVER_ERROR",
-      `Batch of producer ${producerId} with epoch ${producerEpoch} cannot be recompressed`,
+      `Cannot recompress batch: invalid producer ID ${producerId} or producer epoch ` +
+        `${producerEpoch}`,
     );
   }
 }
@@ -217,8 +228,8 @@ function rebuild(
   return new BatchView(builder.build());
 }
 
-/** A record that is written anew must have a time that can be; Kafka names no better error. */
+/** A rebuilt record needs a valid timestamp. Kafka has no more specific error code for this. */
 function checkTimestamp(timestamp: number): void {
   if (Number.isSafeInteger(timestamp) && timestamp >= NO_TIMESTAMP) return;
-  throw new KafkaError("UNKNOWN_SERVER_ERROR", `A record has the invalid timestamp ${timestamp}`);
+  throw new KafkaError("UNKNOWN_SERVER_ERROR", `Invalid record timestamp ${timestamp}`);
 }

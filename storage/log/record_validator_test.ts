@@ -16,7 +16,7 @@ import { producerBatch, TEST_TIME_MS, textRecord } from "../testing/batches.ts";
 const NOW_MS = TEST_TIME_MS + 1000;
 const CODECS = [Compression.GZIP, Compression.SNAPPY, Compression.LZ4, Compression.ZSTD] as const;
 
-/** Validates a batch that is to be appended at offset 50, in epoch 3. */
+/** Validates a batch for an append at offset 50 in leader epoch 3. */
 function validate(
   bytes: Uint8Array,
   config: Partial<LogConfig> = {},
@@ -31,12 +31,12 @@ function validate(
   });
 }
 
-/** The name of the error that the batch is refused with. */
-function refusal(bytes: Uint8Array, config?: Partial<LogConfig>, origin?: AppendOrigin): string {
+/** Asserts that the batch is rejected and returns the error name. */
+function rejection(bytes: Uint8Array, config?: Partial<LogConfig>, origin?: AppendOrigin): string {
   return assertThrows(() => validate(bytes, config, origin), KafkaError).errorName;
 }
 
-/** The errors of single records that the batch is refused with. */
+/** Asserts that the batch is rejected and returns its per-record errors. */
 function recordErrors(bytes: Uint8Array, config?: Partial<LogConfig>) {
   const error = assertThrows(() => validate(bytes, config), RecordValidationError);
   return { name: error.errorName, indexes: error.recordErrors.map(({ batchIndex }) => batchIndex) };
@@ -47,14 +47,14 @@ const records = (...times: number[]) => times.map((time, i) => textRecord(`v${i}
 const threeRecords = (options?: BatchOptions) =>
   buildBatch(records(TEST_TIME_MS, TEST_TIME_MS + 5, TEST_TIME_MS + 2), options);
 
-/** Changes the bytes of a batch and gives it the checksum for that. */
+/** Modifies a batch and recomputes its CRC. */
 function change(bytes: Uint8Array, apply: (view: DataView) => void): Uint8Array {
   apply(new DataView(bytes.buffer));
   new BatchView(bytes).updateCrc();
   return bytes;
 }
 
-/** A batch whose records part, once decompressed, is `data`. */
+/** Builds a batch whose records decompress to `data`. */
 function withRecords(like: Uint8Array, data: Uint8Array, codec: CompressionId): Uint8Array {
   const stored = compress(codec, data);
   const bytes = new Uint8Array(BATCH_HEADER_BYTES + stored.length);
@@ -66,17 +66,17 @@ function withRecords(like: Uint8Array, data: Uint8Array, codec: CompressionId): 
   });
 }
 
-/** The three records with the offset deltas 0, 1, 5. */
+/** Builds three records with offset deltas 0, 1 and 5. */
 function withGap(codec: CompressionId): Uint8Array {
   const plain = threeRecords();
   const data = plain.slice(BATCH_HEADER_BYTES);
-  const third = data.length / 3 * 2; // All have the same length: each delta is one byte.
+  const third = data.length / 3 * 2; // The records are equally long: each delta is one byte.
   assertEquals(data[third + 3], 2 * 2);
   data[third + 3] = 2 * 5;
   return withRecords(plain, data, codec);
 }
 
-Deno.test("validating: the batch gets offsets and epoch in place, its checksum stays", () => {
+Deno.test("validation: assigns offsets and the leader epoch in place, without changing the CRC", () => {
   const bytes = threeRecords();
   const { crc } = new BatchView(bytes);
   const before = bytes.slice();
@@ -86,13 +86,17 @@ Deno.test("validating: the batch gets offsets and epoch in place, its checksum s
   assertEquals([batch.baseOffset, batch.lastOffset, batch.leaderEpoch], [50, 52, 3]);
   assertEquals(batch.crc, crc);
   assert(batch.isValid);
-  assertEquals(bytes.subarray(16), before.subarray(16), "nothing behind the epoch changes");
+  assertEquals(
+    bytes.subarray(16),
+    before.subarray(16),
+    "bytes after the leader epoch are unchanged",
+  );
 });
 
 for (const codec of CODECS) {
   const name = compressionName(codec);
 
-  Deno.test(`validating: a batch of ${name} is stored as it came`, () => {
+  Deno.test(`validation: a ${name} batch is stored as received`, () => {
     const bytes = threeRecords({ compression: codec });
     const before = bytes.slice();
     const { batch, rebuilt } = validate(bytes);
@@ -101,22 +105,22 @@ for (const codec of CODECS) {
     assertEquals(readRecords(batch).map(({ offset }) => offset), [50, 51, 52]);
   });
 
-  Deno.test(`validating: damaged ${name} is refused`, () => {
+  Deno.test(`validation: corrupt ${name} data is rejected`, () => {
     const bytes = threeRecords({ compression: codec });
     bytes.fill(0xff, BATCH_HEADER_BYTES);
-    assertEquals(refusal(change(bytes, () => {})), "UNKNOWN_SERVER_ERROR");
+    assertEquals(rejection(change(bytes, () => {})), "UNKNOWN_SERVER_ERROR");
   });
 
-  Deno.test(`validating: ${name} around wrong records is refused`, () => {
+  Deno.test(`validation: a ${name} batch with malformed records is rejected`, () => {
     const plain = threeRecords();
     const data = plain.slice(BATCH_HEADER_BYTES);
     const short = withRecords(plain, data.subarray(0, data.length - 1), codec);
-    assertEquals(refusal(short), "INVALID_RECORD");
+    assertEquals(rejection(short), "INVALID_RECORD");
     const long = withRecords(plain, Uint8Array.of(...data, 0), codec);
-    assertEquals(refusal(long), "INVALID_RECORD");
+    assertEquals(rejection(long), "INVALID_RECORD");
   });
 
-  Deno.test(`validating: ${name} is rebuilt where the topic asks for it, at its level`, () => {
+  Deno.test(`validation: a batch is recompressed if compression.type is ${name}`, () => {
     const bytes = threeRecords({
       transactional: true,
       producerId: 9,
@@ -140,7 +144,7 @@ for (const codec of CODECS) {
     assertEquals(shown, [[50, 0, "k0", "v0"], [51, 5, "k1", "v1"], [52, 2, "k2", "v2"]]);
   });
 
-  Deno.test(`validating: ${name} is undone where the topic is uncompressed`, () => {
+  Deno.test(`validation: a ${name} batch is decompressed if compression.type is uncompressed`, () => {
     const { batch, rebuilt } = validate(threeRecords({ compression: codec }), {
       compressionType: "uncompressed",
     });
@@ -148,20 +152,20 @@ for (const codec of CODECS) {
     assertEquals(readRecords(batch).length, 3);
   });
 
-  Deno.test(`validating: ${name} with a gap between its offsets is rebuilt without`, () => {
+  Deno.test(`validation: a ${name} batch with an offset gap is rebuilt with consecutive offsets`, () => {
     const { batch, rebuilt } = validate(withGap(codec));
     assertEquals([rebuilt, batch.compression], [true, codec]);
     assertEquals(readRecords(batch).map(({ offset }) => offset), [50, 51, 52]);
   });
 }
 
-Deno.test("validating: the topic's own codec is no reason to rebuild", () => {
+Deno.test("validation: a batch that already uses the topic's codec is not rebuilt", () => {
   assertEquals(validate(threeRecords(), { compressionType: "uncompressed" }).rebuilt, false);
   const gzip = threeRecords({ compression: Compression.GZIP });
   assertEquals(validate(gzip, { compressionType: "gzip" }).rebuilt, false);
 });
 
-Deno.test("validating: levels of compression are the topic's", () => {
+Deno.test("validation: recompression uses the topic's compression level", () => {
   const words = Array.from({ length: 3000 }, (_, i) => textRecord(`${(i * i) % 977}`));
   const sizeAt = (level: number) =>
     validate(buildBatch(words), {
@@ -171,13 +175,13 @@ Deno.test("validating: levels of compression are the topic's", () => {
   assert(sizeAt(9) < sizeAt(1));
 });
 
-Deno.test("validating: a gap between offsets of an uncompressed batch stays, as in Kafka", () => {
+Deno.test("validation: an uncompressed batch keeps its offset gap, as in Kafka", () => {
   const { batch, rebuilt } = validate(withGap(Compression.NONE));
   assertEquals(rebuilt, false);
   assertEquals(readRecords(batch).map(({ offset }) => offset), [50, 51, 55]);
 });
 
-Deno.test("validating: header and records must agree about how many there are", () => {
+Deno.test("validation: the record count in the header must match the records", () => {
   for (
     const [what, apply] of [
       ["no records", (view: DataView) => (view.setInt32(57, 0), view.setInt32(23, -1))],
@@ -186,42 +190,42 @@ Deno.test("validating: header and records must agree about how many there are", 
       ["more offsets than records", (view: DataView) => view.setInt32(23, 5)],
       ["fewer offsets than records", (view: DataView) => view.setInt32(23, 1)],
       [
-        "more records than there are",
+        "record count too high",
         (view: DataView) => (view.setInt32(57, 4), view.setInt32(23, 3)),
       ],
       [
-        "fewer records than there are",
+        "record count too low",
         (view: DataView) => (view.setInt32(57, 2), view.setInt32(23, 1)),
       ],
     ] as const
   ) {
-    assertEquals(refusal(change(threeRecords(), apply)), "INVALID_RECORD", what);
+    assertEquals(rejection(change(threeRecords(), apply)), "INVALID_RECORD", what);
   }
 });
 
-Deno.test("validating: damaged records are refused", () => {
-  const ofRecord = { length: 0, keyLength: 4, valueLength: 7, headerCount: 10 };
-  for (const [field, at] of Object.entries(ofRecord)) {
+Deno.test("validation: corrupt records are rejected", () => {
+  const fieldPositions = { length: 0, keyLength: 4, valueLength: 7, headerCount: 10 };
+  for (const [field, at] of Object.entries(fieldPositions)) {
     const bytes = threeRecords();
     bytes[BATCH_HEADER_BYTES + at] = 0x7e;
-    assertEquals(refusal(change(bytes, () => {})), "INVALID_RECORD", field);
+    assertEquals(rejection(change(bytes, () => {})), "INVALID_RECORD", field);
   }
 });
 
-Deno.test("validating: clients must not write control records, coordinators may", () => {
+Deno.test("validation: only coordinators may write control records", () => {
   const control = () => threeRecords({ control: true });
-  assertEquals(refusal(control()), "INVALID_RECORD");
+  assertEquals(rejection(control()), "INVALID_RECORD");
   const { batch, rebuilt } = validate(control(), { compressionType: "gzip" }, "coordinator");
   assertEquals([rebuilt, batch.isControl, batch.baseOffset], [false, true, 50]);
 });
 
-Deno.test("validating: a producer with an id must give sequence numbers, a coordinator need not", () => {
+Deno.test("validation: a batch with a producer ID needs a sequence number, except from a coordinator", () => {
   const batch = () => producerBatch(7, 0, -1).bytes;
-  assertEquals(refusal(batch()), "INVALID_RECORD");
+  assertEquals(rejection(batch()), "INVALID_RECORD");
   assertEquals(validate(batch(), {}, "coordinator").batch.baseOffset, 50);
 });
 
-Deno.test("validating: a compacted topic refuses records without a key, and names them", () => {
+Deno.test("validation: a compacted topic rejects records without a key and reports their indexes", () => {
   const mixed: RecordInput[] = [
     textRecord("a", TEST_TIME_MS, "key"),
     textRecord("b"),
@@ -238,7 +242,7 @@ Deno.test("validating: a compacted topic refuses records without a key, and name
   }
 });
 
-Deno.test("validating: times must be within the topic's bounds, which themselves are allowed", () => {
+Deno.test("validation: timestamps must be within the topic's inclusive bounds", () => {
   const config = { messageTimestampBeforeMaxMs: 100, messageTimestampAfterMaxMs: 10 };
   const within = records(NOW_MS - 100, NOW_MS, NOW_MS + 10);
   assertEquals(validate(buildBatch(within), config).batch.baseOffset, 50);
@@ -249,19 +253,19 @@ Deno.test("validating: times must be within the topic's bounds, which themselves
   });
 });
 
-Deno.test("validating: by default any past time will do, and an hour of the future", () => {
+Deno.test("validation: by default, timestamps up to an hour in the future are accepted", () => {
   const hour = 60 * 60 * 1000;
   assertEquals(validate(buildBatch(records(0, NOW_MS + hour))).batch.baseOffset, 50);
   assertEquals(recordErrors(buildBatch(records(0, NOW_MS + hour + 1))).indexes, [1]);
 });
 
-Deno.test("validating: a record without a time is within any bounds", () => {
+Deno.test("validation: a record without a timestamp passes the bounds check", () => {
   const config = { messageTimestampBeforeMaxMs: 0, messageTimestampAfterMaxMs: 0 };
   const { batch } = validate(buildBatch(records(-1)), config);
   assertEquals(batch.maxTimestamp, -1);
 });
 
-Deno.test("validating: times that a number does not hold are judged as Kafka judges them", () => {
+Deno.test("validation: timestamps beyond the safe integer range are checked as in Kafka", () => {
   const now = BigInt(NOW_MS);
   const smallest = -(2n ** 63n);
   const cases: [time: bigint, isTaken: boolean][] = [
@@ -274,14 +278,14 @@ Deno.test("validating: times that a number does not hold are judged as Kafka jud
     [2n ** 53n, false],
     [2n ** 63n - 1n, false],
   ];
-  for (const [time, isTaken] of cases) {
+  for (const [time, isAccepted] of cases) {
     const batch = change(buildBatch(records(0)), (view) => view.setBigInt64(27, time));
-    if (isTaken) assertEquals(validate(batch).rebuilt, false, `${time}`);
-    else assertEquals(refusal(batch), "INVALID_TIMESTAMP", `${time}`);
+    if (isAccepted) assertEquals(validate(batch).rebuilt, false, `${time}`);
+    else assertEquals(rejection(batch), "INVALID_TIMESTAMP", `${time}`);
   }
 });
 
-Deno.test("validating: wrong times outweigh missing keys in the error's code", () => {
+Deno.test("validation: INVALID_TIMESTAMP takes precedence over INVALID_RECORD", () => {
   const mixed = [textRecord("a"), textRecord("b", NOW_MS + 1e9, "key")];
   assertEquals(recordErrors(buildBatch(mixed), { compact: true }), {
     name: "INVALID_TIMESTAMP",
@@ -289,14 +293,14 @@ Deno.test("validating: wrong times outweigh missing keys in the error's code", (
   });
 });
 
-Deno.test("validating: the largest time in the header is what the records say", () => {
+Deno.test("validation: the header's max timestamp is recomputed from the records", () => {
   const bytes = change(threeRecords(), (view) => view.setBigInt64(35, 12345n));
   const { batch } = validate(bytes);
   assertEquals(batch.maxTimestamp, TEST_TIME_MS + 5);
   assert(batch.isValid);
 });
 
-Deno.test("validating: with log append time, the batch gets the broker's time in place", () => {
+Deno.test("validation: with LogAppendTime, the broker's timestamp is set in place", () => {
   for (const compression of [0, ...CODECS] as const) {
     const { batch, rebuilt } = validate(threeRecords({ compression }), {
       logAppendTime: true,
@@ -309,12 +313,12 @@ Deno.test("validating: with log append time, the batch gets the broker's time in
   }
 });
 
-Deno.test("validating: with log append time, a rebuilt batch has the broker's time too", () => {
+Deno.test("validation: with LogAppendTime, a rebuilt batch also gets the broker's timestamp", () => {
   const { batch } = validate(threeRecords(), { logAppendTime: true, compressionType: "zstd" });
   assertEquals([batch.isLogAppendTime, batch.maxTimestamp, batch.isValid], [true, NOW_MS, true]);
 });
 
-Deno.test("validating: a client must not claim log append time where the topic has it", () => {
+Deno.test("validation: a client may not set the timestamp type on a LogAppendTime topic", () => {
   const claimed = () => threeRecords({ logAppendTime: NOW_MS });
   assertEquals(recordErrors(claimed(), { logAppendTime: true }), {
     name: "INVALID_TIMESTAMP",
@@ -324,23 +328,23 @@ Deno.test("validating: a client must not claim log append time where the topic h
   assertEquals([batch.isLogAppendTime, batch.maxTimestamp], [false, NOW_MS]);
 });
 
-Deno.test("validating: a time that no rewritten record can have is refused", () => {
+Deno.test("validation: an invalid timestamp is rejected if the batch must be rebuilt", () => {
   const config = { compressionType: "gzip", messageTimestampAfterMaxMs: Infinity } as const;
   for (const timestamp of [-2, -Infinity, Infinity]) {
     const bytes = () => buildBatch(records(TEST_TIME_MS, timestamp));
-    assertEquals(refusal(bytes(), config), "UNKNOWN_SERVER_ERROR", `${timestamp}`);
+    assertEquals(rejection(bytes(), config), "UNKNOWN_SERVER_ERROR", `${timestamp}`);
   }
   const stored = validate(buildBatch(records(TEST_TIME_MS, -2)));
-  assertEquals(stored.rebuilt, false, "a batch that stays as it came may have it, as in Kafka");
+  assertEquals(stored.rebuilt, false, "a batch that is not rebuilt may keep it, as in Kafka");
 });
 
-Deno.test("validating: a batch that no producer could have built is not rebuilt", () => {
+Deno.test("validation: invalid producer fields are rejected if the batch must be rebuilt", () => {
   const batches = [
     () => threeRecords({ transactional: true }),
     () => threeRecords({ producerId: 7, producerEpoch: -1, baseSequence: 0 }),
   ];
   for (const batch of batches) {
-    assertEquals(refusal(batch(), { compressionType: "gzip" }), "UNKNOWN_SERVER_ERROR");
+    assertEquals(rejection(batch(), { compressionType: "gzip" }), "UNKNOWN_SERVER_ERROR");
     assertEquals(validate(batch()).rebuilt, false);
   }
 });

@@ -1,47 +1,47 @@
 /**
- * Which of a log's oldest segments may go (`UnifiedLog.deleteOldSegments` in Kafka): those that are
- * older than `retention.ms`, those that make the log larger than `retention.bytes`, and those that lie
- * before the log's start.
+ * Selects the oldest segments of a log for deletion (`UnifiedLog.deleteOldSegments` in Kafka). A
+ * segment expires if it is older than `retention.ms`, exceeds `retention.bytes`, or is below the
+ * log start offset.
  */
 
-/** What retention looks at in a segment. */
+/** The segment properties that retention depends on. */
 export interface RetainedSegment {
   readonly baseOffset: number;
   readonly size: number;
-  /** The largest timestamp of its records; without any, when its file was last written. */
+  /** The largest record timestamp, or the file's modification time if there is none. */
   readonly retentionTimeMs: number;
 }
 
-/** The state and the settings of a log that retention goes by. */
+/** The log state and config that retention depends on. */
 export interface RetentionBounds {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** Nothing at or beyond it is deleted. */
+  /** Records at or above this offset are never deleted. */
   readonly highWatermark: number;
-  /** Whether `cleanup.policy` has delete; without, only what lies before the log's start goes. */
+  /** Whether `cleanup.policy` includes `delete`. If not, only the log start offset applies. */
   readonly delete: boolean;
-  /** In milliseconds; below 0 there is no limit. */
+  /** Negative for no limit. */
   readonly retentionMs: number;
-  /** In bytes; below 0 there is no limit. */
+  /** Negative for no limit. */
   readonly retentionBytes: number;
   readonly nowMs: number;
 }
 
-/** Why segments go: the config that says so, or the log's start. */
+/** The config or offset that caused a segment to expire. */
 export type RetentionReason = "retention.ms" | "retention.bytes" | "log start offset";
 
-/** So many of the first segments go. */
+/** A number of consecutive segments that expired for the same reason. */
 export interface Expired {
   readonly count: number;
   readonly reason: RetentionReason;
 }
 
-/** What a segment has to meet so that it goes, the base offset of the next one given. */
+/** Returns whether a segment has expired. */
 type Condition = (segment: RetainedSegment, nextBaseOffset: number) => boolean;
 
 /**
- * What goes at this time, at most `segmentsMax`: for each reason those segments that the reasons before
- * it have left. The active segment counts as well, unless it is empty.
+ * Returns up to `segmentsMax` expired segments, counted by reason. Each reason applies to the
+ * segments that the previous reasons left. The active segment can expire too, unless it is empty.
  */
 export function expiredSegments(
   segments: readonly RetainedSegment[],
@@ -49,17 +49,19 @@ export function expiredSegments(
   segmentsMax = Infinity,
 ): Expired[] {
   const expired: Expired[] = [];
-  let gone = 0;
+  let expiredCount = 0;
   const expire = (reason: RetentionReason, condition: Condition) => {
-    const from = gone;
-    while (gone < segmentsMax && mayGo(segments, gone, bounds, condition)) gone++;
-    if (gone > from) expired.push({ count: gone - from, reason });
+    const from = expiredCount;
+    while (expiredCount < segmentsMax && isDeletable(segments, expiredCount, bounds, condition)) {
+      expiredCount++;
+    }
+    if (expiredCount > from) expired.push({ count: expiredCount - from, reason });
   };
   const { logStartOffset, retentionBytes, retentionMs, nowMs } = bounds;
   expire("log start offset", (_, nextBaseOffset) => nextBaseOffset <= logStartOffset);
   if (bounds.delete && retentionBytes >= 0) {
     const sizeOf = (sum: number, { size }: RetainedSegment) => sum + size;
-    let excess = segments.slice(gone).reduce(sizeOf, 0) - retentionBytes;
+    let excess = segments.slice(expiredCount).reduce(sizeOf, 0) - retentionBytes;
     expire("retention.bytes", ({ size }) => (excess -= size) >= 0);
   }
   if (bounds.delete && retentionMs >= 0) {
@@ -68,7 +70,7 @@ export function expiredSegments(
   return expired;
 }
 
-function mayGo(
+function isDeletable(
   segments: readonly RetainedSegment[],
   at: number,
   { highWatermark, logEndOffset }: RetentionBounds,
@@ -79,6 +81,6 @@ function mayGo(
   const next = segments[at + 1];
   const isEmptyLast = next === undefined && segment.size === 0;
   if (isEmptyLast || (next?.baseOffset ?? logEndOffset) > highWatermark) return false;
-  // Without a next segment, a log that is wholly before its start keeps the one it has.
+  // The log start offset alone never expires the last segment.
   return condition(segment, next?.baseOffset ?? Infinity);
 }

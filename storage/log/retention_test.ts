@@ -13,7 +13,7 @@ import { TestLog } from "../testing/test_log.ts";
 
 const NOW_MS = 1_000_000;
 
-/** Segments of ten records each, of these sizes and ages. */
+/** Creates segments of ten records each, with these sizes and ages. */
 function segments(...parts: readonly (readonly [size: number, ageMs: number])[]) {
   return parts.map(([size, ageMs], i): RetainedSegment => ({
     baseOffset: i * 10,
@@ -30,90 +30,93 @@ const BOUNDS = {
   nowMs: NOW_MS,
 };
 
-/** How many segments go, for each reason. */
+/** Returns the number of expired segments by reason. */
 function counts(expired: readonly Expired[]): Partial<Record<RetentionReason, number>> {
   return Object.fromEntries(expired.map(({ reason, count }) => [reason, count]));
 }
 
-function expired(of: readonly RetainedSegment[], bounds: Partial<RetentionBounds> = {}) {
-  const end = of.length * 10;
+function expired(candidates: readonly RetainedSegment[], bounds: Partial<RetentionBounds> = {}) {
+  const end = candidates.length * 10;
   return counts(
-    expiredSegments(of, { ...BOUNDS, logEndOffset: end, highWatermark: end, ...bounds }),
+    expiredSegments(candidates, { ...BOUNDS, logEndOffset: end, highWatermark: end, ...bounds }),
   );
 }
 
-Deno.test("retention: without limits everything is kept", () => {
+Deno.test("retention: without limits, all segments are retained", () => {
   assertEquals(expired(segments([100, NOW_MS], [100, NOW_MS])), {});
 });
 
-Deno.test("retention: segments older than retention.ms go, up to the first that is not", () => {
-  const of = segments([100, 501], [100, 500], [100, 900], [100, 0]);
-  assertEquals(expired(of, { retentionMs: 500 }), { "retention.ms": 1 });
-  assertEquals(expired(of, { retentionMs: 499 }), { "retention.ms": 3 });
-  assertEquals(expired(of, { retentionMs: 501 }), {});
+Deno.test("retention: segments older than retention.ms expire, up to the first newer one", () => {
+  const candidates = segments([100, 501], [100, 500], [100, 900], [100, 0]);
+  assertEquals(expired(candidates, { retentionMs: 500 }), { "retention.ms": 1 });
+  assertEquals(expired(candidates, { retentionMs: 499 }), { "retention.ms": 3 });
+  assertEquals(expired(candidates, { retentionMs: 501 }), {});
 });
 
-Deno.test("retention: the active segment goes as well, an empty one does not", () => {
-  const of = segments([100, 900], [50, 900]);
-  assertEquals(expired(of, { retentionMs: 500 }), { "retention.ms": 2 });
+Deno.test("retention: the active segment expires too, unless it is empty", () => {
+  const candidates = segments([100, 900], [50, 900]);
+  assertEquals(expired(candidates, { retentionMs: 500 }), { "retention.ms": 2 });
   assertEquals(expired(segments([100, 900], [0, 900]), { retentionMs: 500 }), {
     "retention.ms": 1,
   });
   assertEquals(expired(segments([0, 900]), { retentionMs: 0, logEndOffset: 0 }), {});
 });
 
-Deno.test("retention: with retention.bytes what is left is never smaller than that", () => {
-  const of = segments([100, 0], [100, 0], [100, 0], [10, 0]);
-  assertEquals(expired(of, { retentionBytes: 310 }), {});
-  assertEquals(expired(of, { retentionBytes: 211 }), {});
-  assertEquals(expired(of, { retentionBytes: 210 }), { "retention.bytes": 1 });
-  assertEquals(expired(of, { retentionBytes: 109 }), { "retention.bytes": 2 });
-  assertEquals(expired(of, { retentionBytes: 0 }), { "retention.bytes": 4 });
+Deno.test("retention: the remaining log is never smaller than retention.bytes", () => {
+  const candidates = segments([100, 0], [100, 0], [100, 0], [10, 0]);
+  assertEquals(expired(candidates, { retentionBytes: 310 }), {});
+  assertEquals(expired(candidates, { retentionBytes: 211 }), {});
+  assertEquals(expired(candidates, { retentionBytes: 210 }), { "retention.bytes": 1 });
+  assertEquals(expired(candidates, { retentionBytes: 109 }), { "retention.bytes": 2 });
+  assertEquals(expired(candidates, { retentionBytes: 0 }), { "retention.bytes": 4 });
 });
 
-Deno.test("retention: what one limit leaves still goes for the others", () => {
-  const of = segments([100, 900], [100, 900], [100, 0], [100, 0], [10, 0]);
+Deno.test("retention: each limit applies to the segments that the previous limits left", () => {
+  const candidates = segments([100, 900], [100, 900], [100, 0], [100, 0], [10, 0]);
   const bounds = { retentionMs: 500, retentionBytes: 110 };
-  assertEquals(expired(of, bounds), { "retention.bytes": 3 });
-  assertEquals(expired(of, { ...bounds, retentionBytes: 310 }), {
+  assertEquals(expired(candidates, bounds), { "retention.bytes": 3 });
+  assertEquals(expired(candidates, { ...bounds, retentionBytes: 310 }), {
     "retention.bytes": 1,
     "retention.ms": 1,
   });
-  assertEquals(expired(of, { ...bounds, logStartOffset: 10 }), {
+  assertEquals(expired(candidates, { ...bounds, logStartOffset: 10 }), {
     "log start offset": 1,
     "retention.bytes": 2,
   });
 });
 
-Deno.test("retention: no more goes at one time than is asked for", () => {
-  const of = segments([100, 900], [100, 900], [100, 900], [100, 0]);
+Deno.test("retention: at most segmentsMax segments expire per call", () => {
+  const candidates = segments([100, 900], [100, 900], [100, 900], [100, 0]);
   const bounds = { ...BOUNDS, logEndOffset: 40, highWatermark: 40, retentionMs: 500 };
-  assertEquals(counts(expiredSegments(of, bounds, 2)), { "retention.ms": 2 });
+  assertEquals(counts(expiredSegments(candidates, bounds, 2)), { "retention.ms": 2 });
   const both = { ...bounds, logStartOffset: 10 };
-  assertEquals(counts(expiredSegments(of, both, 2)), { "log start offset": 1, "retention.ms": 1 });
+  assertEquals(counts(expiredSegments(candidates, both, 2)), {
+    "log start offset": 1,
+    "retention.ms": 1,
+  });
 });
 
-Deno.test("retention: nothing at or beyond the high watermark goes", () => {
-  const of = segments([100, 900], [100, 900], [100, 900]);
-  assertEquals(expired(of, { retentionMs: 500, highWatermark: 19 }), { "retention.ms": 1 });
-  assertEquals(expired(of, { retentionMs: 500, highWatermark: 20 }), { "retention.ms": 2 });
-  assertEquals(expired(of, { retentionBytes: 0, highWatermark: 9 }), {});
+Deno.test("retention: records at or above the high watermark are retained", () => {
+  const candidates = segments([100, 900], [100, 900], [100, 900]);
+  assertEquals(expired(candidates, { retentionMs: 500, highWatermark: 19 }), { "retention.ms": 1 });
+  assertEquals(expired(candidates, { retentionMs: 500, highWatermark: 20 }), { "retention.ms": 2 });
+  assertEquals(expired(candidates, { retentionBytes: 0, highWatermark: 9 }), {});
 });
 
-Deno.test("retention: what lies before the log's start goes, also where nothing is to be deleted", () => {
-  const of = segments([100, 900], [100, 900], [100, 900]);
+Deno.test("retention: segments below the log start offset expire even without the delete policy", () => {
+  const candidates = segments([100, 900], [100, 900], [100, 900]);
   const bounds = { delete: false, retentionMs: 0, retentionBytes: 0 };
-  assertEquals(expired(of, bounds), {});
-  assertEquals(expired(of, { ...bounds, logStartOffset: 19 }), { "log start offset": 1 });
-  assertEquals(expired(of, { ...bounds, logStartOffset: 20 }), { "log start offset": 2 });
+  assertEquals(expired(candidates, bounds), {});
+  assertEquals(expired(candidates, { ...bounds, logStartOffset: 19 }), { "log start offset": 1 });
+  assertEquals(expired(candidates, { ...bounds, logStartOffset: 20 }), { "log start offset": 2 });
   assertEquals(
-    expired(of, { ...bounds, logStartOffset: 30 }),
+    expired(candidates, { ...bounds, logStartOffset: 30 }),
     { "log start offset": 2 },
-    "one segment stays",
+    "the last segment is retained",
   );
 });
 
-/** A log of batches of 100 bytes, three to a segment, one a second. */
+/** Creates a log of 100-byte batches, three per segment, one second apart. */
 function filled(count: number, config: { retentionMs?: number; retentionBytes?: number }) {
   const test = new TestLog({ segmentBytes: 300, ...config });
   for (let i = 0; i < count; i++) test.appendBatch(batchOfSize(100, TEST_TIME_MS + i * 1000));
@@ -121,7 +124,7 @@ function filled(count: number, config: { retentionMs?: number; retentionBytes?: 
   return test;
 }
 
-Deno.test("log retention: the log begins with its first segment that is left", () => {
+Deno.test("log retention: the log start offset advances to the first remaining segment", () => {
   const test = filled(8, { retentionMs: 10_000 });
   test.clock.advance(14_000);
   assertEquals(counts(test.log.enforceRetention()), { "retention.ms": 1 });
@@ -130,7 +133,7 @@ Deno.test("log retention: the log begins with its first segment that is left", (
   assertEquals(counts(test.log.enforceRetention()), {});
 });
 
-Deno.test("log retention: where everything is old, the log goes on empty, at its end", () => {
+Deno.test("log retention: if all segments expire, appends resume at the log end offset", () => {
   const test = filled(8, { retentionMs: 10_000 });
   test.clock.advance(60_000);
   assertEquals(counts(test.log.enforceRetention()), { "retention.ms": 3 });
@@ -139,7 +142,7 @@ Deno.test("log retention: where everything is old, the log goes on empty, at its
   assertEquals(test.values(), ["next"]);
 });
 
-/** A log of so many segments of one batch each, all of it committed. */
+/** Creates a fully committed log of `count` segments with one batch each. */
 function manySegments(count: number) {
   const test = new TestLog({ segmentBytes: 100, retentionMs: 1 });
   for (let i = 0; i < count; i++) test.appendBatch(batchOfSize(100, TEST_TIME_MS));
@@ -147,7 +150,7 @@ function manySegments(count: number) {
   return test;
 }
 
-Deno.test("log retention: thousands of segments do not go in one turn, but all of them go", () => {
+Deno.test("log retention: a thousand expired segments are deleted incrementally", () => {
   const test = manySegments(1000);
   test.clock.advance(60_000);
   const steps: number[] = [];
@@ -157,7 +160,7 @@ Deno.test("log retention: thousands of segments do not go in one turn, but all o
   assertEquals([test.log.logStartOffset, test.log.segments.count], [1000, 1]);
 });
 
-Deno.test("log: deleting the records of thousands of segments is seen at once, and done in many turns", () => {
+Deno.test("log: deleting records takes effect immediately, and segments are deleted incrementally", () => {
   const test = manySegments(1000);
   test.log.raiseLogStart(990);
   assertEquals(test.log.logStartOffset, 990);
@@ -168,7 +171,7 @@ Deno.test("log: deleting the records of thousands of segments is seen at once, a
   assertEquals(test.names.filter((name) => name.endsWith(".log")).length, 5);
 });
 
-Deno.test("log retention: records without a time are as old as their file", () => {
+Deno.test("log retention: records without timestamps expire by the file's modification time", () => {
   let writtenMs = TEST_TIME_MS;
   const files = new MemoryFiles(() => writtenMs);
   const test = new TestLog({ segmentBytes: 100, retentionMs: 10_000 }, {}, files);
@@ -180,7 +183,7 @@ Deno.test("log retention: records without a time are as old as their file", () =
   assertEquals(counts(test.log.enforceRetention()), { "retention.ms": 2 });
 });
 
-Deno.test("log retention: the log's start survives a restart, clean or not", async () => {
+Deno.test("log retention: the log start offset survives a clean or unclean restart", async () => {
   for (const clean of [true, false]) {
     const test = filled(8, { retentionBytes: 300 });
     assertEquals(counts(test.log.enforceRetention()), { "retention.bytes": 1 });
@@ -190,7 +193,7 @@ Deno.test("log retention: the log's start survives a restart, clean or not", asy
   }
 });
 
-Deno.test("log manager: retention is enforced some time after the start, and then regularly", () => {
+Deno.test("log manager: retention runs after an initial delay and then periodically", () => {
   const test = new TestManager();
   const log = test.open("t", 0, { segmentBytes: 100, retentionMs: 0 });
   test.manager.start();
@@ -213,7 +216,7 @@ Deno.test("log manager: retention is enforced some time after the start, and the
   });
 });
 
-Deno.test("log manager: a log whose disk fails under retention does not keep the others from it", () => {
+Deno.test("log manager: a disk failure during retention of one log does not affect other logs", () => {
   const test = new TestManager(new MemoryFiles(), ["/one", "/two"]);
   const logs = ["a", "b"].map((topic) =>
     test.open(topic, 0, { segmentBytes: 100, retentionMs: 0 })

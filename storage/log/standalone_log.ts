@@ -1,4 +1,4 @@
-/** What a log lives in that is opened alone, without a node. */
+/** The environment for a log that is opened without a running node. */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
@@ -15,7 +15,7 @@ export interface OneLogOptions {
   readonly random: Random;
 }
 
-/** `failures` gets what the disk refuses. */
+/** @param failures Collects disk errors. */
 export function environmentOfOneLog(
   { files, clock, random }: OneLogOptions,
   failures: unknown[],

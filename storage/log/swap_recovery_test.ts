@@ -6,16 +6,18 @@ import { TEST_TIME_MS } from "../testing/batches.ts";
 import { CompactedLog } from "../testing/cleaning.ts";
 import { TEST_DIRECTORY, TestLog } from "../testing/test_log.ts";
 
-const path = (base: number, ending: string) =>
-  `${TEST_DIRECTORY}/${String(base).padStart(20, "0")}.${ending}`;
+const path = (base: number, suffix: string) =>
+  `${TEST_DIRECTORY}/${String(base).padStart(20, "0")}.${suffix}`;
 
-function folderWith(...names: readonly (readonly [base: number, ending: string])[]): MemoryFiles {
+function directoryWith(
+  ...names: readonly (readonly [base: number, ending: string])[]
+): MemoryFiles {
   const files = new MemoryFiles();
-  for (const [base, ending] of names) files.putText(path(base, ending), `${base}.${ending}`);
+  for (const [base, suffix] of names) files.putText(path(base, suffix), `${base}.${suffix}`);
   return files;
 }
 
-/** The files that are left, with what they were called before. */
+/** Completes the swaps and maps each remaining file to its original name. */
 function completed(files: MemoryFiles, ends: Record<number, number>): Record<string, string> {
   completeSwaps(files, TEST_DIRECTORY, (base) => ends[base], () => {});
   return Object.fromEntries(files.paths.map((each) => {
@@ -24,23 +26,23 @@ function completed(files: MemoryFiles, ends: Record<number, number>): Record<str
   }));
 }
 
-Deno.test("swaps: what was cleaned and not renamed is worth nothing", () => {
-  const files = folderWith([0, "log"], [0, "log.cleaned"], [0, "index.cleaned"], [5, "log"]);
+Deno.test("swaps: .cleaned files are discarded", () => {
+  const files = directoryWith([0, "log"], [0, "log.cleaned"], [0, "index.cleaned"], [5, "log"]);
   assertEquals(completed(files, {}), { "0.log": "0.log", "5.log": "5.log" });
 });
 
-Deno.test("swaps: a segment of which only a part was renamed is worth nothing, either", () => {
-  const files = folderWith([0, "log"], [0, "log.swap"], [0, "index.cleaned"]);
+Deno.test("swaps: a partially renamed segment is discarded", () => {
+  const files = directoryWith([0, "log"], [0, "log.swap"], [0, "index.cleaned"]);
   assertEquals(completed(files, {}), { "0.log": "0.log" });
 });
 
-Deno.test("swaps: what came later than something that is only cleaned is worth nothing", () => {
-  const files = folderWith([0, "log"], [0, "log.cleaned"], [7, "log.swap"], [7, "log"]);
+Deno.test("swaps: a .swap segment after a .cleaned segment is discarded", () => {
+  const files = directoryWith([0, "log"], [0, "log.cleaned"], [7, "log.swap"], [7, "log"]);
   assertEquals(completed(files, {}), { "0.log": "0.log", "7.log": "7.log" });
 });
 
-Deno.test("swaps: a whole one takes the place of everything under its offsets", () => {
-  const files = folderWith(
+Deno.test("swaps: a complete .swap segment replaces all files in its offset range", () => {
+  const files = directoryWith(
     [0, "log"],
     [5, "log.swap"],
     [5, "index.swap"],
@@ -62,8 +64,8 @@ Deno.test("swaps: a whole one takes the place of everything under its offsets", 
   });
 });
 
-Deno.test("swaps: indexes that are left to be renamed are, without anything being removed", () => {
-  const files = folderWith([5, "log"], [5, "index.swap"], [7, "log"]);
+Deno.test("swaps: remaining .swap indexes are renamed without deleting any file", () => {
+  const files = directoryWith([5, "log"], [5, "index.swap"], [7, "log"]);
   assertEquals(completed(files, {}), {
     "5.log": "5.log",
     "5.index": "5.index.swap",
@@ -71,17 +73,17 @@ Deno.test("swaps: indexes that are left to be renamed are, without anything bein
   });
 });
 
-Deno.test("swaps: several, as splitting a segment leaves them, survive a kill between any two steps", () => {
+Deno.test("swaps: the parts of a split segment survive a crash between any two steps", () => {
   const start = () =>
-    folderWith(
+    directoryWith(
       ...[0, 5, 8].flatMap((base) =>
-        ["log.swap", "index.swap"].map((ending) => [base, ending] as const)
+        ["log.swap", "index.swap"].map((suffix) => [base, suffix] as const)
       ),
       [0, "log"],
       [0, "index"],
     );
   const ends = { 0: 5, 5: 8, 8: 12 };
-  const whole = Object.fromEntries(
+  const expected = Object.fromEntries(
     [0, 5, 8].flatMap((base) => [[`${base}.log`, `${base}.log.swap`]]),
   );
   for (let steps = 0;; steps++) {
@@ -101,12 +103,12 @@ Deno.test("swaps: several, as splitting a segment leaves them, survive a kill be
     }
     if (killed === null) break;
     const found = completed(killed, ends);
-    for (const [name, content] of Object.entries(whole)) assertEquals(found[name], content);
+    for (const [name, content] of Object.entries(expected)) assertEquals(found[name], content);
     assert(Object.keys(found).every((name) => !name.endsWith(".swap")));
   }
 });
 
-Deno.test("swapping: killed before any file operation, the log is the old or the new one", () => {
+Deno.test("swaps: a crash before any file operation leaves either the old log or the new one", () => {
   const before = [0, 1, 2, 3, 4, 5, 6];
   const after = [1, 4, 5, 6];
   const outcomes = new Set<string>();
@@ -125,17 +127,17 @@ Deno.test("swapping: killed before any file operation, the log is the old or the
       cleanLog(log.world(), log.job(), () => void log.log.replaceSegments(segments));
       log.test.clock.advance(0);
     } catch {
-      // The log is offline, or cleaning has failed: the process is dead.
+      // The simulated crash took the log offline or failed the compaction.
     }
     files.failure = () => null;
     const disk = killed ?? files.copy();
-    const again = new TestLog(log.test.config, { clean: false, highWatermark: 7 }, disk);
-    const offsets = again.records().map(({ offset }) => offset);
+    const recovered = new TestLog(log.test.config, { clean: false, highWatermark: 7 }, disk);
+    const offsets = recovered.records().map(({ offset }) => offset);
     outcomes.add(offsets.join());
     assert([before.join(), after.join()].includes(offsets.join()), `${steps}: ${offsets}`);
-    assertEquals(again.log.logEndOffset, 7);
-    assertEquals(again.names.filter((name) => /swap|cleaned|deleted/.test(name)), []);
-    assertEquals(again.records().every(({ timestamp }) => timestamp > TEST_TIME_MS), true);
+    assertEquals(recovered.log.logEndOffset, 7);
+    assertEquals(recovered.names.filter((name) => /swap|cleaned|deleted/.test(name)), []);
+    assertEquals(recovered.records().every(({ timestamp }) => timestamp > TEST_TIME_MS), true);
     if (killed === null) break;
   }
   assertEquals(outcomes.size, 2);

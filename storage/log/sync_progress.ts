@@ -1,16 +1,16 @@
 /**
- * How much of a log is known to be on the device, and since when something waits to go there.
+ * Tracks how much of a log is fsynced, and how long records have been waiting for an fsync.
  *
- * A sync notes what it is about when it begins and counts when it has ended, unless the log was cut
- * meanwhile: the offsets that it was about may belong to other records then.
+ * An fsync captures its range when it starts and takes effect when it completes. It is ignored if
+ * the log was truncated in between, because the same offsets may then belong to other records.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 
-/** What the log consists of when a sync begins. */
+/** The range that an fsync covers. */
 export interface SyncScope {
-  /** Everything before it will be on the device, the indexes of the active segment left aside. */
+  /** Records below this offset will be fsynced. The active segment's indexes will not. */
   readonly endOffset: number;
-  /** Where the active segment begins. */
+  /** The base offset of the active segment. */
   readonly activeSegmentOffset: number;
 }
 
@@ -19,10 +19,9 @@ export class DeviceProgress {
   private dataOffset: number;
   private waitingSinceMs: number | null = null;
   private untouched: boolean;
-  /** How often the log was cut. */
   private cuts = 0;
 
-  /** @param nowMs What the monotonic clock says: since then waits what recovery has found. */
+  /** @param nowMs Monotonic time. Recovered records count as unsynced from this time. */
   constructor(recoveryPoint: number, logEndOffset: number, nowMs: number) {
     this.indexedOffset = recoveryPoint;
     this.dataOffset = recoveryPoint;
@@ -31,29 +30,29 @@ export class DeviceProgress {
   }
 
   /**
-   * Everything before it is on the device, indexes included: recovery begins here. Those of the
-   * active segment are only written when it is closed.
+   * Records and indexes below this offset are fsynced, so recovery starts here. The indexes of the
+   * active segment are written only when it is closed.
    */
   get recoveryPoint(): number {
     return this.indexedOffset;
   }
 
-  /** Everything before it is on the device, the indexes of the active segment left aside. */
+  /** Records below this offset are fsynced. The active segment's indexes may not be. */
   get endOffset(): number {
     return this.dataOffset;
   }
 
-  /** Everything before it is on the device, by either of both. */
+  /** The higher of `recoveryPoint` and `endOffset`. */
   get durableOffset(): number {
     return Math.max(this.indexedOffset, this.dataOffset);
   }
 
-  /** Since when something waits, by the monotonic clock; null: nothing does. */
+  /** The monotonic time since which records have been waiting for an fsync, or null if none are. */
   get sinceMs(): number | null {
     return this.waitingSinceMs;
   }
 
-  /** Whether all was on the device, indexes included, when the log was opened, and nothing has come. */
+  /** Whether the log was fully fsynced when it was opened and has not been modified since. */
   get isUntouched(): boolean {
     return this.untouched;
   }
@@ -63,30 +62,30 @@ export class DeviceProgress {
     this.untouched = false;
   }
 
-  /** Something was appended. The clock is only asked where nothing waits yet: that costs a call. */
+  /** Records an append. Reads the clock only for the first unsynced append, to save a call. */
   noteAppend(clock: Clock): void {
     this.untouched = false;
     this.waitingSinceMs ??= clock.monotonic();
   }
 
-  /** All that was appended so far is on its way, as far as anybody waits for it. */
+  /** Stops the `flush.ms` timer, because an fsync of all appended records has been requested. */
   noteUnderWay(): void {
     this.waitingSinceMs = null;
   }
 
-  /** A sync begins. What it returns is to be called once it has ended well. */
+  /** Records the start of an fsync. Call the returned function when it succeeds. */
   begin({ endOffset, activeSegmentOffset }: SyncScope): () => void {
-    const { cuts } = this;
+    const { cuts: truncations } = this;
     return () => {
-      if (cuts !== this.cuts) return;
+      if (truncations !== this.cuts) return;
       this.indexedOffset = Math.max(this.indexedOffset, activeSegmentOffset);
       this.dataOffset = Math.max(this.dataOffset, endOffset);
     };
   }
 
   /**
-   * The log was cut, so that it ends like this now. The active segment was a closed one perhaps; its
-   * indexes on the device are longer than it then.
+   * Records a truncation to this new end. The active segment may previously have been closed, in
+   * which case its indexes on disk extend beyond the new end.
    */
   noteCut({ endOffset, activeSegmentOffset }: SyncScope): void {
     this.cuts++;
@@ -95,7 +94,7 @@ export class DeviceProgress {
     this.dataOffset = Math.min(this.dataOffset, endOffset);
   }
 
-  /** Everything is on the device, indexes included: the log is closed. */
+  /** Records that the log was closed with all records and indexes fsynced. */
   noteClosed(logEndOffset: number): void {
     this.indexedOffset = logEndOffset;
   }

@@ -9,7 +9,7 @@ const B = 2000;
 
 const errorOf = (run: () => unknown) => assertThrows(run, KafkaError).errorName;
 
-/** Writes one transactional record of a producer; sequences count up by themselves. */
+/** Writes transactional records and tracks each producer's sequence number. */
 class Transactions {
   readonly test: TestLog;
   private readonly sequences = new Map<string, number>();
@@ -30,7 +30,7 @@ class Transactions {
     return this.test.appendBatch(batch.bytes).firstOffset;
   }
 
-  /** What a reader of what is committed is told of the whole log. */
+  /** Returns the aborted transactions that a `read_committed` consumer sees, starting at `from`. */
   aborted(from = 0): [producerId: number, firstOffset: number][] {
     const found: AbortedTransaction[] = [];
     for (let offset = from; offset < this.log.logEndOffset;) {
@@ -52,7 +52,7 @@ class Transactions {
   }
 }
 
-Deno.test("transactions: the last stable offset is that of the oldest one that is not decided", () => {
+Deno.test("transactions: the last stable offset is the start of the oldest undecided transaction", () => {
   const log = new Transactions();
   log.write(A);
   log.write(B);
@@ -67,7 +67,7 @@ Deno.test("transactions: the last stable offset is that of the oldest one that i
   assertEquals(log.log.lastStableOffset, 5);
 });
 
-Deno.test("transactions: the last stable offset never lies before the log's start", () => {
+Deno.test("transactions: the last stable offset is never below the log start offset", () => {
   for (const shorten of ["DeleteRecords", "retention"]) {
     const log = new Transactions({ segmentBytes: 100, retentionBytes: 0 });
     for (let i = 0; i < 3; i++) log.write(A);
@@ -80,7 +80,7 @@ Deno.test("transactions: the last stable offset never lies before the log's star
   }
 });
 
-Deno.test("transactions: one whose marker is not committed yet is not decided for readers", () => {
+Deno.test("transactions: a transaction is undecided until its marker is below the high watermark", () => {
   const log = new Transactions();
   log.write(A);
   log.log.raiseHighWatermark(1);
@@ -90,7 +90,7 @@ Deno.test("transactions: one whose marker is not committed yet is not decided fo
   assertEquals(log.log.lastStableOffset, 2);
 });
 
-Deno.test("transactions: the aborted ones are told where their records may be", () => {
+Deno.test("transactions: a read reports the aborted transactions that overlap it", () => {
   const log = new Transactions({ indexIntervalBytes: 1 });
   log.write(A); // 0
   log.write(B); // 1
@@ -104,7 +104,7 @@ Deno.test("transactions: the aborted ones are told where their records may be", 
   assertEquals(log.abortedAt(6), []);
 });
 
-Deno.test("transactions: one that goes over segments stands in the index of its marker's", () => {
+Deno.test("transactions: an abort that spans segments is indexed in its marker's segment", () => {
   const log = new Transactions({ segmentBytes: 200 });
   for (let i = 0; i < 6; i++) log.write(A);
   log.test.endTransaction(A, 0, false);
@@ -113,13 +113,13 @@ Deno.test("transactions: one that goes over segments stands in the index of its 
   assertEquals(log.abortedAt(0), [0]);
 });
 
-Deno.test("transactions: restarts and crashes leave the aborted ones known, whatever became of the index", async () => {
-  const damages = [
+Deno.test("transactions: aborted transactions survive restarts, crashes and index corruption", async () => {
+  const corruptions = [
     (log: Transactions, path: string) => log.test.files.remove(path),
     (log: Transactions, path: string) => log.test.files.put(path, new Uint8Array(5)),
     (log: Transactions, path: string) => log.test.files.put(path, new Uint8Array(34).fill(7)),
   ];
-  for (const damage of damages) {
+  for (const corrupt of corruptions) {
     const log = new Transactions({ segmentBytes: 200, indexIntervalBytes: 1 });
     log.write(A);
     log.write(B);
@@ -131,7 +131,7 @@ Deno.test("transactions: restarts and crashes leave the aborted ones known, what
     log.test.crash();
     assertEquals(log.aborted(), [[A, 0]]);
     const [path] = log.test.files.paths.filter((each) => each.endsWith(".txnindex"));
-    damage(log, path);
+    corrupt(log, path);
     log.test.crash();
     assertEquals(log.aborted(), [[A, 0]]);
     log.log.raiseHighWatermark(Infinity);
@@ -139,7 +139,7 @@ Deno.test("transactions: restarts and crashes leave the aborted ones known, what
   }
 });
 
-Deno.test("transactions: without its coordinator's word none begins", () => {
+Deno.test("transactions: the first append requires verification by the coordinator", () => {
   const log = new Transactions();
   const first = () => producerBatch(A, 0, 0, { transactional: true }).bytes;
   assertEquals(errorOf(() => log.log.appendAsLeader(first(), 0, "client")), "INVALID_TXN_STATE");
@@ -147,16 +147,16 @@ Deno.test("transactions: without its coordinator's word none begins", () => {
     { producerId: A, producerEpoch: 0, baseSequence: 0 },
     true,
   );
-  log.test.endTransaction(A, 0, false); // It was aborted before the coordinator's word came.
+  log.test.endTransaction(A, 0, false); // Aborted before the verification completed.
   const late = () =>
     log.log.appendAsLeader(first(), 0, "client", { guard: stale, markerVersion: 0 });
   assertEquals(errorOf(late), "INVALID_TXN_STATE");
-  const off = new Transactions({ transactionPartitionVerification: false });
-  off.log.appendAsLeader(first(), 0, "client");
-  assertEquals(off.log.logEndOffset, 1);
+  const unverified = new Transactions({ transactionPartitionVerification: false });
+  unverified.log.appendAsLeader(first(), 0, "client");
+  assertEquals(unverified.log.logEndOffset, 1);
 });
 
-Deno.test("transactions: while it is open, the same producer needs no further word, and writes nothing else", () => {
+Deno.test("transactions: an open transaction skips verification and rejects non-transactional batches", () => {
   const log = new Transactions();
   log.write(A);
   const producer = { producerId: A, producerEpoch: 0, baseSequence: 1 };
@@ -168,7 +168,7 @@ Deno.test("transactions: while it is open, the same producer needs no further wo
   assertEquals(errorOf(() => log.log.beginVerification(older, true)), "INVALID_PRODUCER_EPOCH");
 });
 
-Deno.test("transactions: a sequence beyond one that waits for the coordinator is out of order", () => {
+Deno.test("transactions: a sequence above one that is awaiting verification is out of order", () => {
   const log = new Transactions();
   const at = (baseSequence: number) => ({ producerId: A, producerEpoch: 0, baseSequence });
   log.log.beginVerification(at(0), false);
@@ -185,7 +185,7 @@ Deno.test("transactions: a sequence beyond one that waits for the coordinator is
   assertEquals(log.log.logEndOffset, 1);
 });
 
-Deno.test("transactions: a new one of version 2 begins with sequence 0", () => {
+Deno.test("transactions: with transaction version 2, a new producer must start at sequence 0", () => {
   const log = new Transactions();
   const batch = () => producerBatch(A, 0, 3, { transactional: true });
   const guard = log.log.beginVerification(batch(), true);
@@ -194,7 +194,7 @@ Deno.test("transactions: a new one of version 2 begins with sequence 0", () => {
   assertEquals(errorOf(append), "OUT_OF_ORDER_SEQUENCE_NUMBER");
 });
 
-Deno.test("markers: one of an older epoch is refused, with version 2 one of the same epoch too", () => {
+Deno.test("markers: an older epoch is rejected, and so is the same epoch with transaction version 2", () => {
   const log = new Transactions();
   log.write(A, 4);
   const end = (epoch: number, markerVersion: number) => () =>
@@ -202,12 +202,12 @@ Deno.test("markers: one of an older epoch is refused, with version 2 one of the 
   assertEquals(errorOf(end(3, 0)), "INVALID_PRODUCER_EPOCH");
   assertEquals(errorOf(end(4, 2)), "INVALID_PRODUCER_EPOCH");
   end(5, 2)();
-  // It is written again after a crash of the coordinator; that ends nothing.
+  // A coordinator rewrites the marker after a crash, which has no effect.
   end(5, 2)();
   assertEquals(errorOf(end(4, 2)), "INVALID_PRODUCER_EPOCH");
 });
 
-Deno.test("markers: those of a coordinator that was replaced are refused", () => {
+Deno.test("markers: a marker from a fenced coordinator is rejected", () => {
   const log = new Transactions();
   log.write(A);
   log.test.endTransaction(A, 0, true, { coordinatorEpoch: 7 });
@@ -217,7 +217,7 @@ Deno.test("markers: those of a coordinator that was replaced are refused", () =>
   log.test.endTransaction(A, 0, true, { coordinatorEpoch: 7 });
 });
 
-Deno.test("markers: a new epoch begins the sequence anew", () => {
+Deno.test("markers: a new producer epoch resets the sequence", () => {
   const log = new Transactions();
   log.write(A, 0);
   log.test.endTransaction(A, 1, true, { markerVersion: 2 });
