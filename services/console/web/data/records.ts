@@ -47,7 +47,7 @@ function hasMore({ items, next, isAtEnd }: State): boolean {
   return next !== null && !isAtEnd && items.length < RECORDS_MAX;
 }
 
-/** Returns `known` with the next page appended, or the first page if `known` is null. */
+/** Returns `loaded` with the next page appended, or the first page if `loaded` is null. */
 async function readNextPage(
   { key, topic, filter }: { key: string; topic: string; filter: RecordsFilter },
   loaded: State | null,
