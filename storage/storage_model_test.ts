@@ -1,9 +1,9 @@
 /**
- * A node's logs under random work, restarts, kills and power losses in the midst of anything, held
- * against all records that were ever appended; and the same with something made wrong on purpose, which
- * the model must see.
+ * Model-based test of a node's logs. Runs random operations, restarts, crashes and power failures,
+ * and compares the logs with a model of all appended records. Also injects bugs to verify that the
+ * model detects them.
  *
- * STORAGE_MODEL_RUNS and STORAGE_MODEL_SEED make it try more, and other things.
+ * Set STORAGE_MODEL_RUNS and STORAGE_MODEL_SEED to explore more or different runs.
  */
 import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { fc } from "../lib/testing/fast_check.ts";
@@ -16,26 +16,26 @@ const RUNS_MIN = 100;
 const RUNS = Number(Deno.env.get("STORAGE_MODEL_RUNS") ?? RUNS_MIN);
 const SEED = Number(Deno.env.get("STORAGE_MODEL_SEED") ?? 1);
 
-/** Runs in which each fault has to be seen. */
+/** Each injected fault must be detected within this many runs. */
 const FAULT_RUNS = 300;
 
-/** How many steps a run has at most; half as many on average. */
+/** The maximum number of steps per run. The average is half of this. */
 const STEPS_MAX = 250;
 
-/** The same step, where it alters a config with one that switches encryption on or off. */
+/** Extends a "configure" step to also turn encryption on or off. */
 function withEncryption(step: Step, index: number): Step {
   if (step.do !== "configure") return step;
   return { ...step, change: { ...step.change, encrypted: index % 2 === 0 } };
 }
 
-/** Random runs of a node. Returns what fast-check found. */
+/** Executes random runs and returns fast-check's result. */
 async function explore(
   numRuns: number,
   seed: number,
   { fault = null, counts, encrypted = false }: {
     readonly fault?: Fault | null;
     readonly counts?: Counts;
-    /** Whether logs are encrypted, some of the time. */
+    /** Whether logs start encrypted and toggle encryption on config changes. */
     readonly encrypted?: boolean;
   },
 ) {
@@ -44,8 +44,8 @@ async function explore(
     fc.constantFrom(1, 40_000, 1 << 20),
     fc.array(step, { maxLength: STEPS_MAX, size: "max" }),
     async (configs, tailBytesMax, steps) => {
-      const ofAll = configs.map((config) => ({ ...config, encrypted }));
-      const node = await ModelledNode.start({ configs: ofAll, tailBytesMax, fault, counts });
+      const logConfigs = configs.map((config) => ({ ...config, encrypted }));
+      const node = await ModelledNode.start({ configs: logConfigs, tailBytesMax, fault, counts });
       for (const [i, step] of steps.entries()) {
         await node.run(encrypted ? withEncryption(step, i) : step);
       }
@@ -60,7 +60,7 @@ async function explore(
   }
 }
 
-Deno.test("storage: what has to be there is there once and in order, whatever happens", async () => {
+Deno.test("storage: required records appear exactly once and in order, under any failure", async () => {
   const counts: Counts = new Map();
   const details = await explore(RUNS, SEED, { counts });
   console.log(Object.fromEntries([...counts].sort()));
@@ -70,7 +70,7 @@ Deno.test("storage: what has to be there is there once and in order, whatever ha
   if (RUNS >= RUNS_MIN) assert(counts.get("steps")! >= 10_000);
 });
 
-Deno.test("storage: the same holds for logs that are encrypted, or were", async () => {
+Deno.test("storage: the model also holds while encryption is turned on and off", async () => {
   const details = await explore(Math.ceil(RUNS / 4), SEED + 1, { encrypted: true });
   if (details.failed) {
     throw new Error(fc.defaultReportMessage(details), { cause: details.errorInstance });
@@ -78,7 +78,7 @@ Deno.test("storage: the same holds for logs that are encrypted, or were", async 
 });
 
 for (const [name, fault] of Object.entries({ ...LOG_FAULTS, ...CLEANING_FAULTS })) {
-  Deno.test(`storage: the model sees it when ${name}`, async () => {
+  Deno.test(`storage: the model detects that ${name}`, async () => {
     const { failed } = await explore(FAULT_RUNS, 1, { fault });
     assertEquals(failed, true);
   });

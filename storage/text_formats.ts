@@ -1,11 +1,11 @@
 /**
- * The small text files that Kafka keeps beside its logs: offset checkpoints, the history of leader
- * epochs, `partition.metadata`, `.kafka_cleanshutdown`.
+ * The small text files that Kafka stores alongside its logs: offset checkpoints, the leader epoch
+ * checkpoint, `partition.metadata` and `.kafka_cleanshutdown`.
  */
 import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import type { TopicPartition } from "./topic_partition.ts";
 
-/** A file of this folder is not of the form it must have. */
+/** A file in a log directory is not in the expected format. */
 export class MalformedFileError extends Error {
   override name = "MalformedFileError";
 }
@@ -18,37 +18,37 @@ function readLines(files: FileSystem, path: string): string[] | null {
   return decoder.decode(files.readFile(path)).split("\n");
 }
 
-/** Reads the common form of checkpoints: a version line, a count line, then `count` entries. */
+/** Parses the common checkpoint format: a version line, a count line, then `count` entries. */
 function readEntries(files: FileSystem, path: string): string[][] | null {
   const lines = readLines(files, path);
   if (lines === null || lines.join("").trim() === "") return null;
   const [version, count = "0"] = lines;
   if (wholeNumber(version) !== 0) {
-    throw new MalformedFileError(`Cannot read ${path}: version "${version}" is not known`);
+    throw new MalformedFileError(`Cannot read ${path}: unknown version "${version}"`);
   }
   const entries = lines.slice(2).filter((line) => line !== "");
   if (wholeNumber(count || "0") !== entries.length) {
     throw new MalformedFileError(
-      `Cannot read ${path}: ${count} entries announced, ${entries.length} found`,
+      `Cannot read ${path}: expected ${count} entries, but found ${entries.length}`,
     );
   }
   return entries.map((line) => line.split(/\s+/));
 }
 
-/** The common form of checkpoints as a file has it. */
+/** Encodes entries in the common checkpoint format. */
 export const entryBytes = (entries: readonly string[]): Uint8Array =>
   encoder.encode(["0", String(entries.length), ...entries, ""].join("\n"));
 
-/** The number that a text is, or NaN where it is no safe whole number. */
+/** Parses a decimal string. Returns NaN if it is not a safe integer. */
 export function wholeNumber(text: string | undefined): number {
   const value = text !== undefined && /^-?\d+$/.test(text) ? Number(text) : NaN;
   return Number.isSafeInteger(value) ? value : NaN;
 }
 
-function integer(text: string | undefined, path: string): number {
+function requireInteger(text: string | undefined, path: string): number {
   const value = wholeNumber(text);
   if (!Number.isNaN(value)) return value;
-  throw new MalformedFileError(`Cannot read ${path}: "${text}" is not a whole number`);
+  throw new MalformedFileError(`Cannot read ${path}: "${text}" is not an integer`);
 }
 
 export const RECOVERY_POINT_CHECKPOINT = "recovery-point-offset-checkpoint";
@@ -59,17 +59,20 @@ export const CLEANER_CHECKPOINT = "cleaner-offset-checkpoint";
 /** Offsets by topic and partition; keys are `TOPIC-N`. */
 export type OffsetsByPartition = Map<string, { partition: TopicPartition; offset: number }>;
 
-/** Reads an offset checkpoint; a missing or empty file holds nothing. */
+/** Reads an offset checkpoint. A missing or empty file has no entries. */
 export function readOffsetCheckpoint(files: FileSystem, path: string): OffsetsByPartition {
   const offsets: OffsetsByPartition = new Map();
   for (const [topic, number, offset] of readEntries(files, path) ?? []) {
-    const partition = { topic, partition: integer(number, path) };
-    offsets.set(`${topic}-${partition.partition}`, { partition, offset: integer(offset, path) });
+    const partition = { topic, partition: requireInteger(number, path) };
+    offsets.set(`${topic}-${partition.partition}`, {
+      partition,
+      offset: requireInteger(offset, path),
+    });
   }
   return offsets;
 }
 
-/** An offset checkpoint as its file has it. */
+/** Encodes an offset checkpoint. */
 export function offsetCheckpointBytes(
   offsets: Iterable<{ partition: TopicPartition; offset: number }>,
 ): Uint8Array {
@@ -88,7 +91,7 @@ export function writeOffsetCheckpoint(
   files.writeFileAtomic(path, offsetCheckpointBytes(offsets), true);
 }
 
-/** When a leader epoch began: the offset of its first record. */
+/** A leader epoch and the offset of its first record. */
 export interface EpochEntry {
   readonly epoch: number;
   readonly startOffset: number;
@@ -98,12 +101,12 @@ export const LEADER_EPOCH_CHECKPOINT = "leader-epoch-checkpoint";
 
 export function readLeaderEpochs(files: FileSystem, path: string): EpochEntry[] {
   return (readEntries(files, path) ?? []).map(([epoch, offset]) => ({
-    epoch: integer(epoch, path),
-    startOffset: integer(offset, path),
+    epoch: requireInteger(epoch, path),
+    startOffset: requireInteger(offset, path),
   }));
 }
 
-/** A history of leader epochs as its file has it. */
+/** Encodes a leader epoch checkpoint. */
 export function leaderEpochBytes(entries: readonly EpochEntry[]): Uint8Array {
   return entryBytes(entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`));
 }
@@ -118,7 +121,7 @@ export function writeLeaderEpochs(
 
 export const PARTITION_METADATA = "partition.metadata";
 
-/** The topic id that a partition's folder belongs to, or null where none is recorded. */
+/** Returns the topic ID of a partition directory, or null if the file does not exist. */
 export function readPartitionMetadata(files: FileSystem, directory: string): string | null {
   const path = joinPath(directory, PARTITION_METADATA);
   const lines = readLines(files, path);
@@ -126,7 +129,7 @@ export function readPartitionMetadata(files: FileSystem, directory: string): str
   const version = /^version:\s*(\d+)\s*$/.exec(lines[0] ?? "");
   const topicId = /^topic_id:\s*(\S+)\s*$/.exec(lines[1] ?? "");
   if (version?.[1] !== "0" || topicId === null) {
-    throw new MalformedFileError(`Cannot read ${path}: no topic id of version 0 in it`);
+    throw new MalformedFileError(`Cannot read ${path}: expected version 0 and a topic ID`);
   }
   return topicId[1];
 }
@@ -160,7 +163,9 @@ export function writePartitionMetadata(
 
 export const CLEAN_SHUTDOWN = ".kafka_cleanshutdown";
 
-/** Whether the folder was closed in order, and the broker's epoch then (-1 where unknown). */
+/**
+ * Whether a log directory was shut down cleanly, and the broker epoch at that time (-1 if unknown).
+ */
 export interface CleanShutdown {
   readonly clean: boolean;
   readonly brokerEpoch: number;

@@ -24,7 +24,7 @@ function filesWith(text: string): MemoryFiles {
 const readOffsets = (text: string) =>
   [...readOffsetCheckpoint(filesWith(text), PATH)].map(([name, { offset }]) => [name, offset]);
 
-Deno.test("offset checkpoint: version, count, one line for each partition", () => {
+Deno.test("offset checkpoint: has a version, a count and one line per partition", () => {
   const files = filesWith("");
   writeOffsetCheckpoint(files, PATH, [
     { partition: { topic: "demo", partition: 0 }, offset: 17 },
@@ -37,34 +37,34 @@ Deno.test("offset checkpoint: version, count, one line for each partition", () =
   ]);
 });
 
-Deno.test("offset checkpoint: without partitions it still has version and count", () => {
+Deno.test("offset checkpoint: has a version and a count even without partitions", () => {
   const files = filesWith("");
   writeOffsetCheckpoint(files, PATH, []);
   assertEquals(files.readText(PATH), "0\n0\n");
   assertEquals(readOffsets("0\n0\n"), []);
 });
 
-Deno.test("offset checkpoint: a missing, empty or begun file holds nothing", () => {
+Deno.test("offset checkpoint: a missing, empty or version-only file has no entries", () => {
   assertEquals(readOffsetCheckpoint(new MemoryFiles(), PATH).size, 0);
   for (const text of ["", "\n", "0", "0\n"]) assertEquals(readOffsets(text), []);
 });
 
-Deno.test("offset checkpoint: any blanks part the fields", () => {
+Deno.test("offset checkpoint: fields can be separated by any whitespace", () => {
   assertEquals(readOffsets("0\n1\ndemo\t0   5\n"), [["demo-0", 5]]);
 });
 
-Deno.test("offset checkpoint: what cannot be understood is refused, naming the file", () => {
+Deno.test("offset checkpoint: malformed content throws an error that names the file", () => {
   for (
     const [text, message] of [
       ["1\n0\n", 'version "1"'],
       ["\n1\ndemo 0 5\n", 'version ""'],
       ["x\n0\n", 'version "x"'],
-      ["0\n2\ndemo 0 5\n", "2 entries announced, 1 found"],
-      ["0\n0\ndemo 0 5\n", "0 entries announced, 1 found"],
-      ["0\nmany\n", "many entries announced"],
-      ["0\n1\ndemo 0\n", '"undefined" is not a whole number'],
-      ["0\n1\ndemo 0 5x\n", '"5x" is not a whole number'],
-      ["0\n1\ndemo x 5\n", '"x" is not a whole number'],
+      ["0\n2\ndemo 0 5\n", "expected 2 entries, but found 1"],
+      ["0\n0\ndemo 0 5\n", "expected 0 entries, but found 1"],
+      ["0\nmany\n", "expected many entries"],
+      ["0\n1\ndemo 0\n", '"undefined" is not an integer'],
+      ["0\n1\ndemo 0 5x\n", '"5x" is not an integer'],
+      ["0\n1\ndemo x 5\n", '"x" is not an integer'],
     ]
   ) {
     const error = assertThrows(() => readOffsets(text), MalformedFileError, message);
@@ -72,7 +72,7 @@ Deno.test("offset checkpoint: what cannot be understood is refused, naming the f
   }
 });
 
-Deno.test("leader epoch checkpoint: version, count, epoch and first offset", () => {
+Deno.test("leader epoch checkpoint: has a version, a count and each epoch's start offset", () => {
   const files = filesWith("");
   const entries = [{ epoch: 0, startOffset: 0 }, { epoch: 7, startOffset: 1049 }];
   writeLeaderEpochs(files, PATH, entries);
@@ -81,7 +81,7 @@ Deno.test("leader epoch checkpoint: version, count, epoch and first offset", () 
   assertThrows(() => readLeaderEpochs(filesWith("0\n1\n7\n"), PATH), MalformedFileError);
 });
 
-Deno.test("partition.metadata: version and topic id, without a line end behind", () => {
+Deno.test("partition.metadata: has a version and a topic ID, without a trailing newline", () => {
   const files = new MemoryFiles();
   files.makeDirectory("/data/demo-0");
   assertEquals(readPartitionMetadata(files, "/data/demo-0"), null);
@@ -93,7 +93,7 @@ Deno.test("partition.metadata: version and topic id, without a line end behind",
   assertEquals(readPartitionMetadata(files, "/data/demo-0"), "dTUmRe_tSbeOeVGLK5nQPg");
 });
 
-Deno.test("partition.metadata: another version or no topic id is refused", () => {
+Deno.test("partition.metadata: an unknown version or a missing topic ID is rejected", () => {
   for (const text of ["", "version: 1\ntopic_id: a\n", "version: 0\n", "topic_id: a\nversion: 0"]) {
     const files = new MemoryFiles();
     files.putText("/data/demo-0/partition.metadata", text);
@@ -101,7 +101,7 @@ Deno.test("partition.metadata: another version or no topic id is refused", () =>
   }
 });
 
-Deno.test("clean shutdown: the marker holds version and broker epoch, and can be removed", () => {
+Deno.test("clean shutdown: the marker contains a version and the broker epoch, and can be removed", () => {
   const files = new MemoryFiles();
   files.makeDirectory("/data");
   assertEquals(readCleanShutdown(files, "/data"), { clean: false, brokerEpoch: -1 });
@@ -113,7 +113,7 @@ Deno.test("clean shutdown: the marker holds version and broker epoch, and can be
   assertEquals(readCleanShutdown(files, "/data"), { clean: false, brokerEpoch: -1 });
 });
 
-Deno.test("clean shutdown: an empty or foreign marker is one, without an epoch", () => {
+Deno.test("clean shutdown: an empty or malformed marker means clean, with an unknown broker epoch", () => {
   for (const text of ["", "{}", '{"version":0,"brokerEpoch":null}', "{", "[1"]) {
     const files = new MemoryFiles();
     files.putText("/data/.kafka_cleanshutdown", text);
@@ -121,7 +121,7 @@ Deno.test("clean shutdown: an empty or foreign marker is one, without an epoch",
   }
 });
 
-Deno.test("all these files are on the device once they are written", () => {
+Deno.test("checkpoints and the clean shutdown marker are fsynced when written", () => {
   const files = new MemoryFiles();
   files.makeDirectory("/data/demo-0");
   writeOffsetCheckpoint(files, "/data/offsets", []);

@@ -1,4 +1,4 @@
-/** Naming of partitions, in memory and on disk. */
+/** Topic names, partition identifiers and partition directory names. */
 import type { Random } from "../lib/random.ts";
 import { randomUuidBytes } from "../lib/uuid.ts";
 
@@ -7,26 +7,26 @@ export interface TopicPartition {
   readonly partition: number;
 }
 
-/** The folder of a partition's log: `TOPIC-N`. */
+/** Returns the name of a partition's directory: `TOPIC-N`. */
 export function partitionDirectoryName({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;
 }
 
-/** The partition that a folder holds, or null where the name is not of that form. */
+/** Parses a `TOPIC-N` directory name, or returns null if the name has another form. */
 export function parsePartitionDirectoryName(name: string): TopicPartition | null {
   const match = /^(.+)-(\d+)$/.exec(name);
   return match === null ? null : { topic: match[1], partition: Number(match[2]) };
 }
 
-/** What file systems take as a name. */
+/** The file name limit of common file systems. */
 const FILE_NAME_LENGTH_MAX = 255;
 
-/** What the folder of a log that waits to be removed, or to be looked at by somebody, is called. */
+/** The suffix of a directory that is pending deletion, or set aside for an operator to inspect. */
 export type AsideSuffix = "delete" | "stray";
 
 const FUTURE_NAME = /^(.+-\d+)\.[0-9a-f]{32}-future$/;
 
-/** `TOPIC-N.UUID-SUFFIX`, the topic cut so that the whole stays a valid file name. */
+/** Returns `TOPIC-N.UUID-SUFFIX`, with the topic shortened to fit the file name limit. */
 export function asideDirectoryName(name: string, suffix: AsideSuffix, random: Random): string {
   const dash = name.lastIndexOf("-");
   const end = `${name.slice(dash)}.${randomUuidBytes(random).toHex()}-${suffix}`;
@@ -34,21 +34,21 @@ export function asideDirectoryName(name: string, suffix: AsideSuffix, random: Ra
 }
 
 /**
- * `TOPIC-N.UUID-future`: the folder of a log that is on its way to another directory (KIP-113). A
- * name that was cut could not be told from another topic's.
+ * Returns `TOPIC-N.UUID-future`, the directory name of a log that is moving to another log
+ * directory (KIP-113). The topic is never shortened, because the name would become ambiguous.
  */
 export function futureDirectoryName(partition: TopicPartition, random: Random): string {
   return `${partitionDirectoryName(partition)}.${randomUuidBytes(random).toHex()}-future`;
 }
 
-const FUTURE_ENDING_LENGTH = ".".length + 32 + "-future".length;
+const FUTURE_SUFFIX_LENGTH = ".".length + 32 + "-future".length;
 
-/** Whether the folder of a partition's future log has a name that file systems take. */
+/** Whether the directory name of a partition's future log fits the file name limit. */
 export function canHaveFuture(partition: TopicPartition): boolean {
-  return partitionDirectoryName(partition).length + FUTURE_ENDING_LENGTH <= FILE_NAME_LENGTH_MAX;
+  return partitionDirectoryName(partition).length + FUTURE_SUFFIX_LENGTH <= FILE_NAME_LENGTH_MAX;
 }
 
-/** The partition of which a folder holds the future log, or null where it is no such folder. */
+/** Parses the directory name of a future log, or returns null if the name has another form. */
 export function parseFutureDirectoryName(name: string): TopicPartition | null {
   const partition = FUTURE_NAME.exec(name)?.[1];
   return partition === undefined ? null : parsePartitionDirectoryName(partition);
@@ -57,7 +57,7 @@ export function parseFutureDirectoryName(name: string): TopicPartition | null {
 /** The longest topic name (`Topic.MAX_NAME_LENGTH`). */
 export const TOPIC_NAME_LENGTH_MAX = 249;
 
-/** Why a topic may not have this name, or null where it may. */
+/** Returns the reason that a topic name is invalid, or null if it is valid. */
 export function topicNameProblem(name: string): string | null {
   if (name === "") return "the empty string is not allowed";
   if (name === "." || name === "..") return "'.' or '..' is not allowed";
@@ -79,8 +79,8 @@ export function boundedTopicName(name: string): string {
   return `${name.slice(0, 200)}... (${name.length} characters) ...${name.slice(-49)}`;
 }
 
-/** Topics that coordinators keep; clients may not write to them (`Topic.isInternal`). */
+/** Coordinator topics, which clients may not write to (`Topic.isInternal`). */
 export { isCoordinatorTopic as isInternalTopic } from "../config/internal_topics.ts";
 
-/** The topic of the metadata log; it is in no image and no client may touch it. */
+/** The topic of the metadata log. It is not in the metadata image, and clients cannot access it. */
 export const CLUSTER_METADATA_TOPIC = "__cluster_metadata";

@@ -11,7 +11,7 @@ import {
   topicNameProblem,
 } from "./topic_partition.ts";
 
-Deno.test("a partition's folder is named TOPIC-N, and found again by its name", () => {
+Deno.test("partition directory names have the form TOPIC-N and round-trip", () => {
   for (
     const [topic, partition, name] of [
       ["demo", 0, "demo-0"],
@@ -25,13 +25,13 @@ Deno.test("a partition's folder is named TOPIC-N, and found again by its name", 
   }
 });
 
-Deno.test("other folders are no partition's", () => {
+Deno.test("parsePartitionDirectoryName() returns null for other names", () => {
   for (const name of ["demo", "demo-", "-1", "demo-x", "demo-0.1f0c-delete", "demo-0.1f0c-stray"]) {
     assertEquals(parsePartitionDirectoryName(name), null, name);
   }
 });
 
-Deno.test("a folder that is put aside has a name of 255 characters at most", () => {
+Deno.test("the name of a deleted or stray directory has at most 255 characters", () => {
   const random = new SeededRandom(1);
   assertMatch(asideDirectoryName("a-b-12", "stray", random), /^a-b-12\.[0-9a-f]{32}-stray$/);
   const long = asideDirectoryName(`${"x".repeat(249)}-3`, "delete", random);
@@ -39,7 +39,7 @@ Deno.test("a folder that is put aside has a name of 255 characters at most", () 
   assertEquals(long.length, 255);
 });
 
-Deno.test("a future log's folder is TOPIC-N.UUID-future, and too long for long topics", () => {
+Deno.test("a future log's directory is named TOPIC-N.UUID-future, which limits the topic length", () => {
   const partition = { topic: "a-1.b", partition: 12 };
   const name = futureDirectoryName(partition, new SeededRandom(1));
   assertMatch(name, /^a-1\.b-12\.[0-9a-f]{32}-future$/);
@@ -54,7 +54,7 @@ Deno.test("a future log's folder is TOPIC-N.UUID-future, and too long for long t
   }
 });
 
-Deno.test("topic names are checked as Kafka does", () => {
+Deno.test("topic names are validated as in Kafka", () => {
   for (const name of ["a", "a.b", "A_b-9", "x".repeat(249), "...", "__consumer_offsets"]) {
     assertEquals(topicNameProblem(name), null, name);
   }
@@ -67,7 +67,7 @@ Deno.test("topic names are checked as Kafka does", () => {
   }
 });
 
-Deno.test("the topics of coordinators are internal, the metadata topic is none of them", () => {
+Deno.test("coordinator topics are internal, but the metadata topic is not", () => {
   const names = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
   assertEquals(names.every(isInternalTopic), true);
   assertEquals(["__cluster_metadata", "demo"].some(isInternalTopic), false);

@@ -1,8 +1,8 @@
 /**
- * Encrypts batches as they are stored, and decrypts them for whoever needs the records.
+ * Encrypts batches for storage and decrypts them for reading.
  *
- * No nonce is used twice with a key: a cipher draws a salt, by which it has a key of its own (HKDF, RFC 5869),
- * and counts the batches that it encrypts with that.
+ * A nonce is never reused with a key: each cipher derives its own key from a random salt (HKDF, RFC
+ * 5869), and uses a batch counter as the nonce.
  */
 import { hkdfSync } from "node:crypto";
 import { LRUCache } from "lru-cache";
@@ -28,22 +28,22 @@ import {
   SALT_BYTES,
 } from "./sealed_batch.ts";
 
-/** How many batches are encrypted with one salt: what their number can count. */
+/** The maximum number of batches per salt, which is the range of the 32-bit counter. */
 const RUN_BATCHES_MAX = 2 ** 32;
 
-/** For so many salts the derived keys are kept; each start of a node and each compaction has one. */
-const RUNS_KEPT = 1024;
+/** The number of derived keys to cache. Each node startup and each compaction uses a new salt. */
+const CACHED_RUNS_MAX = 1024;
 
-/** So many ids of keys that are not there are remembered. */
+/** The maximum number of missing key IDs to track. */
 const MISSING_MAX = 100;
 
-/** A buffer for encrypted batches larger than this is not kept, in bytes. */
-const OUTPUT_BYTES_KEPT = 2 * 1024 * 1024;
+/** Larger output buffers are not reused. */
+const REUSED_OUTPUT_BYTES_MAX = 2 * 1024 * 1024;
 const OUTPUT_BYTES_MIN = 64 * 1024;
 
-/** Batches that are encrypted with one derived key. */
+/** A sequence of batches that are encrypted with one derived key. */
 interface Run {
-  /** What they begin with behind their header. */
+  /** The envelope prefix that follows each batch's header. */
   readonly start: Uint8Array;
   readonly aead: Aead;
   readonly key: Uint8Array;
@@ -51,14 +51,14 @@ interface Run {
 
 export class BatchCipher {
   private keys: EncryptionKeys = NO_KEYS;
-  /** What is encrypted with at present; null before the first batch, and after new keys. */
+  /** The run for new batches. Null before the first batch and after the keys change. */
   private writing: Run | null = null;
   private written = 0;
-  /** What was decrypted last, and all that is known by its beginning. */
+  /** The most recently decrypted run. `runs` caches all runs by envelope prefix. */
   private reading: Run | null = null;
-  private readonly runs = new LRUCache<string, Run>({ max: RUNS_KEPT });
+  private readonly runs = new LRUCache<string, Run>({ max: CACHED_RUNS_MAX });
   private output = new Uint8Array(0);
-  /** Ids of keys that records would have needed, since there were new ones. */
+  /** The IDs of keys that were needed but missing since the keys last changed. */
   readonly missing = new Set<string>();
   /** Whether a batch has failed authentication since the keys last changed. */
   hasMismatch = false;
@@ -66,18 +66,18 @@ export class BatchCipher {
   private readonly header = new BatchView(new Uint8Array(BATCH_HEADER_BYTES + ENVELOPE_BYTES_MAX));
 
   /**
-   * @param onMissing Told each time that a key is not there.
+   * @param onMissing Called each time a key is missing.
    * @param onMismatch Called with the key ID each time a batch fails authentication.
    */
   constructor(
     private readonly random: Random,
     private readonly onMissing: (error: MissingKeyError) => void = () => {},
-    /** What encrypts; what is fastest here unless given. Most nodes never need it. */
+    /** Returns the AEAD implementation (default: the fastest). Lazy, since few nodes need it. */
     private readonly machine: () => ReturnType<typeof fastestAead> = fastestAead,
     private readonly onMismatch: (keyId: string) => void = () => {},
   ) {}
 
-  /** Takes these keys in place of those before. */
+  /** Replaces the current keys. */
   use(keys: EncryptionKeys): this {
     this.keys = keys;
     this.missing.clear();
@@ -100,8 +100,8 @@ export class BatchCipher {
   }
 
   /**
-   * The batch as it is stored encrypted, valid until the next call. Throws `MissingKeyError` without a key;
-   * what has no records of clients needs none.
+   * Returns the encrypted batch, valid until the next call. Throws `MissingKeyError` if no key is
+   * configured. Control batches and empty batches need no key.
    */
   seal(batch: BatchView): BatchView {
     const { bytes, at, size } = batch;
@@ -117,21 +117,21 @@ export class BatchCipher {
     output.set(start, BATCH_HEADER_BYTES);
     const sealed = new BatchView(output);
     sealed.view.setUint32(recordsAt - NUMBER_BYTES, this.written);
-    const text = bytes.subarray(at + BATCH_HEADER_BYTES, at + size);
+    const plaintext = bytes.subarray(at + BATCH_HEADER_BYTES, at + size);
     const input = this.inputOf(key, sealed, recordsAt);
-    // Whatever becomes of the batch, its number is used up.
+    // Consume the counter value even if the batch is never stored.
     if (++this.written === RUN_BATCHES_MAX) this.writing = null;
-    this.machine().cipher.seal(aead, input, text, output.subarray(recordsAt));
+    this.machine().cipher.seal(aead, input, plaintext, output.subarray(recordsAt));
     return sealed.setStored(output.length, true);
   }
 
   private outputOf(size: number): Uint8Array {
-    if (size > OUTPUT_BYTES_KEPT) return new Uint8Array(size);
+    if (size > REUSED_OUTPUT_BYTES_MAX) return new Uint8Array(size);
     if (size > this.output.length) this.output = new Uint8Array(Math.max(size, OUTPUT_BYTES_MIN));
     return this.output.subarray(0, size);
   }
 
-  /** The nonce is the batch's number; the tag stands for header and envelope, too. */
+  /** The nonce is the batch counter. The tag also authenticates the header and envelope. */
   private inputOf(key: Uint8Array, { bytes, at }: BatchView, recordsAt: number): AeadInput {
     const { nonce, header } = this;
     header.bytes.set(bytes.subarray(at, at + recordsAt));
@@ -148,7 +148,7 @@ export class BatchCipher {
     return this.runOf(envelopeStart(this.machine().aead, currentId, this.random.bytes(SALT_BYTES)));
   }
 
-  /** Derives the key of batches that begin like this. Throws `MissingKeyError`. */
+  /** Derives the key for batches with this envelope prefix. Throws `MissingKeyError`. */
   private runOf(start: Uint8Array): Run {
     const { aead, keyId, salt } = parseEnvelope(start);
     const secret = this.keys.byId.get(keyId);
@@ -166,8 +166,9 @@ export class BatchCipher {
   }
 
   /**
-   * Writes the batch to `target` at `targetAt` as its producer sent it. Returns where it ends there: it is
-   * never longer than it is stored. Throws `MissingKeyError`, or `CorruptBatchError` where it was altered.
+   * Decrypts a batch into `target` at `targetAt` and returns its end position. The result is never
+   * larger than the stored batch. Throws `MissingKeyError`, or `CorruptBatchError` if
+   * authentication fails.
    */
   open(batch: BatchView, target: Uint8Array, targetAt: number): number {
     const { bytes, at, size } = batch;
@@ -184,13 +185,14 @@ export class BatchCipher {
     );
     const sealed = bytes.subarray(at + recordsAt, at + size);
     const openedSize = BATCH_HEADER_BYTES + sealed.length - AEAD_TAG_BYTES;
-    const text = target.subarray(targetAt + BATCH_HEADER_BYTES, targetAt + openedSize);
+    const plaintext = target.subarray(targetAt + BATCH_HEADER_BYTES, targetAt + openedSize);
     const input = this.inputOf(key, batch, recordsAt);
-    if (!this.machine().cipher.open(aead, input, sealed, text)) {
+    if (!this.machine().cipher.open(aead, input, sealed, plaintext)) {
       this.hasMismatch = true;
       this.onMismatch(parseEnvelope(start).keyId);
       throw new CorruptBatchError(
-        `The encrypted batch with offset ${batch.baseOffset} was altered, or its key has another's id`,
+        `Failed to decrypt the batch at offset ${batch.baseOffset}: it was altered, or its ` +
+          "key ID refers to a different key",
       );
     }
     target.set(bytes.subarray(at, at + BATCH_HEADER_BYTES), targetAt);
@@ -198,7 +200,7 @@ export class BatchCipher {
     return targetAt + openedSize;
   }
 
-  /** The batch itself where it is not encrypted, else a copy that is not. Throws as `open` does. */
+  /** Returns a decrypted copy, or the batch itself if it is not encrypted. Throws like `open`. */
   opened(batch: BatchView): BatchView {
     if (!batch.isSealed) return batch;
     const target = new Uint8Array(batch.size);
@@ -206,7 +208,7 @@ export class BatchCipher {
   }
 }
 
-/** Reads and writes whatever is not encrypted. */
+/** A cipher without keys, which handles only unencrypted batches. */
 export const KEYLESS = new BatchCipher(systemRandom);
 
 function areEqual(a: Uint8Array, b: Uint8Array): boolean {

@@ -1,4 +1,4 @@
-/** Logs that are encrypted: what lies on disk, and what readers get of it. */
+/** Tests what encrypted logs store on disk and return to consumers. */
 import { opensslCipher, runtimeCipher } from "../../lib/crypto/aead.ts";
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
@@ -29,13 +29,13 @@ function encryptedLog(cipher = cipherOf("a"), config = {}): TestLog {
   return new TestLog({ encrypted: true, ...config }, {}, undefined, undefined, cipher);
 }
 
-/** All bytes of all files of the log, one character each. */
+/** Returns the contents of all log files as one Latin-1 string. */
 function onDisk({ files, names, path }: TestLog): string {
   return names.map((name) => files.readFile(path(name)))
     .map((bytes) => new TextDecoder("latin1").decode(bytes)).join("\n");
 }
 
-/** The ids of the keys that the log's batches are encrypted with, in their order; null for none. */
+/** Returns the key ID of each batch in order, with null for an unencrypted batch. */
 function keyIdsIn(test: TestLog): (string | null)[] {
   const ids: (string | null)[] = [];
   for (let at = test.log.logStartOffset;;) {
@@ -46,14 +46,16 @@ function keyIdsIn(test: TestLog): (string | null)[] {
   }
 }
 
-Deno.test("encrypted log: clients get each batch as it was without encryption, in all codecs", () => {
+Deno.test("encrypted log: clients receive the original batches, with every compression codec", () => {
   const openssl = opensslCipher();
-  const machines = [
+  const implementations = [
     { cipher: runtimeCipher, aead: "chacha20-poly1305" as const },
     ...openssl === null ? [] : [{ cipher: openssl, aead: "aes-256-gcm" as const }],
   ];
-  for (const machine of machines) {
-    const cipher = new BatchCipher(new SeededRandom(5), undefined, () => machine).use(keysOf("a"));
+  for (const implementation of implementations) {
+    const cipher = new BatchCipher(new SeededRandom(5), undefined, () => implementation).use(
+      keysOf("a"),
+    );
     const [encrypted, plain] = [encryptedLog(cipher), new TestLog()];
     for (const compression of Object.values(Compression)) {
       for (const log of [encrypted, plain]) {
@@ -64,7 +66,7 @@ Deno.test("encrypted log: clients get each batch as it was without encryption, i
     assertEquals(onDisk(encrypted).includes(SECRET), false);
     assertEquals(onDisk(plain).includes(SECRET), true);
     assertEquals(keyIdsIn(encrypted), ["a", "a", "a", "a", "a"]);
-    // Whoever has another way to decrypt reads it, too.
+    // A cipher with another AEAD implementation can decrypt the batches too.
     const other = new BatchCipher(new SeededRandom(6)).use(keysOf("a"));
     assertEquals(
       bytesOf(OpenedSlice.of(encrypted.read(0)!, other, Infinity)),
@@ -73,7 +75,7 @@ Deno.test("encrypted log: clients get each batch as it was without encryption, i
   }
 });
 
-Deno.test("encrypted log: no two batches are encrypted in the same way", () => {
+Deno.test("encrypted log: identical batches have different ciphertexts", () => {
   const log = encryptedLog();
   for (let i = 0; i < 3; i++) log.append(SECRET);
   log.cipher!.use(keysOf("a"));
@@ -85,7 +87,7 @@ Deno.test("encrypted log: no two batches are encrypted in the same way", () => {
   assertEquals(new Set(sealed.map((bytes) => bytes.slice(0, 24).toHex())).size, 4);
 });
 
-Deno.test("encrypted log: it is read after a restart, a kill, and by time", async () => {
+Deno.test("encrypted log: reads and timestamp lookups work after a restart and a crash", async () => {
   const test = encryptedLog();
   test.append("1", "2");
   test.appendAt(TEST_TIME_MS + 1000, "3");
@@ -98,7 +100,7 @@ Deno.test("encrypted log: it is read after a restart, a kill, and by time", asyn
   assertEquals(test.log.findMaxTimestamp()?.offset, 3);
 });
 
-Deno.test("encrypted log: duplicates are known, and transactions end", () => {
+Deno.test("encrypted log: duplicate detection and transactions work", () => {
   const test = encryptedLog();
   assertEquals(
     test.appendBatch(producerBatch(7, 0, 0, { transactional: true }).bytes).duplicate,
@@ -116,7 +118,7 @@ Deno.test("encrypted log: duplicates are known, and transactions end", () => {
   assertEquals(test.appendBatch(producerBatch(8, 0, 0).bytes.slice()).duplicate, true);
 });
 
-Deno.test("encrypted log: it may be switched on and off at any time", () => {
+Deno.test("encrypted log: encryption can be turned on and off at any time", () => {
   const test = encryptedLog(undefined, { encrypted: false });
   test.append("1");
   test.append("2");
@@ -132,7 +134,7 @@ Deno.test("encrypted log: it may be switched on and off at any time", () => {
   assertEquals(test.values(), ["1", "2", "3", "4", "5"]);
 });
 
-Deno.test("encrypted log: a follower has the same bytes, and needs no key for that", () => {
+Deno.test("encrypted log: a follower replicates identical bytes without a key", () => {
   const [leader, follower] = [encryptedLog(), new TestLog()];
   leader.log.config = { ...leader.config, encrypted: false };
   leader.append("0");
@@ -149,10 +151,10 @@ Deno.test("encrypted log: a follower has the same bytes, and needs no key for th
     const path = leader.path(name);
     assertEquals(follower.files.readFile(path), leader.files.readFile(path), name);
   }
-  assertThrows(() => follower.values(), MissingKeyError, "encrypted with the key a");
+  assertThrows(() => follower.values(), MissingKeyError, "encrypted with key a");
 });
 
-Deno.test("encrypted log: without its key nothing is written or read, with it all is back", () => {
+Deno.test("encrypted log: reads and writes fail without the key and resume once it is restored", () => {
   const test = encryptedLog();
   test.append("1");
   test.cipher!.use(keysOf());
@@ -167,7 +169,7 @@ Deno.test("encrypted log: without its key nothing is written or read, with it al
   assertEquals(test.values(), ["1", "2"]);
 });
 
-Deno.test("encrypted log: readers get all before the first batch that cannot be read", () => {
+Deno.test("encrypted log: a read returns the batches before the first one that cannot be decrypted", () => {
   const test = encryptedLog();
   test.append("1");
   test.cipher!.use(keysOf("a", "b"));
@@ -177,14 +179,14 @@ Deno.test("encrypted log: readers get all before the first batch that cannot be 
   assertEquals(assertThrows(() => test.readOpened(1), MissingKeyError).keyId, "b");
 });
 
-Deno.test("encrypted log: a changed byte or header, and another key, are noticed", () => {
+Deno.test("encrypted log: a modified byte or a wrong key is detected", () => {
   const test = encryptedLog();
   test.append(SECRET, SECRET);
   const stored = bytesOf(test.read(0));
   const { cipher } = test;
   const open = (bytes: Uint8Array, by = cipher!) =>
     by.opened(new BatchView(bytes).setStored(bytes.length, true));
-  const isRefused = (bytes: Uint8Array) => {
+  const isRejected = (bytes: Uint8Array) => {
     try {
       open(bytes);
       return false;
@@ -193,21 +195,22 @@ Deno.test("encrypted log: a changed byte or header, and another key, are noticed
     }
   };
   assertEquals(open(stored.slice()).recordCount, 2);
-  // Length (8 to 11) and checksum (17 to 20) are written anew, the bit of the attributes (21) is set.
+  // `setStored` rewrites the length (bytes 8 to 11) and CRC (17 to 20), and sets the bit in byte
+  // 21.
   const ignored = new Set([8, 9, 10, 11, 17, 18, 19, 20]);
   for (let at = 0; at < stored.length; at++) {
     if (ignored.has(at)) continue;
     const changed = stored.with(at, stored[at] ^ 1);
-    assert(isRefused(changed), `byte ${at}`);
+    assert(isRejected(changed), `byte ${at}`);
   }
-  const another = cipherOf("b").use({
+  const wrongKey = cipherOf("b").use({
     byId: new Map([["a", new Uint8Array(32)]]),
     currentId: "a",
   });
-  assertThrows(() => open(stored.slice(), another), CorruptBatchError, "altered");
+  assertThrows(() => open(stored.slice(), wrongKey), CorruptBatchError, "altered");
 });
 
-Deno.test("encrypted log: a client's batch with the bit of encrypted ones is one like any other", () => {
+Deno.test("encrypted log: the encryption bit in a client's batch is ignored", () => {
   for (const encrypted of [false, true]) {
     const test = encryptedLog(undefined, { encrypted });
     const bytes = textBatch(["1"]);
@@ -216,7 +219,7 @@ Deno.test("encrypted log: a client's batch with the bit of encrypted ones is one
   }
 });
 
-Deno.test("encrypted log: compaction encrypts anew with the current key", () => {
+Deno.test("encrypted log: compaction re-encrypts with the current key", () => {
   const cipher = cipherOf("a");
   const log = new CompactedLog({ encrypted: true }, undefined, cipher);
   log.segment("a=1 b=1", `c=${SECRET}`);
@@ -225,13 +228,13 @@ Deno.test("encrypted log: compaction encrypts anew with the current key", () => 
   log.clean();
   assertEquals(log.texts, ["1 b=1", `2 c=${SECRET}`, "3 a=2", "4 -=1"]);
   assertEquals(keyIdsIn(log.test), ["b", "b", "b", "b"]);
-  log.test.clock.advance(60_000); // Replaced files are gone.
+  log.test.clock.advance(60_000); // Replaced files are deleted.
   assertEquals(onDisk(log.test).includes(SECRET), false);
   cipher.use(keysOf("b"));
   assertEquals(log.texts.length, 4);
 });
 
-Deno.test("encrypted log: compaction encrypts old records when switched on, and never decrypts them", () => {
+Deno.test("encrypted log: compaction encrypts old records once enabled, and never decrypts them", () => {
   const cipher = cipherOf("a");
   const log = new CompactedLog({}, undefined, cipher).segment("a=1").segment("b=1");
   const { config } = log.test;
@@ -246,7 +249,7 @@ Deno.test("encrypted log: compaction encrypts old records when switched on, and 
   assertEquals(log.texts, ["0 a=1", "1 b=1", "2 c=1", "3 -=1", "4 d=1", "5 -=2"]);
 });
 
-Deno.test("encrypted log: with encryption off, compaction keeps each segment as it was written", () => {
+Deno.test("encrypted log: with encryption off, compaction preserves each segment's encryption", () => {
   const cipher = cipherOf("a");
   const log = new CompactedLog({}, undefined, cipher);
   const { config } = log.test;
@@ -270,7 +273,7 @@ Deno.test("encrypted log: with encryption off, compaction keeps each segment as 
   }
 });
 
-Deno.test("encrypted log: compaction without the key leaves the log as it is", () => {
+Deno.test("encrypted log: compaction without the key leaves the log unchanged", () => {
   const cipher = cipherOf("a");
   const log = new CompactedLog({ encrypted: true }, undefined, cipher).segment("a=1").segment(
     "a=2",

@@ -1,12 +1,12 @@
-/** What clients get of an encrypted part of a log: its batches as they were sent, in memory. */
+/** A slice of an encrypted log that is decrypted in memory, to be sent to clients. */
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { LogSlice } from "../log/log_slice.ts";
 import { scanBatches } from "../segment/segment_scan.ts";
 import type { BatchCipher } from "./batch_cipher.ts";
 import { MissingKeyError } from "./missing_key.ts";
 
-/** So much is read at once, in bytes: little enough to stay in the processor's cache. */
-const STORED_BYTES = 256 * 1024;
+/** The read size, which is small enough to stay in the CPU cache. */
+const READ_BYTES = 256 * 1024;
 
 export class OpenedSlice extends LogSlice {
   private constructor(
@@ -17,8 +17,9 @@ export class OpenedSlice extends LogSlice {
   }
 
   /**
-   * Decrypts whole batches, as many as `bytesMax` has room for, but one at least; null where the log was cut
-   * meanwhile. Throws `MissingKeyError` or `CorruptBatchError` where the first one cannot be read.
+   * Decrypts as many complete batches as fit in `bytesMax`, but at least one. Returns null if the
+   * log has since been truncated. Throws `MissingKeyError` or `CorruptBatchError` if the first
+   * batch cannot be decrypted.
    */
   static of(slice: LogSlice, cipher: BatchCipher, bytesMax: number): OpenedSlice | null {
     const stored = {
@@ -28,15 +29,16 @@ export class OpenedSlice extends LogSlice {
     let bytes: Uint8Array | null = null;
     let end = 0;
     try {
-      for (const { batch } of scanBatches(stored, 0, STORED_BYTES)) {
+      for (const { batch } of scanBatches(stored, 0, READ_BYTES)) {
         bytes ??= new Uint8Array(Math.min(slice.byteLength, Math.max(bytesMax, batch.size)));
         if (end + batch.size > bytes.length) break;
         end = cipher.open(batch, bytes, end);
       }
     } catch (error) {
-      const isTold = error instanceof MissingKeyError || error instanceof CorruptBatchError;
-      // What comes before is right: the reader has it first.
-      if (!isTold || end === 0) throw error;
+      const isDecryptionError = error instanceof MissingKeyError ||
+        error instanceof CorruptBatchError;
+      // Return the valid batches first. The next read will throw the error.
+      if (!isDecryptionError || end === 0) throw error;
     }
     return bytes === null ? null : new OpenedSlice(slice, bytes.subarray(0, end));
   }
@@ -47,7 +49,7 @@ export class OpenedSlice extends LogSlice {
     return part.length;
   }
 
-  /** None of it lies in a file. */
+  /** Decrypted bytes exist only in memory, so they cannot be sent from a file. */
   override sendTo(): number {
     return 0;
   }

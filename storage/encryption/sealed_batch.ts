@@ -1,11 +1,12 @@
 /**
- * Where the parts of an encrypted batch stand (docs/adr/0010-encryption-at-rest.md). Its header is that of the
- * batch in the clear but for length, checksum and one bit of the attributes. In place of the records stand
+ * The layout of an encrypted batch (docs/adr/0010-encryption-at-rest.md). The header matches the
+ * plaintext batch, except for the length, the CRC and one attribute bit. It is followed by an
+ * envelope:
  *
- *     format (1)  algorithm (1)  length of the key's id (1)  the key's id  salt (16)  number (4)
+ *     format (1)  algorithm (1)  key ID length (1)  key ID  salt (16)  counter (4)
  *
- * and then the encrypted records with their tag (16). Markers of transactions and batches that compaction has
- * emptied have the bit, and nothing of this.
+ * The encrypted records and their tag (16) come last. Transaction markers and batches that
+ * compaction has emptied have the attribute bit, but no envelope.
  */
 import { type Aead, AEAD_TAG_BYTES } from "../../lib/crypto/aead.ts";
 import {
@@ -15,10 +16,10 @@ import {
 } from "../../protocol/records/batch.ts";
 
 const FORMAT = 1;
-/** By their number in a batch. */
+/** Indexed by the envelope's algorithm byte. */
 const ALGORITHMS: readonly (Aead | undefined)[] = [undefined, "aes-256-gcm", "chacha20-poly1305"];
 
-/** Together with the key, it gives the key that a run of batches is encrypted with. */
+/** The salt and the configured key derive the key for a run of batches. */
 export const SALT_BYTES = 16;
 export const NUMBER_BYTES = 4;
 const ID_AT = BATCH_HEADER_BYTES + 3;
@@ -27,40 +28,40 @@ export const ENVELOPE_BYTES_MAX = 3 + ID_BYTES_MAX + SALT_BYTES + NUMBER_BYTES;
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
-/** What a run of batches has in common, as it stands in each of them. */
+/** Encodes the envelope up to the counter. All batches of a run share this prefix. */
 export function envelopeStart(aead: Aead, keyId: string, salt: Uint8Array): Uint8Array {
   const id = encoder.encode(keyId);
   return Uint8Array.of(FORMAT, ALGORITHMS.indexOf(aead), id.length, ...id, ...salt);
 }
 
-/** Where the number begins, counted from the batch's beginning. Throws `CorruptBatchError`. */
+/** Returns the position of the counter within the batch. Throws `CorruptBatchError`. */
 export function numberAt({ bytes, at, size }: BatchView): number {
   const position = ID_AT + bytes[at + ID_AT - 1] + SALT_BYTES;
-  const isWhole = size > position + NUMBER_BYTES + AEAD_TAG_BYTES;
-  if (isWhole && bytes[at + BATCH_HEADER_BYTES] === FORMAT) return position;
-  throw new CorruptBatchError("The batch is encrypted in a way that this version does not know");
+  const isComplete = size > position + NUMBER_BYTES + AEAD_TAG_BYTES;
+  if (isComplete && bytes[at + BATCH_HEADER_BYTES] === FORMAT) return position;
+  throw new CorruptBatchError("The encrypted batch is truncated or uses an unsupported format");
 }
 
-/** Algorithm, key and salt out of what `envelopeStart` gave. Throws `CorruptBatchError`. */
+/** Decodes the result of `envelopeStart`. Throws `CorruptBatchError`. */
 export function parseEnvelope(start: Uint8Array): { aead: Aead; keyId: string; salt: Uint8Array } {
   const aead = ALGORITHMS[start[1]];
   if (aead === undefined) {
     throw new CorruptBatchError(
-      `The batch is encrypted by algorithm ${start[1]}, which is unknown`,
+      `The batch is encrypted with unknown algorithm ${start[1]}`,
     );
   }
   const saltAt = start.length - SALT_BYTES;
   return { aead, keyId: decoder.decode(start.subarray(3, saltAt)), salt: start.subarray(saltAt) };
 }
 
-/** The id of the key that a batch is encrypted with; null where none is needed to read it. */
+/** Returns the ID of the key that is needed to read a batch, or null if none is needed. */
 export function keyIdOf(batch: BatchView): string | null {
   if (!hasSealedRecords(batch)) return null;
   const { bytes, at } = batch;
   return parseEnvelope(bytes.subarray(at + BATCH_HEADER_BYTES, at + numberAt(batch))).keyId;
 }
 
-/** Whether a key is needed for the records. */
+/** Whether reading the records requires a key. */
 export function hasSealedRecords(batch: BatchView): boolean {
   return batch.isSealed && !batch.isControl && batch.recordCount > 0;
 }

@@ -1,7 +1,7 @@
 /**
- * What a log refuses of a producer, by what it knows of it (`ProducerAppendInfo`; KIP-98, KIP-890):
- * gaps in the sequence, stale epochs, records outside of a transaction, markers of those who were
- * replaced. Each check throws `KafkaError`.
+ * Validates a batch against its producer's state (`ProducerAppendInfo`; KIP-98, KIP-890). Rejects
+ * sequence gaps, stale epochs, records outside a transaction, and markers from fenced producers or
+ * coordinators. Each check throws `KafkaError`.
  */
 import { KafkaError } from "../../protocol/errors.ts";
 import { type BatchView, NO_PRODUCER_EPOCH, NO_SEQUENCE } from "../../protocol/records/batch.ts";
@@ -12,34 +12,34 @@ import type { TransactionVerifications, VerificationGuard } from "./transaction_
 const SEQUENCE_MAX = 0x7fffffff;
 const EPOCH_MAX = 0x7fff;
 
-/** The transaction version from which on a marker has a newer epoch than the records (KIP-890). */
+/** From this transaction version on, a marker has a higher epoch than its records (KIP-890). */
 const EPOCH_BUMP_VERSION = 2;
 
-/** How a transactional batch comes to be written. */
+/** The transaction details that accompany an append. */
 export interface TransactionContext {
-  /** What the coordinator was asked with, or null where it was not. */
+  /** The guard from the coordinator's verification, or null if there was no verification. */
   readonly guard: VerificationGuard | null;
-  /** The transaction version of the client whose transaction a marker ends. */
+  /** For a marker, the transaction version of the transaction that it ends. */
   readonly markerVersion: number;
 }
 
-/** What a batch says of its producer. */
+/** The producer fields of a batch header. */
 export interface ProducedBy {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly baseSequence: number;
 }
 
-function nameOf({ producerId }: ProducedBy, log: string): string {
+function describeProducer({ producerId }: ProducedBy, log: string): string {
   return `producer ${producerId} in partition ${log}`;
 }
 
-/** Whether this producer's transaction is open in this epoch. */
+/** Whether the producer has an open transaction in this epoch. */
 export function hasOpenTransaction(entry: ProducerEntry | undefined, epoch: number): boolean {
   return entry !== undefined && entry.currentTxnFirstOffset >= 0 && entry.epoch === epoch;
 }
 
-/** INVALID_PRODUCER_EPOCH for a producer that was replaced. */
+/** Throws INVALID_PRODUCER_EPOCH if the producer has been fenced. */
 export function requireEpoch(
   batch: ProducedBy,
   entry: ProducerEntry | undefined,
@@ -48,12 +48,13 @@ export function requireEpoch(
   if (entry === undefined || batch.producerEpoch >= entry.epoch) return;
   throw new KafkaError(
     "INVALID_PRODUCER_EPOCH",
-    `Epoch ${batch.producerEpoch} of ${nameOf(batch, log)} is older than ${entry.epoch}, ` +
-      "the last seen",
+    `Epoch of ${
+      describeProducer(batch, log)
+    } is ${batch.producerEpoch}, which is smaller than the ` + `last seen epoch ${entry.epoch}`,
   );
 }
 
-/** INVALID_TXN_STATE for a batch that begins a transaction of which no coordinator knows. */
+/** Throws INVALID_TXN_STATE if the batch starts a transaction that has not been verified. */
 export function requireVerified(
   batch: BatchView,
   entry: ProducerEntry | undefined,
@@ -65,11 +66,11 @@ export function requireVerified(
   if (isVerified) return;
   throw new KafkaError(
     "INVALID_TXN_STATE",
-    `The batch of ${nameOf(batch, log)} belongs to no transaction that is open there`,
+    `Record was not part of an ongoing transaction (${describeProducer(batch, log)})`,
   );
 }
 
-/** OUT_OF_ORDER_SEQUENCE_NUMBER where a client's batch does not follow its last one. */
+/** Throws OUT_OF_ORDER_SEQUENCE_NUMBER if a client's batch does not follow its previous one. */
 export function requireSequence(
   batch: BatchView,
   entry: ProducerEntry | undefined,
@@ -81,10 +82,19 @@ export function requireSequence(
   if (verification !== undefined) {
     const isUnknown = entry === undefined || entry.batches.length === 0;
     if (verification.bumpsEpoch && baseSequence !== 0 && isUnknown) {
-      outOfOrder(batch, log, `begins with sequence ${baseSequence} instead of 0`);
+      outOfOrder(
+        batch,
+        log,
+        `${baseSequence} (incoming seq. number), expected 0 for a new producer`,
+      );
     }
     if (baseSequence > verification.lowestSequence) {
-      outOfOrder(batch, log, `sends ${baseSequence} before ${verification.lowestSequence}`);
+      outOfOrder(
+        batch,
+        log,
+        `${baseSequence} (incoming seq. number), ${verification.lowestSequence} (earliest seen ` +
+          "sequence)",
+      );
     }
   }
   if (entry === undefined) return;
@@ -93,31 +103,44 @@ export function requireSequence(
     outOfOrder(
       batch,
       log,
-      `begins epoch ${producerEpoch} with sequence ${baseSequence} instead of 0`,
+      `${baseSequence} (incoming seq. number), expected 0 for new epoch ${producerEpoch}`,
     );
   }
   const last = entry.batches.at(-1)?.lastSequence ?? NO_SEQUENCE;
   const follows = baseSequence === last + 1 || (baseSequence === 0 && last === SEQUENCE_MAX);
-  if (!follows) outOfOrder(batch, log, `sends sequence ${baseSequence} after ${last}`);
+  if (!follows) {
+    outOfOrder(
+      batch,
+      log,
+      `${baseSequence} (incoming seq. number), ${last} (current end sequence number)`,
+    );
+  }
 }
 
-function outOfOrder(batch: BatchView, log: string, what: string): never {
-  throw new KafkaError("OUT_OF_ORDER_SEQUENCE_NUMBER", `${nameOf(batch, log)} ${what}`);
+function outOfOrder(batch: BatchView, log: string, details: string): never {
+  throw new KafkaError(
+    "OUT_OF_ORDER_SEQUENCE_NUMBER",
+    `Out of order sequence number for ${describeProducer(batch, log)}: ${details}`,
+  );
 }
 
-/** INVALID_TXN_STATE for a plain batch of a producer whose transaction is open. */
+/** Throws INVALID_TXN_STATE for a non-transactional batch during an open transaction. */
 export function requireTransactional(
   batch: BatchView,
   entry: ProducerEntry | undefined,
   log: string,
 ): void {
   if (batch.isTransactional || entry === undefined || entry.currentTxnFirstOffset < 0) return;
-  throw new KafkaError("INVALID_TXN_STATE", `A transaction of ${nameOf(batch, log)} is open`);
+  throw new KafkaError(
+    "INVALID_TXN_STATE",
+    `Expected transactional write from ${describeProducer(batch, log)}`,
+  );
 }
 
 /**
- * INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED for a marker of a transaction that is over,
- * or of a coordinator that was replaced. A marker that is written again ends nothing (KAFKA-19999).
+ * Throws INVALID_PRODUCER_EPOCH for the marker of an earlier transaction, and
+ * TRANSACTION_COORDINATOR_FENCED for a marker from a fenced coordinator. A retried marker is
+ * accepted and has no effect (KAFKA-19999).
  */
 export function requireMarker(
   batch: BatchView,
@@ -130,19 +153,21 @@ export function requireMarker(
   const { producerEpoch } = batch;
   const bumped = version >= EPOCH_BUMP_VERSION;
   const isStale = bumped ? producerEpoch <= entry.epoch : producerEpoch < entry.epoch;
-  const isAgain = bumped && producerEpoch === entry.epoch &&
+  const isRetry = bumped && producerEpoch === entry.epoch &&
     (entry.currentTxnFirstOffset < 0 || producerEpoch === EPOCH_MAX);
-  if (isStale && !isAgain) {
+  if (isStale && !isRetry) {
     throw new KafkaError(
       "INVALID_PRODUCER_EPOCH",
-      `Epoch ${producerEpoch} of a marker for ${nameOf(batch, log)} is not after ${entry.epoch}`,
+      `Epoch of the marker for ${describeProducer(batch, log)} is ${producerEpoch}, which is not ` +
+        `larger than the last seen epoch ${entry.epoch}`,
     );
   }
   if (entry.coordinatorEpoch > coordinatorEpoch) {
     throw new KafkaError(
       "TRANSACTION_COORDINATOR_FENCED",
-      `Coordinator epoch ${coordinatorEpoch} of a marker for ${nameOf(batch, log)} is older than ` +
-        `${entry.coordinatorEpoch}, the last seen`,
+      `Invalid coordinator epoch for ${
+        describeProducer(batch, log)
+      }: ${coordinatorEpoch} (zombie), ` + `${entry.coordinatorEpoch} (current)`,
     );
   }
 }

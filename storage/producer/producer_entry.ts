@@ -1,11 +1,11 @@
-/** What is known of one producer in one log, and how a snapshot has it. */
+/** The state of one producer in one log, and its conversion to and from snapshot entries. */
 import { type BatchView, decrementSequence, NO_SEQUENCE } from "../../protocol/records/batch.ts";
 import type { ProducerSnapshotEntry } from "./producer_snapshot.ts";
 
-/** How many batches of a producer are remembered, so that a retry of any is recognised. */
+/** The number of batches per producer that are retained for duplicate detection. */
 export const BATCHES_RETAINED = 5;
 
-/** A batch that a producer wrote. */
+/** The metadata of a batch that a producer wrote. */
 export interface ProducedBatch {
   readonly firstSequence: number;
   readonly lastSequence: number;
@@ -14,22 +14,21 @@ export interface ProducedBatch {
   readonly timestamp: number;
 }
 
-/** The last batches of a producer, of which a snapshot holds only the very last. */
+/** A producer's recent batches. A snapshot stores only the last one. */
 export interface RecalledBatches {
   readonly producerId: number;
   readonly epoch: number;
   readonly batches: readonly ProducedBatch[];
 }
 
-/** One producer's state in one log. */
 export interface ProducerEntry {
   epoch: number;
   coordinatorEpoch: number;
   lastTimestamp: number;
-  /** First offset of the open transaction, or -1. */
+  /** The first offset of the open transaction, or -1 if there is none. */
   currentTxnFirstOffset: number;
   batches: ProducedBatch[];
-  /** Whether the log may have batches before these that the producer can still repeat. */
+  /** Whether the entry was loaded from a snapshot, so that `batches` may be incomplete. */
   isFromSnapshot: boolean;
 }
 
@@ -48,7 +47,7 @@ export function producedBatch(batch: BatchView): ProducedBatch {
   };
 }
 
-/** How a snapshot has what a log knows of a producer: with the last batch only. */
+/** Converts an entry to its snapshot form, which includes only the last batch. */
 export function snapshotEntryOf(producerId: number, entry: ProducerEntry): ProducerSnapshotEntry {
   const last = entry.batches.at(-1);
   return {

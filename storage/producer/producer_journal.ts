@@ -1,57 +1,57 @@
 /**
- * What a log knew of its producers before batches that may have to go again: those that are not committed.
- * Without it, a replica that is cut would have to read the log from the last snapshot on.
+ * An undo log of the producer state changes made by uncommitted batches. Without it, a replica
+ * would have to replay the log from the last snapshot after every truncation.
  */
 import type { ProducerEntry } from "./producer_entry.ts";
 
-/** How many batches it goes back at most. */
-const NOTES_MAX = 10_000;
+/** The maximum number of batches that can be undone. */
+const ENTRIES_MAX = 10_000;
 
-/** So many notes that are of no use any more are kept before room is made, so that this costs little. */
-const SPENT_MAX = 1000;
+/** Obsolete entries are removed in bulk once there are this many, to amortize the cost. */
+const OBSOLETE_MAX = 1000;
 
-/** One batch, and its producer as it was before; undefined where it was not known. */
-interface Note {
+/** A batch and its producer's previous state, which is undefined for a new producer. */
+interface JournalEntry {
   readonly offset: number;
   readonly producerId: number;
   readonly before: ProducerEntry | undefined;
 }
 
 export class ProducerJournal {
-  /** By offset. */
-  private notes: Note[] = [];
-  /** How many of the first are of no use any more. */
+  /** In offset order. */
+  private notes: JournalEntry[] = [];
+  /** The number of leading entries that are obsolete. */
   private spent = 0;
 
-  /** @param since Where the log ends: from there on every batch is noted. */
+  /** @param since The current log end offset. The journal covers all batches from there on. */
   constructor(private since: number) {}
 
-  /** A batch is about to change what is known of its producer. */
-  note(offset: number, producerId: number, known: ProducerEntry | undefined): void {
-    const before = known && { ...known, batches: [...known.batches] };
+  /** Saves a producer's state before the batch at `offset` changes it. */
+  note(offset: number, producerId: number, current: ProducerEntry | undefined): void {
+    const before = current && { ...current, batches: [...current.batches] };
     this.notes.push({ offset, producerId, before });
-    if (this.notes.length - this.spent > NOTES_MAX) this.forget(this.spent + 1);
+    if (this.notes.length - this.spent > ENTRIES_MAX) this.forget(this.spent + 1);
   }
 
-  /** Nothing before `offset` is cut any more. */
+  /** Discards the entries below `offset`, which can no longer be truncated. */
   commit(offset: number): void {
-    const { notes } = this;
-    let { spent } = this;
-    while (spent < notes.length && notes[spent].offset < offset) spent++;
-    if (spent > this.spent) this.forget(spent);
+    const { notes: entries } = this;
+    let { spent: obsolete } = this;
+    while (obsolete < entries.length && entries[obsolete].offset < offset) obsolete++;
+    if (obsolete > this.spent) this.forget(obsolete);
   }
 
   private forget(count: number): void {
     this.since = this.notes[count - 1].offset + 1;
     this.spent = count;
-    if (count < SPENT_MAX && count < this.notes.length) return;
+    if (count < OBSOLETE_MAX && count < this.notes.length) return;
     this.notes.splice(0, count);
     this.spent = 0;
   }
 
   /**
-   * Forgets what lies at `offset` or behind it. Returns how the producers of that were before; null where
-   * that is not known any more.
+   * Removes the entries at or after `offset` and returns the previous state of their producers.
+   * Returns null if the journal does not reach back that far.
    */
   rewind(offset: number): ReadonlyMap<number, ProducerEntry | undefined> | null {
     if (offset < this.since) return null;

@@ -1,6 +1,6 @@
 /**
- * Producer-state snapshots (`OFFSET.snapshot`): what a log knows of its producers at an offset, in
- * Kafka's format, version 1: int16 version, uint32 CRC-32C of what follows it, then the entries.
+ * Reads and writes producer state snapshots (`OFFSET.snapshot`) in Kafka's format version 1: an
+ * int16 version, a uint32 CRC-32C of the remaining bytes, and the entries.
  */
 import { type FileSystem } from "../../lib/fs/files.ts";
 import { crc32c } from "../../lib/crypto/crc32c.ts";
@@ -12,29 +12,28 @@ const VERSION = 1;
 const CRC_START = 2;
 const ENTRIES_START = 6;
 
-/** One producer as a snapshot has it. */
 export interface ProducerSnapshotEntry {
   readonly producerId: number;
   readonly epoch: number;
   readonly lastSequence: number;
   readonly lastOffset: number;
-  /** Records of the last batch, less one. */
+  /** The last batch's record count minus one. */
   readonly offsetDelta: number;
   readonly timestamp: number;
   readonly coordinatorEpoch: number;
-  /** -1 where no transaction is open. */
+  /** -1 if no transaction is open. */
   readonly currentTxnFirstOffset: number;
 }
 
-/** Reads a snapshot. Throws `MalformedFileError` where it is damaged. */
+/** Reads a snapshot. Throws `MalformedFileError` if it is corrupt. */
 export function readProducerSnapshot(files: FileSystem, path: string): ProducerSnapshotEntry[] {
   const bytes = files.readFile(path);
   try {
     const reader = new Reader(bytes);
     const version = reader.int16();
-    if (version !== VERSION) reader.fail(`version ${version} is not known`);
+    if (version !== VERSION) reader.fail(`unknown version ${version}`);
     const crc = reader.uint32();
-    if (crc !== crc32c(bytes, ENTRIES_START)) reader.fail("the checksum is wrong");
+    if (crc !== crc32c(bytes, ENTRIES_START)) reader.fail("CRC mismatch");
     const count = reader.arrayLength(true);
     return Array.from({ length: count }, () => ({
       producerId: reader.int64(),
@@ -72,6 +71,6 @@ export function writeProducerSnapshot(
   }
   const bytes = writer.finish();
   new DataView(bytes.buffer).setUint32(CRC_START, crc32c(bytes, ENTRIES_START));
-  // Not synced: a snapshot that a crash damaged is noticed by its checksum and built anew.
+  // No fsync is needed: if a crash corrupts the snapshot, its CRC fails and it is rebuilt.
   files.writeFile(path, bytes);
 }

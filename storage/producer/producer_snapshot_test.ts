@@ -39,7 +39,7 @@ function written(entries: readonly ProducerSnapshotEntry[]): MemoryFiles {
   return files;
 }
 
-Deno.test("producer snapshot: version, checksum, count, then 46 bytes for each producer", () => {
+Deno.test("producer snapshot: has a version, a CRC, a count and 46 bytes per producer", () => {
   const files = written(ENTRIES);
   const bytes = files.readFile(PATH);
   assertEquals(bytes.length, 2 + 4 + 4 + 2 * 46);
@@ -53,14 +53,14 @@ Deno.test("producer snapshot: version, checksum, count, then 46 bytes for each p
   assertEquals(readProducerSnapshot(files, PATH), ENTRIES);
 });
 
-Deno.test("producer snapshot: without producers it is what Kafka writes", () => {
+Deno.test("producer snapshot: an empty snapshot matches Kafka's bytes", () => {
   assertEquals(written([]).readFile(PATH).toHex(), "000148674bc700000000");
   assertEquals(readProducerSnapshot(written([]), PATH), []);
 });
 
-Deno.test("producer snapshot: any damage is noticed, naming the file", () => {
-  const whole = written(ENTRIES).readFile(PATH);
-  const refused = (bytes: Uint8Array, message = "") => {
+Deno.test("producer snapshot: any corruption throws an error that names the file", () => {
+  const intact = written(ENTRIES).readFile(PATH);
+  const assertRejected = (bytes: Uint8Array, message = "") => {
     const files = new MemoryFiles();
     files.put(PATH, bytes);
     assertThrows(
@@ -69,14 +69,16 @@ Deno.test("producer snapshot: any damage is noticed, naming the file", () => {
       `${PATH}: ${message}`,
     );
   };
-  for (let at = 0; at < whole.length; at++) {
-    const damaged = whole.slice();
-    damaged[at] ^= 0x10;
-    refused(damaged);
+  for (let at = 0; at < intact.length; at++) {
+    const corrupt = intact.slice();
+    corrupt[at] ^= 0x10;
+    assertRejected(corrupt);
   }
-  for (const length of [0, 1, 5, 9, 10, 55, whole.length - 1]) refused(whole.subarray(0, length));
-  refused(Uint8Array.of(...whole, 0));
-  const version = whole.slice();
+  for (const length of [0, 1, 5, 9, 10, 55, intact.length - 1]) {
+    assertRejected(intact.subarray(0, length));
+  }
+  assertRejected(Uint8Array.of(...intact, 0));
+  const version = intact.slice();
   version[1] = 2;
-  refused(version, "version 2 is not known");
+  assertRejected(version, "unknown version 2");
 });

@@ -1,6 +1,6 @@
 /**
- * The producer snapshots in a log's folder, one where each segment begins and one at the log's end: from
- * the newest on, the log itself tells what has come since.
+ * The producer snapshots in a partition directory: one at the base offset of each segment and one
+ * at the log end offset. State after the latest snapshot is rebuilt by replaying the log.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MalformedFileError } from "../text_formats.ts";
@@ -11,7 +11,7 @@ import {
 } from "./producer_snapshot.ts";
 import { DELETED_SUFFIX, offsetFileName, PRODUCER_SNAPSHOT_SUFFIX } from "../segment/file_names.ts";
 
-/** What the log knew of its producers at an offset. */
+/** The producer state as of an offset. */
 export interface ProducerSnapshot {
   readonly offset: number;
   readonly entries: readonly ProducerSnapshotEntry[];
@@ -32,7 +32,7 @@ export class ProducerSnapshots {
     return joinPath(this.directory, offsetFileName(offset, PRODUCER_SNAPSHOT_SUFFIX));
   }
 
-  /** The offset of the newest, or 0. */
+  /** The offset of the latest snapshot, or 0 if there is none. */
   get latestOffset(): number {
     return this.offsets.at(-1) ?? 0;
   }
@@ -42,32 +42,37 @@ export class ProducerSnapshots {
     this.offsets.push(offset);
   }
 
-  /** The newest at `offset` or before that can be read, and lies behind the log's start; or null. */
+  /** Returns the latest readable snapshot above `logStartOffset` and at most `offset`, or null. */
   readBefore(offset: number, logStartOffset: number): ProducerSnapshot | null {
-    for (const known of this.offsets.toReversed()) {
-      if (known > offset || known <= logStartOffset) continue;
+    for (const candidate of this.offsets.toReversed()) {
+      if (candidate > offset || candidate <= logStartOffset) continue;
       try {
-        return { offset: known, entries: readProducerSnapshot(this.files, this.path(known)) };
+        return {
+          offset: candidate,
+          entries: readProducerSnapshot(this.files, this.path(candidate)),
+        };
       } catch (error) {
-        if (!(error instanceof MalformedFileError)) throw error; // An older one does as well.
+        if (!(error instanceof MalformedFileError)) throw error; // Try an older snapshot.
       }
     }
     return null;
   }
 
-  /** Removes all but those that `isKept` says. */
-  keep(isKept: (offset: number) => boolean): void {
-    for (const offset of this.offsets) if (!isKept(offset)) this.files.remove(this.path(offset));
-    this.offsets = this.offsets.filter(isKept);
+  /** Deletes the snapshots for which `isRetained` returns false. */
+  keep(isRetained: (offset: number) => boolean): void {
+    for (const offset of this.offsets) {
+      if (!isRetained(offset)) this.files.remove(this.path(offset));
+    }
+    this.offsets = this.offsets.filter(isRetained);
   }
 
-  /** Removes those of segments that are gone, off the event loop; `onFailure` is told what fails. */
+  /** Deletes the snapshots below `offset` in the background, reporting errors to `onFailure`. */
   removeBefore(offset: number, onFailure: (error: unknown) => void): void {
-    const count = this.offsets.findIndex((known) => known >= offset);
-    for (const known of this.offsets.splice(0, count < 0 ? Infinity : count)) {
-      const deleted = this.path(known) + DELETED_SUFFIX;
-      if (!this.files.exists(this.path(known))) continue;
-      this.files.rename(this.path(known), deleted);
+    const count = this.offsets.findIndex((candidate) => candidate >= offset);
+    for (const candidate of this.offsets.splice(0, count < 0 ? Infinity : count)) {
+      const deleted = this.path(candidate) + DELETED_SUFFIX;
+      if (!this.files.exists(this.path(candidate))) continue;
+      this.files.rename(this.path(candidate), deleted);
       this.files.removeInBackground(deleted).catch(onFailure);
     }
   }

@@ -1,7 +1,7 @@
 /**
- * What a log knows of the producers that write to it (KIP-98): epoch, the last five batches by
- * sequence number, and open transactions. From it duplicates are answered with their first offset,
- * gaps in the sequence and stale epochs are refused.
+ * The state of the producers that write to a log (KIP-98): their epochs, last five batches and open
+ * transactions. It is used to return the original offsets for duplicates, and to reject sequence
+ * gaps and stale epochs.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { LazyMap } from "../../lib/collections/lazy_map.ts";
@@ -33,7 +33,7 @@ import type { AppendOrigin } from "../log/record_validator.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import { TransactionVerifications, type VerificationGuard } from "./transaction_verification.ts";
 
-/** A transaction that a marker ended, by the offsets of its first record and of the marker. */
+/** A completed transaction, from its first record (`firstOffset`) to its marker (`lastOffset`). */
 export interface CompletedTransaction {
   readonly producerId: number;
   readonly firstOffset: number;
@@ -43,13 +43,13 @@ export interface CompletedTransaction {
 
 export class ProducerState {
   private readonly producers = new LazyMap<number, ProducerEntry>();
-  /** Producers with an open transaction, and its first offset. */
+  /** The first offset of each open transaction, by producer ID. */
   private readonly openTransactions = new LazyMap<number, number>();
-  /** Transactions that have ended, and whose markers are not known to be committed. */
+  /** Completed transactions whose markers may not be below the high watermark yet. */
   private undelivered: { readonly firstOffset: number; readonly lastOffset: number }[] = [];
   private verifications = new TransactionVerifications();
   private journal: ProducerJournal | null = null;
-  /** Up to which offset the state has seen the log. */
+  /** The offset up to which batches have been applied to this state. */
   endOffset = 0;
   private readonly snapshots: ProducerSnapshots;
 
@@ -67,16 +67,16 @@ export class ProducerState {
     return this.producers.all;
   }
 
-  /** First offset of the oldest open transaction, or undefined. */
+  /** The first offset of the oldest open transaction, or undefined if there is none. */
   get firstOpenOffset(): number | undefined {
-    // They are in the order of their offsets.
+    // The map is in offset order.
     for (const firstOffset of this.openTransactions.all.values()) return firstOffset;
     return undefined;
   }
 
   /**
-   * First offset of the oldest transaction of which readers cannot know how it ended: it is open, or
-   * its marker is not committed. Undefined where there is none.
+   * Returns the first offset of the oldest transaction that is open or whose marker is not yet
+   * below the high watermark, or undefined if there is none.
    */
   firstUndecidedOffset(highWatermark: number): number | undefined {
     const open = this.firstOpenOffset;
@@ -87,13 +87,13 @@ export class ProducerState {
     return first === Infinity ? undefined : first;
   }
 
-  /** The batch that was already written with exactly this sequence range, if it is remembered. */
+  /** Returns the retained batch with the same epoch and sequence range, if there is one. */
   findDuplicate(batch: BatchView): ProducedBatch | undefined {
     const entry = this.producers.get(batch.producerId);
     if (entry === undefined || entry.epoch !== batch.producerEpoch) return undefined;
     const { baseSequence, lastSequence } = batch;
-    return entry.batches.find((known) =>
-      known.firstSequence === baseSequence && known.lastSequence === lastSequence
+    return entry.batches.find((candidate) =>
+      candidate.firstSequence === baseSequence && candidate.lastSequence === lastSequence
     );
   }
 
@@ -103,8 +103,8 @@ export class ProducerState {
   }
 
   /**
-   * The guard with which the coordinator is to be asked whether this batch belongs to a transaction;
-   * null where it is known. Throws INVALID_PRODUCER_EPOCH.
+   * Returns the guard for verifying this batch with the transaction coordinator, or null if its
+   * transaction is already open. Throws INVALID_PRODUCER_EPOCH.
    */
   beginVerification(
     batch: ProducedBy,
@@ -118,8 +118,8 @@ export class ProducerState {
   }
 
   /**
-   * Checks a batch against what is known of its producer. `context` is what is known of its
-   * transaction, null where nobody asks for that. Throws `KafkaError` (`producer_checks.ts`).
+   * Validates a batch against its producer's state. `context` is null if transaction verification
+   * is disabled. Throws `KafkaError` (see `producer_checks.ts`).
    */
   check(batch: BatchView, origin: AppendOrigin, context: TransactionContext | null): void {
     const { partitionName: log, verifications } = this;
@@ -139,8 +139,8 @@ export class ProducerState {
   }
 
   /**
-   * Takes over a batch that was appended, by a client, by replication or at loading. Returns the
-   * transaction that it ended, if it did.
+   * Applies a batch that was produced, replicated or replayed during loading. Returns the
+   * transaction that it completed, if any.
    */
   update(batch: BatchView): CompletedTransaction | null {
     const { producerId, nextOffset } = batch;
@@ -187,22 +187,22 @@ export class ProducerState {
     }
   }
 
-  /** What a snapshot does not hold of the present state. */
+  /** The recent batches that a snapshot would not preserve. */
   get recalledBatches(): RecalledBatches[] {
     return [...this.producers.all].flatMap(([producerId, { epoch, batches }]) =>
       batches.length > 1 ? [{ producerId, epoch, batches }] : []
     );
   }
 
-  /** Adds to a state that was just loaded from a snapshot what that one did not hold. */
-  remember(recalled: readonly RecalledBatches[]): void {
-    for (const { producerId, epoch, batches } of recalled) {
+  /** Adds recent batches to a state that was just loaded from a snapshot. */
+  remember(recent: readonly RecalledBatches[]): void {
+    for (const { producerId, epoch, batches } of recent) {
       const entry = this.producers.get(producerId);
       if (entry?.epoch === epoch) entry.batches = [...batches];
     }
   }
 
-  /** A control batch with a producer id is the marker that ends a transaction. */
+  /** A control batch with a producer ID is a transaction marker. */
   private endTransaction(batch: BatchView): CompletedTransaction | null {
     const marker = endTxnMarkerOf(batch);
     if (marker === null) return null;
@@ -219,7 +219,10 @@ export class ProducerState {
     return { producerId, firstOffset, lastOffset: baseOffset, isAborted: !marker.committed };
   }
 
-  /** How the transaction that a marker is about to abort stands in the index; null for any other batch. */
+  /**
+   * Returns the index entry for the transaction that this marker will abort, or null for other
+   * batches.
+   */
   abortedBy(batch: BatchView): AbortedTransaction | null {
     if (!batch.isControl || endTxnMarkerOf(batch)?.committed !== false) return null;
     const { producerId, baseOffset: lastOffset } = batch;
@@ -229,7 +232,7 @@ export class ProducerState {
     return { producerId, firstOffset, lastOffset, lastStableOffset: next?.[1] ?? lastOffset + 1 };
   }
 
-  /** How a transaction that was just aborted stands in the index. */
+  /** Returns the index entry for a transaction that was just aborted. */
   abortedTransaction(
     { producerId, firstOffset, lastOffset }: CompletedTransaction,
   ): AbortedTransaction {
@@ -237,7 +240,7 @@ export class ProducerState {
     return { producerId, firstOffset, lastOffset, lastStableOffset };
   }
 
-  /** Forgets producers without an open transaction that wrote nothing for `expirationMs`. */
+  /** Evicts producers that have no open transaction and have been idle for `expirationMs`. */
   removeExpired(nowMs: number, expirationMs: number): void {
     for (const [producerId, entry] of this.producers.all) {
       const idle = entry.currentTxnFirstOffset < 0;
@@ -246,7 +249,7 @@ export class ProducerState {
     this.verifications.removeExpired(nowMs, expirationMs);
   }
 
-  /** Writes a snapshot at the present end, unless there is one. */
+  /** Writes a snapshot at `endOffset`, unless one exists. */
   takeSnapshot(): void {
     const offset = this.endOffset;
     if (offset <= this.snapshots.latestOffset) return;
@@ -255,18 +258,18 @@ export class ProducerState {
   }
 
   /**
-   * Forgets everything, then loads the newest usable snapshot within the log. `endOffset` says
-   * from where the log itself must be read to catch up.
+   * Replaces the state with the latest valid snapshot within the log. The caller must then replay
+   * the log from `endOffset`.
    */
   reload(logStartOffset: number, logEndOffset: number, nowMs: number, expirationMs: number): void {
     this.loadBefore(logEndOffset, logStartOffset);
     const { endOffset } = this;
-    // What is newer cannot be read, or is of records that the log does not have.
+    // Later snapshots are corrupt or beyond the log end offset.
     this.snapshots.keep((offset) => offset > logStartOffset && offset <= endOffset);
     if (endOffset > logStartOffset) this.removeExpired(nowMs, expirationMs);
   }
 
-  /** Loads the newest snapshot from before `offset`, and leaves all of them where they are. */
+  /** Loads the latest snapshot at or before `offset`, without deleting any snapshot. */
   loadBefore(offset: number, logStartOffset: number): void {
     this.clear();
     const snapshot = this.snapshots.readBefore(offset, logStartOffset);
@@ -275,14 +278,14 @@ export class ProducerState {
     if (snapshot !== null) this.takeOver(snapshot.entries);
   }
 
-  /** The log's folder has been renamed to this. */
+  /** Updates the path after the log's directory has been renamed. */
   movedTo(directory: string): void {
     this.snapshots.directory = directory;
   }
 
   /**
-   * Takes over what another log knows, of which this one is a copy, and writes it to a snapshot:
-   * producers whose batches are gone are found in no other place.
+   * Copies the state of the log that this one replaces. Also writes a snapshot, because producers
+   * whose batches were deleted could not be recovered otherwise.
    */
   copyFrom(other: ProducerState): void {
     this.clear();
@@ -299,7 +302,7 @@ export class ProducerState {
     this.takeSnapshot();
   }
 
-  /** Forgets everything; the log begins anew at `offset`. */
+  /** Clears the state and deletes all snapshots, because the log now starts empty at `offset`. */
   restartAt(offset: number): void {
     this.clear();
     this.snapshots.keep(() => false);
@@ -318,7 +321,7 @@ export class ProducerState {
     this.findOpenTransactions();
   }
 
-  /** By the offsets that they begin at. */
+  /** Rebuilds `openTransactions` in offset order. */
   private findOpenTransactions(): void {
     this.openTransactions.clear();
     [...this.producers.all]
@@ -327,7 +330,7 @@ export class ProducerState {
       .forEach(([id, entry]) => this.openTransactions.set(id, entry.currentTxnFirstOffset));
   }
 
-  /** Remembers how producers were before each batch that is yet to be committed: see `rewindTo`. */
+  /** Starts journaling the changes made by uncommitted batches, for `rewindTo`. */
   keepJournal(): void {
     this.journal ??= new ProducerJournal(this.endOffset);
   }
@@ -336,15 +339,15 @@ export class ProducerState {
     if (this.journal !== null) this.journal = new ProducerJournal(this.endOffset);
   }
 
-  /** Nothing before `offset` is cut any more. */
+  /** Called when the high watermark advances. Records below `offset` will not be truncated. */
   commit(offset: number): void {
     this.journal?.commit(offset);
     // Without this, a replica that no consumer reads would keep an entry for every transaction.
-    const { undelivered } = this;
-    while (undelivered.length > 0 && undelivered[0].lastOffset < offset) undelivered.shift();
+    const { undelivered: unreplicated } = this;
+    while (unreplicated.length > 0 && unreplicated[0].lastOffset < offset) unreplicated.shift();
   }
 
-  /** Forgets what was written from `offset` on. Returns false where that is not known any more. */
+  /** Undoes the batches at or after `offset`. Returns false if the journal does not cover them. */
   rewindTo(offset: number): boolean {
     const earlier = this.journal?.rewind(offset) ?? null;
     if (earlier === null) return false;
@@ -354,23 +357,22 @@ export class ProducerState {
     }
     this.findOpenTransactions();
     this.undelivered = this.undelivered.filter(({ lastOffset }) => lastOffset < offset);
-    this.snapshots.keep((known) => known <= offset);
+    this.snapshots.keep((candidate) => candidate <= offset);
     this.endOffset = offset;
     return true;
   }
 
-  /** Removes snapshots that no segment and no restart needs: all but those of `keep` and the last. */
+  /** Deletes all snapshots except the latest and those at the offsets in `keep`. */
   removeStraySnapshots(keep: ReadonlySet<number>): void {
     const { latestOffset } = this.snapshots;
     this.snapshots.keep((offset) => offset === latestOffset || keep.has(offset));
   }
 
-  /** Removes snapshots of segments that are gone, off the event loop. */
+  /** Deletes the snapshots of deleted segments in the background. */
   removeSnapshotsBefore(offset: number, onFailure: (error: unknown) => void): void {
     this.snapshots.removeBefore(offset, onFailure);
   }
 
-  /** Notes that the log now begins at `logStartOffset`. */
   onLogStartIncremented(logStartOffset: number): void {
     if (this.endOffset < logStartOffset) this.endOffset = logStartOffset;
   }

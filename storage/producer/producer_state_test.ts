@@ -12,21 +12,21 @@ const DIRECTORY = "/data/demo-0";
 const PRODUCER = 1000;
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-function makeFiles(): MemoryFiles {
+function createFiles(): MemoryFiles {
   const files = new MemoryFiles();
   files.makeDirectory(DIRECTORY);
   return files;
 }
 
-/** A log's producer state that is written to like a log: each batch gets the next offset. */
+/** Wraps a `ProducerState` and assigns each batch the next offset, as a log does. */
 class Fixture {
   readonly state: ProducerState;
 
-  constructor(readonly files = makeFiles()) {
+  constructor(readonly files = createFiles()) {
     this.state = new ProducerState(files, DIRECTORY, "demo-0");
   }
 
-  /** Checks a client's batch and takes it over. Returns the error's name, or null. */
+  /** Validates and applies a client's batch. Returns the error name, or null if it is accepted. */
   produce(epoch: number, sequence: number, options: Options = {}): string | null {
     const batch = producerBatch(options.producerId ?? PRODUCER, epoch, sequence, options);
     try {
@@ -39,11 +39,11 @@ class Fixture {
     return null;
   }
 
-  /** The offsets of the batch that this one repeats, or null. */
+  /** Returns the offsets of the batch that this one duplicates, or null. */
   duplicateOf(epoch: number, sequence: number, count = 1): [number, number] | null {
     const batch = producerBatch(PRODUCER, epoch, sequence, { count });
-    const known = this.state.findDuplicate(batch);
-    return known === undefined ? null : [known.firstOffset, known.lastOffset];
+    const duplicate = this.state.findDuplicate(batch);
+    return duplicate === undefined ? null : [duplicate.firstOffset, duplicate.lastOffset];
   }
 
   /** Writes the marker that ends a transaction. */
@@ -66,7 +66,7 @@ class Fixture {
     return this.files.list(DIRECTORY).map(({ name }) => name);
   }
 
-  /** A state that begins anew from the snapshots on disk. */
+  /** Returns a new state that is loaded from the snapshots on disk. */
   reloaded(logStartOffset: number, logEndOffset: number, nowMs = TEST_TIME_MS): Fixture {
     const other = new Fixture(this.files);
     other.state.reload(logStartOffset, logEndOffset, nowMs, DAY_MS);
@@ -83,7 +83,7 @@ interface Options {
 
 const OUT_OF_ORDER = "OUT_OF_ORDER_SEQUENCE_NUMBER";
 
-Deno.test("producers: sequence numbers follow each other, record by record", () => {
+Deno.test("producers: sequence numbers must be consecutive, counted per record", () => {
   const log = new Fixture();
   assertEquals(log.produce(0, 0, { count: 3 }), null);
   assertEquals(log.produce(0, 3), null);
@@ -93,13 +93,13 @@ Deno.test("producers: sequence numbers follow each other, record by record", () 
   assertEquals(log.state.endOffset, 5);
 });
 
-Deno.test("producers: one that is not known may begin anywhere", () => {
+Deno.test("producers: an unknown producer may start at any sequence number", () => {
   const log = new Fixture();
   assertEquals(log.produce(4, 17), null);
   assertEquals(log.produce(4, 18), null);
 });
 
-Deno.test("producers: each has its own sequence", () => {
+Deno.test("producers: sequence numbers are tracked per producer", () => {
   const log = new Fixture();
   assertEquals(log.produce(0, 0, { producerId: 1 }), null);
   assertEquals(log.produce(0, 0, { producerId: 2 }), null);
@@ -107,7 +107,7 @@ Deno.test("producers: each has its own sequence", () => {
   assertEquals(log.produce(0, 2, { producerId: 2 }), OUT_OF_ORDER);
 });
 
-Deno.test("producers: sequence numbers wrap behind the largest int32", () => {
+Deno.test("producers: sequence numbers wrap around after the maximum int32", () => {
   const log = new Fixture();
   assertEquals(log.produce(0, 0x7ffffffe, { count: 2 }), null);
   assertEquals(log.produce(0, 1), OUT_OF_ORDER);
@@ -117,7 +117,7 @@ Deno.test("producers: sequence numbers wrap behind the largest int32", () => {
   assertEquals(within.produce(0, 2), null);
 });
 
-Deno.test("producers: a new epoch begins with sequence 0, an old one is fenced", () => {
+Deno.test("producers: a new epoch must start at sequence 0, and an old epoch is fenced", () => {
   const log = new Fixture();
   log.produce(3, 0);
   assertEquals(log.produce(4, 1), OUT_OF_ORDER);
@@ -127,15 +127,15 @@ Deno.test("producers: a new epoch begins with sequence 0, an old one is fenced",
   assertEquals(log.produce(4, 1), null);
 });
 
-Deno.test("producers: the last five batches are known again when they are repeated", () => {
+Deno.test("producers: duplicates of the last five batches are detected", () => {
   const log = new Fixture();
   for (let i = 0; i < 6; i++) log.produce(0, i * 2, { count: 2 });
-  assertEquals(log.duplicateOf(0, 0, 2), null, "the sixth from the end is forgotten");
+  assertEquals(log.duplicateOf(0, 0, 2), null, "the sixth most recent batch is evicted");
   for (let i = 1; i < 6; i++) assertEquals(log.duplicateOf(0, i * 2, 2), [i * 2, i * 2 + 1]);
   assertEquals(log.produce(0, 0, { count: 2 }), OUT_OF_ORDER);
 });
 
-Deno.test("producers: only the same range in the same epoch is a repetition", () => {
+Deno.test("producers: a duplicate must have the same epoch and sequence range", () => {
   const log = new Fixture();
   log.produce(1, 0, { count: 3 });
   assertEquals(log.duplicateOf(1, 0, 3), [0, 2]);
@@ -143,17 +143,17 @@ Deno.test("producers: only the same range in the same epoch is a repetition", ()
   assertEquals(log.duplicateOf(1, 1, 2), null);
   assertEquals(log.duplicateOf(2, 0, 3), null);
   log.produce(2, 0, { count: 3 });
-  assertEquals(log.duplicateOf(1, 0, 3), null, "a new epoch forgets the batches before");
+  assertEquals(log.duplicateOf(1, 0, 3), null, "a new epoch clears earlier batches");
 });
 
-Deno.test("producers: a batch without a producer id only moves the end", () => {
+Deno.test("producers: a batch without a producer ID only advances the end offset", () => {
   const log = new Fixture();
   log.state.update(new BatchView(buildBatch([textRecord("a"), textRecord("b")])));
   assertEquals(log.state.endOffset, 2);
   assertEquals(log.state.entries.size, 0);
 });
 
-Deno.test("producers: the first undecided offset is that of the oldest open transaction", () => {
+Deno.test("producers: firstOpenOffset is the start of the oldest open transaction", () => {
   const log = new Fixture();
   const transactional = true;
   log.produce(0, 0, { producerId: 1 });
@@ -169,7 +169,7 @@ Deno.test("producers: the first undecided offset is that of the oldest open tran
   assertEquals(log.state.endOffset, 7);
 });
 
-Deno.test("producers: within a transaction only transactional batches are taken", () => {
+Deno.test("producers: only transactional batches are accepted during a transaction", () => {
   const log = new Fixture();
   log.produce(0, 0, { transactional: true });
   assertEquals(log.produce(0, 1), "INVALID_TXN_STATE");
@@ -177,7 +177,7 @@ Deno.test("producers: within a transaction only transactional batches are taken"
   assertEquals(log.produce(0, 1), null);
 });
 
-Deno.test("producers: a marker brings epochs and time, and ends what was begun in an older epoch", () => {
+Deno.test("producers: a marker updates the epochs and timestamp, and ends an older epoch's transaction", () => {
   const log = new Fixture();
   log.produce(0, 0, { transactional: true });
   log.endTransaction(ControlType.ABORT, 1, 9);
@@ -189,7 +189,7 @@ Deno.test("producers: a marker brings epochs and time, and ends what was begun i
   assertEquals(log.produce(1, 0), null);
 });
 
-Deno.test("producers: control batches that end no transaction change no producer", () => {
+Deno.test("producers: control batches other than transaction markers are ignored", () => {
   const log = new Fixture();
   log.endTransaction(ControlType.LEADER_CHANGE, 0);
   const short = { timestamp: TEST_TIME_MS, key: new Uint8Array(2), value: new Uint8Array(2) };
@@ -201,17 +201,21 @@ Deno.test("producers: control batches that end no transaction change no producer
   assertEquals(log.state.entries.size, 0);
 });
 
-Deno.test("producers: those idle for too long are forgotten, unless a transaction is open", () => {
+Deno.test("producers: idle producers expire unless they have an open transaction", () => {
   const log = new Fixture();
   log.produce(0, 0, { producerId: 1, timestamp: TEST_TIME_MS });
   log.produce(0, 0, { producerId: 2, timestamp: TEST_TIME_MS + 1 });
   log.produce(0, 0, { producerId: 3, timestamp: TEST_TIME_MS - DAY_MS, transactional: true });
   log.state.removeExpired(TEST_TIME_MS + DAY_MS, DAY_MS);
   assertEquals([...log.state.entries.keys()], [2, 3]);
-  assertEquals(log.produce(0, 99, { producerId: 1 }), null, "it may begin anywhere again");
+  assertEquals(
+    log.produce(0, 99, { producerId: 1 }),
+    null,
+    "an expired producer may start at any sequence number",
+  );
 });
 
-Deno.test("snapshots: they are named by the offset and hold the last batch of each producer", () => {
+Deno.test("snapshots: are named by offset and contain each producer's last batch", () => {
   const log = new Fixture();
   log.produce(2, 0, { count: 3 });
   log.produce(2, 3, { count: 2, timestamp: TEST_TIME_MS + 5 });
@@ -229,29 +233,29 @@ Deno.test("snapshots: they are named by the offset and hold the last batch of ea
   }]);
 });
 
-Deno.test("snapshots: none is written where nothing has changed, nor of an empty log", () => {
+Deno.test("snapshots: are not written for an empty or unchanged log", () => {
   const log = new Fixture();
   log.state.takeSnapshot();
   assertEquals(log.snapshots, []);
   log.produce(0, 0);
   log.state.takeSnapshot();
-  log.files.failure = () => new Error("nothing is to be written");
+  log.files.failure = () => new Error("unexpected write");
   log.state.takeSnapshot();
 });
 
-Deno.test("snapshots: reloading brings everything back but batches before the last", () => {
+Deno.test("snapshots: reloading restores all state except the batches before the last", () => {
   const log = new Fixture();
   log.produce(2, 0, { count: 3 });
   log.produce(2, 3, { count: 2 });
   log.produce(0, 0, { producerId: 7, transactional: true });
   log.endTransaction(ControlType.COMMIT, 4, 8, 9);
   log.state.takeSnapshot();
-  const again = log.reloaded(0, 7);
-  assertEquals(again.state.endOffset, 7);
-  assertEquals(again.duplicateOf(2, 3, 2), [3, 4]);
-  assertEquals(again.duplicateOf(2, 0, 3), null);
-  assertEquals(again.state.firstOpenOffset, 5);
-  assertEquals(again.state.entries.get(9), {
+  const restored = log.reloaded(0, 7);
+  assertEquals(restored.state.endOffset, 7);
+  assertEquals(restored.duplicateOf(2, 3, 2), [3, 4]);
+  assertEquals(restored.duplicateOf(2, 0, 3), null);
+  assertEquals(restored.state.firstOpenOffset, 5);
+  assertEquals(restored.state.entries.get(9), {
     isFromSnapshot: true,
     epoch: 4,
     coordinatorEpoch: 8,
@@ -259,8 +263,8 @@ Deno.test("snapshots: reloading brings everything back but batches before the la
     currentTxnFirstOffset: -1,
     batches: [],
   });
-  assertEquals(again.produce(2, 6), OUT_OF_ORDER);
-  assertEquals(again.produce(2, 5), null);
+  assertEquals(restored.produce(2, 6), OUT_OF_ORDER);
+  assertEquals(restored.produce(2, 5), null);
 });
 
 Deno.test("snapshots: sequences that wrapped within the last batch are restored", () => {
@@ -270,7 +274,7 @@ Deno.test("snapshots: sequences that wrapped within the last batch are restored"
   assertEquals(log.reloaded(0, 3).duplicateOf(0, 0x7fffffff, 3), [0, 2]);
 });
 
-Deno.test("snapshots: reloading forgets producers that are expired by now", () => {
+Deno.test("snapshots: reloading drops producers that have expired", () => {
   const log = new Fixture();
   log.produce(0, 0);
   log.state.takeSnapshot();
@@ -278,7 +282,7 @@ Deno.test("snapshots: reloading forgets producers that are expired by now", () =
   assertEquals(log.reloaded(0, 1, TEST_TIME_MS + DAY_MS).state.entries.size, 0);
 });
 
-/** A log with snapshots at 1, 2 and 3. */
+/** Creates a state with snapshots at offsets 1, 2 and 3. */
 function withThreeSnapshots(): Fixture {
   const log = new Fixture();
   for (let sequence = 0; sequence < 3; sequence++) {
@@ -290,34 +294,34 @@ function withThreeSnapshots(): Fixture {
 
 const SNAPSHOTS = [1, 2, 3].map((offset) => `0000000000000000000${offset}.snapshot`);
 
-Deno.test("snapshots: those behind the log's end or not behind its start are removed", () => {
-  const cut = withThreeSnapshots().reloaded(0, 2);
-  assertEquals(cut.snapshots, SNAPSHOTS.slice(0, 2));
-  assertEquals([cut.state.endOffset, cut.duplicateOf(0, 1)], [2, [1, 1]]);
+Deno.test("snapshots: reloading deletes snapshots outside the log's offset range", () => {
+  const truncated = withThreeSnapshots().reloaded(0, 2);
+  assertEquals(truncated.snapshots, SNAPSHOTS.slice(0, 2));
+  assertEquals([truncated.state.endOffset, truncated.duplicateOf(0, 1)], [2, [1, 1]]);
   const raised = withThreeSnapshots().reloaded(2, 9);
   assertEquals(raised.snapshots, SNAPSHOTS.slice(2));
   assertEquals(raised.state.endOffset, 3);
 });
 
-Deno.test("snapshots: from a damaged one, the next older is taken; without any, the log is read", () => {
+Deno.test("snapshots: a corrupt snapshot falls back to an older one, and finally to an empty state", () => {
   const log = withThreeSnapshots();
   log.files.put(`${DIRECTORY}/${SNAPSHOTS[2]}`, new Uint8Array(20));
-  const again = log.reloaded(0, 3);
-  assertEquals([again.state.endOffset, again.duplicateOf(0, 1)], [2, [1, 1]]);
-  assertEquals(again.snapshots, SNAPSHOTS.slice(0, 2));
+  const restored = log.reloaded(0, 3);
+  assertEquals([restored.state.endOffset, restored.duplicateOf(0, 1)], [2, [1, 1]]);
+  assertEquals(restored.snapshots, SNAPSHOTS.slice(0, 2));
   for (const name of SNAPSHOTS) log.files.put(`${DIRECTORY}/${name}`, new Uint8Array(0));
   const none = log.reloaded(0, 3);
   assertEquals([none.state.endOffset, none.state.entries.size, none.snapshots], [0, 0, []]);
 });
 
-Deno.test("snapshots: only those of segments, and the newest, are kept", () => {
+Deno.test("snapshots: only those at segment base offsets and the latest are retained", () => {
   const log = withThreeSnapshots();
   log.state.removeStraySnapshots(new Set([0, 1]));
   assertEquals(log.snapshots, [SNAPSHOTS[0], SNAPSHOTS[2]]);
 });
 
-Deno.test("snapshots: other files of the folder are none", () => {
-  const files = makeFiles();
+Deno.test("snapshots: other files in the directory are ignored", () => {
+  const files = createFiles();
   files.putText(`${DIRECTORY}/1.snapshot`, "");
   files.putText(`${DIRECTORY}/00000000000000000009.snapshot.deleted`, "");
   const log = new Fixture(files);
@@ -326,7 +330,7 @@ Deno.test("snapshots: other files of the folder are none", () => {
   assertEquals(log.snapshots.length, 2);
 });
 
-Deno.test("producers: the state of a log that lost its beginning has seen it nonetheless", () => {
+Deno.test("producers: the end offset advances to a higher log start offset", () => {
   const log = new Fixture();
   log.state.onLogStartIncremented(17);
   assertEquals(log.state.endOffset, 17);
@@ -334,7 +338,7 @@ Deno.test("producers: the state of a log that lost its beginning has seen it non
   assertEquals(log.state.endOffset, 17);
 });
 
-Deno.test("producers: the error says which producer, and where", () => {
+Deno.test("producers: an error names the producer, partition and sequence number", () => {
   const log = new Fixture();
   log.produce(0, 0);
   const batch = producerBatch(PRODUCER, 0, 7);

@@ -1,7 +1,7 @@
 /**
- * A snapshot holds the last batch of each producer only, but a producer that got no answer repeats up to five.
- * Those before the last are looked for in the log, once one of them may have come. (Kafka does not look: it
- * refuses them as out of order, and the producer writes them a second time in a new epoch.)
+ * A snapshot stores only each producer's last batch, but a producer that got no response may retry
+ * up to five. The earlier ones are read from the log when a possible retry arrives. (Kafka rejects
+ * them as out of order instead, and the producer writes them a second time in a new epoch.)
  */
 import { type BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 import {
@@ -14,12 +14,12 @@ import {
 import type { Segment } from "../segment/segment.ts";
 import { scanBatches, translateOffset } from "../segment/segment_scan.ts";
 
-/** How far before the oldest batch that is known others are looked for, in bytes: the event loop waits for it. */
-const RECALL_BYTES_MAX = 8 * 1024 * 1024;
+/** How far to scan back from the oldest retained batch. The scan blocks the event loop. */
+const SCAN_BYTES_MAX = 8 * 1024 * 1024;
 
 /**
- * Completes what is known of a batch's producer, unless the batch simply follows the last one. Returns whether
- * the log was looked into.
+ * Restores a producer's recent batches from the log, unless `batch` is simply the next in sequence.
+ * Returns whether the log was scanned.
  */
 export function recallBatches(
   batch: BatchView,
@@ -35,7 +35,7 @@ export function recallBatches(
   return true;
 }
 
-/** The last batches of a producer before an offset, in the order of the log. */
+/** Returns a producer's last batches before `offset`, in log order. */
 function batchesBefore(
   offset: number,
   producerId: number,
@@ -44,35 +44,37 @@ function batchesBefore(
 ): ProducedBatch[] {
   const found: ProducedBatch[] = [];
   try {
-    for (const { segment, from } of lastParts(segments, offset)) {
+    for (const { segment, from } of rangesBefore(segments, offset)) {
       for (const { batch } of scanBatches(segment, from)) {
         if (batch.baseOffset >= offset) return found;
-        const isOwn = batch.producerId === producerId && batch.producerEpoch === epoch;
-        if (!isOwn || batch.isControl) continue;
+        const isSameProducer = batch.producerId === producerId && batch.producerEpoch === epoch;
+        if (!isSameProducer || batch.isControl) continue;
         if (found.push(producedBatch(batch)) > BATCHES_RETAINED) found.shift();
       }
     }
   } catch (error) {
-    // The producer is refused then, as by Kafka. Whoever reads there is told of the damage.
+    // The batch is then rejected, as in Kafka. A fetch of that range reports the corruption.
     if (!(error instanceof CorruptBatchError)) throw error;
   }
   return found;
 }
 
-/** The last `RECALL_BYTES_MAX` bytes before an offset, by segment, in the order of the log. */
-function lastParts(
+/**
+ * Returns the segment ranges that cover the `SCAN_BYTES_MAX` bytes before `endOffset`, in order.
+ */
+function rangesBefore(
   segments: Iterable<Segment>,
   endOffset: number,
 ): { segment: Segment; from: number }[] {
-  const parts: { segment: Segment; from: number }[] = [];
-  let bytesLeft = RECALL_BYTES_MAX;
+  const ranges: { segment: Segment; from: number }[] = [];
+  let bytesLeft = SCAN_BYTES_MAX;
   for (const segment of [...segments].reverse()) {
     if (segment.baseOffset >= endOffset) continue;
     const end = translateOffset(segment, endOffset)?.position ?? segment.size;
     const from = end <= bytesLeft ? 0 : segment.indexes.floorPosition(end - bytesLeft);
-    parts.unshift({ segment, from });
+    ranges.unshift({ segment, from });
     bytesLeft -= end - from;
     if (bytesLeft <= 0) break;
   }
-  return parts;
+  return ranges;
 }

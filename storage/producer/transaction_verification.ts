@@ -1,22 +1,23 @@
 /**
- * Which producers are about to begin a transaction in a log: the coordinator is being asked whether
- * the partition belongs to it (KIP-890). Without that nobody would ever end what is written.
+ * Tracks producers that are waiting for the coordinator to verify that the partition is part of
+ * their transaction (KIP-890). Unverified records could leave a hanging transaction that no marker
+ * ends.
  *
- * A guard stands for one such question. It is good until something is written for the producer, so
- * that an answer that comes after the transaction was aborted lets nothing in.
+ * A guard represents one verification. It is valid until a transactional batch or marker is
+ * appended for the producer, so a response that arrives after an abort cannot admit a batch.
  */
 import { LazyMap } from "../../lib/collections/lazy_map.ts";
 import type { ProducedBy } from "./producer_checks.ts";
 
-/** Stands for one question to the coordinator; compared by identity. */
+/** Identifies one verification request. Compared by identity. */
 export type VerificationGuard = Readonly<Record<never, never>>;
 
 interface Verification {
   readonly guard: VerificationGuard;
   readonly sinceMs: number;
-  /** Whether the client speaks transaction version 2. */
+  /** Whether the client uses transaction version 2. */
   readonly bumpsEpoch: boolean;
-  /** The lowest sequence that was seen in `epoch`: none beyond it is let in before it. */
+  /** The lowest sequence number seen in `epoch`. Higher ones are rejected until it is appended. */
   lowestSequence: number;
   epoch: number;
 }
@@ -24,11 +25,11 @@ interface Verification {
 export class TransactionVerifications {
   private readonly byProducer = new LazyMap<number, Verification>();
 
-  /** The guard of what a producer's first batch is verified with. */
+  /** Returns the guard for verifying a producer's first batch, creating it if necessary. */
   begin(batch: ProducedBy, bumpsEpoch: boolean, nowMs: number): VerificationGuard {
     const { producerId, baseSequence, producerEpoch } = batch;
-    const known = this.byProducer.get(producerId);
-    if (known === undefined) {
+    const existing = this.byProducer.get(producerId);
+    if (existing === undefined) {
       const guard = {};
       this.byProducer.set(producerId, {
         guard,
@@ -39,29 +40,30 @@ export class TransactionVerifications {
       });
       return guard;
     }
-    const isLower = producerEpoch === known.epoch && baseSequence < known.lowestSequence;
-    if (isLower || producerEpoch > known.epoch) {
-      known.lowestSequence = baseSequence;
-      known.epoch = producerEpoch;
+    const isLower = producerEpoch === existing.epoch && baseSequence < existing.lowestSequence;
+    if (isLower || producerEpoch > existing.epoch) {
+      existing.lowestSequence = baseSequence;
+      existing.epoch = producerEpoch;
     }
-    return known.guard;
+    return existing.guard;
   }
 
   find(producerId: number): Readonly<Verification> | undefined {
     return this.byProducer.get(producerId);
   }
 
-  /** Whether this guard is still good. */
   isGood(producerId: number, guard: VerificationGuard | null): boolean {
     return guard !== null && this.byProducer.get(producerId)?.guard === guard;
   }
 
-  /** Something was written for the producer: what is asked from now on is another question. */
+  /**
+   * Invalidates the producer's guard after an append, so that later verifications get a new one.
+   */
   end(producerId: number): void {
     this.byProducer.delete(producerId);
   }
 
-  /** Forgets questions that led to nothing. */
+  /** Evicts verifications that were never followed by an append. */
   removeExpired(nowMs: number, expirationMs: number): void {
     for (const [producerId, { sinceMs }] of this.byProducer.all) {
       if (nowMs - sinceMs >= expirationMs) this.byProducer.delete(producerId);

@@ -1,11 +1,11 @@
-/** Walking the batches of a file that no open log owns. */
+/** Scans the batches of a segment file that does not belong to an open log. */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import { scanBatches } from "./segment_scan.ts";
 
 /**
- * Walks whole batches from `position` on; the views are valid until the next step.
- * Throws `CorruptBatchError` for a header that no batch has.
+ * Yields the complete batches from `position`. Each view is valid until the next iteration. Throws
+ * `CorruptBatchError` for an invalid header.
  */
 export function* batchesInFile(
   files: FileSystem,

@@ -1,4 +1,4 @@
-/** Logs of a process that has as many files and connections open as it may. */
+/** Tests logs in a process that has run out of file descriptors (EMFILE). */
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { FileSystemError } from "../../lib/testing/memory_files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -13,7 +13,7 @@ import { TestManager } from "../testing/test_manager.ts";
 const LONG_MS = 10_000;
 const ONE_OPEN_FILE = 1;
 
-/** Nothing can be opened on this disk until what is returned is called. */
+/** Makes every open fail with EMFILE until the returned function is called. */
 function exhaust(files: TestLog["files"]): () => void {
   files.failure = (operation, path) =>
     operation === "open" ? new FileSystemError("EMFILE", path) : null;
@@ -23,12 +23,12 @@ function exhaust(files: TestLog["files"]): () => void {
 const errorOf = (run: () => unknown) => assertThrows(run, KafkaError).errorName;
 
 for (const flushMessages of [Infinity, 1]) {
-  Deno.test(`without descriptors nothing is acknowledged, later all is (flush.messages=${flushMessages})`, async () => {
+  Deno.test(`EMFILE: acknowledgments wait for a file descriptor (flush.messages=${flushMessages})`, async () => {
     const test = new TestManager();
     const flushed: number[] = [];
     test.manager.onFlushed((_, endOffset) => void flushed.push(endOffset));
     const log = test.open("t", 0, { flushMessages });
-    const refill = exhaust(test.files);
+    const restore = exhaust(test.files);
     test.append(log, "a");
     await settle();
     test.clock.advance(LONG_MS);
@@ -36,7 +36,7 @@ for (const flushMessages of [Infinity, 1]) {
     await settle();
     assertEquals([flushed, log.isOffline], [[], false]);
 
-    refill();
+    restore();
     test.clock.advance(LONG_MS);
     test.endTurn();
     await settle();
@@ -47,42 +47,42 @@ for (const flushMessages of [Infinity, 1]) {
   });
 }
 
-Deno.test("without descriptors no segment is rolled, and the log goes on where it was", () => {
+Deno.test("EMFILE: a segment roll fails, and appends later resume at the same offset", () => {
   const test = new TestLog({ segmentBytes: 100 });
   test.appendBatch(batchOfSize(100));
-  const refill = exhaust(test.files);
+  const restore = exhaust(test.files);
   for (let i = 0; i < 3; i++) {
     assertEquals(errorOf(() => test.appendBatch(batchOfSize(100))), "KAFKA_STORAGE_ERROR");
   }
   assertEquals([test.log.logEndOffset, test.log.isOffline], [1, false]);
-  refill();
+  restore();
   for (let i = 1; i < 4; i++) assertEquals(test.appendBatch(batchOfSize(100)).firstOffset, i);
   test.crash();
   assertEquals(test.records().map(({ offset }) => offset), [0, 1, 2, 3]);
 });
 
-Deno.test("without descriptors what is appended to an open file keeps its offsets and can be found", () => {
+Deno.test("EMFILE: appends to an open segment succeed and can be read by offset", () => {
   const test = new TestLog({ indexIntervalBytes: 0 });
   test.append("0");
-  const refill = exhaust(test.files);
+  const restore = exhaust(test.files);
   for (let i = 1; i < 3000; i++) assertEquals(test.append(`${i}`).firstOffset, i);
-  refill();
+  restore();
   test.append("3000");
   for (const offset of [0, 1, 1500, 3000]) {
     assertEquals(valuesIn(test.read(offset, 1)), [`${offset}`]);
   }
 });
 
-Deno.test("without descriptors a transaction is not aborted by half", () => {
+Deno.test("EMFILE: a failed abort leaves the transaction open and can be retried", () => {
   const test = new TestLog();
   test.appendBatch(producerBatch(1, 0, 0, { transactional: true }).bytes);
-  const refill = exhaust(test.files);
+  const restore = exhaust(test.files);
   const marker = () =>
     endTxnMarkerBatch({ committed: false, coordinatorEpoch: 0, timestamp: 1 }, 1, 0);
   const abort = () => test.log.appendAsLeader(marker(), 0, "coordinator");
   assertEquals(errorOf(abort), "KAFKA_STORAGE_ERROR");
   assertEquals([test.log.logEndOffset, test.log.producerState.firstOpenOffset], [1, 0]);
-  refill();
+  restore();
   abort();
   test.log.flush();
   assertEquals([test.log.logEndOffset, test.log.producerState.firstOpenOffset], [2, undefined]);
@@ -90,7 +90,7 @@ Deno.test("without descriptors a transaction is not aborted by half", () => {
   assertEquals(aborted.map(({ producerId, lastOffset }) => [producerId, lastOffset]), [[1, 1]]);
 });
 
-Deno.test("without descriptors the folder of a deleted partition stays, and is removed later", async () => {
+Deno.test("EMFILE: removal of a deleted partition's directory is retried", async () => {
   const test = new TestManager();
   test.append(test.open("t"), "a");
   test.manager.delete({ topic: "t", partition: 0 });
@@ -106,15 +106,15 @@ Deno.test("without descriptors the folder of a deleted partition stays, and is r
   assertEquals([test.folderNames(), test.manager.directories[0].isOffline], [[], false]);
 });
 
-Deno.test("without descriptors a reader is refused, and may come again", async () => {
+Deno.test("EMFILE: a read fails and can be retried", async () => {
   const filled = new TestManager(undefined, undefined, ONE_OPEN_FILE);
   for (const topic of ["a", "b"]) filled.append(filled.open(topic), topic);
   const test = await filled.restarted();
   const [a, b] = ["a", "b"].map((topic) => test.open(topic));
   const read = (log: PartitionLog) => valuesIn(log.read(0, 1000, 1, true));
   assertEquals(read(a), ["a"]);
-  const refill = exhaust(test.files);
+  const restore = exhaust(test.files);
   assertEquals([errorOf(() => read(b)), b.isOffline], ["KAFKA_STORAGE_ERROR", false]);
-  refill();
+  restore();
   assertEquals([read(a), read(b)], [["a"], ["b"]]);
 });

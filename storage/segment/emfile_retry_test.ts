@@ -4,7 +4,7 @@ import { OpenFiles } from "./open_files.ts";
 
 const PATHS = ["/data/a", "/data/b", "/data/c"];
 
-/** A process that may have so many files open. */
+/** Creates a file system that allows at most `descriptorsMax` open files. */
 function filesWith(descriptorsMax: number): MemoryFiles {
   const files = new MemoryFiles();
   for (const path of PATHS) files.putText(path, path);
@@ -19,18 +19,18 @@ function filesWith(descriptorsMax: number): MemoryFiles {
 
 const owners = PATHS.map(() => ({}));
 
-Deno.test("descriptors: where they are short, the file that was not used for the longest is closed", () => {
+Deno.test("EMFILE retry: closes the least recently used file", () => {
   const files = filesWith(2);
   const open = new OpenFiles(files, 1000);
   PATHS.forEach((path, i) => open.use(owners[i], path));
   assertEquals(owners.map((owner) => open.has(owner)), [false, true, true]);
-  const made = open.sparing.openWrite("/data/d");
+  const created = open.sparing.openWrite("/data/d");
   assertEquals(owners.map((owner) => open.has(owner)), [false, false, true]);
-  made.close();
+  created.close();
   assertEquals(files.openHandles, 1);
 });
 
-Deno.test("descriptors: files that cannot be done without are kept, and the failure is told", () => {
+Deno.test("EMFILE retry: throws if all open files are pinned", () => {
   const open = new OpenFiles(filesWith(2), 1000);
   open.pin(owners[0], PATHS[0]);
   open.pin(owners[1], PATHS[1]);
@@ -41,7 +41,7 @@ Deno.test("descriptors: files that cannot be done without are kept, and the fail
   assertEquals(owners.map((owner) => open.has(owner)), [false, true, true]);
 });
 
-Deno.test("descriptors: any other failure is told at once, and closes nothing", async () => {
+Deno.test("EMFILE retry: other errors are thrown immediately and close no file", async () => {
   const files = filesWith(1000);
   const open = new OpenFiles(files, 1000);
   open.use(owners[0], PATHS[0]);
@@ -51,7 +51,7 @@ Deno.test("descriptors: any other failure is told at once, and closes nothing", 
   assertEquals(open.count, 1);
 });
 
-Deno.test("descriptors: removing in the background waits for one, too", async () => {
+Deno.test("EMFILE retry: also applies to background removal", async () => {
   const files = filesWith(1000);
   const open = new OpenFiles(files, 1000);
   open.use(owners[0], PATHS[0]);

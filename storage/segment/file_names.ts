@@ -7,24 +7,23 @@ export const TIME_INDEX_SUFFIX = ".timeindex";
 export const TXN_INDEX_SUFFIX = ".txnindex";
 export const PRODUCER_SNAPSHOT_SUFFIX = ".snapshot";
 export const DELETED_SUFFIX = ".deleted";
-/** What compaction writes, and what is about to take the place of other segments. */
+/** The suffixes of a segment that compaction is writing, and of one that is being swapped in. */
 export const CLEANED_SUFFIX = ".cleaned";
 export const SWAP_SUFFIX = ".swap";
 
-/** A file's name from the offset that it begins with: 20 digits (`LogFileUtils`). */
+/** Returns the file name for an offset, which is zero-padded to 20 digits. */
 export function offsetFileName(offset: number, suffix: string): string {
   return String(offset).padStart(20, "0") + suffix;
 }
 
-/** What a segment's files are called: log, offset index, time index, transaction index. */
 const SUFFIXES = [LOG_SUFFIX, INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX];
 
-/** The files of a segment, in the order of `SUFFIXES`; the last one is often not there. */
+/** Returns a segment's paths in the order of `SUFFIXES`. The transaction index may not exist. */
 export function segmentPaths(directory: string, baseOffset: number, suffix = ""): string[] {
   return SUFFIXES.map((each) => joinPath(directory, offsetFileName(baseOffset, each + suffix)));
 }
 
-/** The base offsets of the segments whose log files are among these, ascending. */
+/** Returns the base offsets of the `.log` files in `names`, in ascending order. */
 export function segmentBaseOffsets(names: Iterable<string>): number[] {
   return [...names]
     .filter((name) => /^\d{20}\.log$/.test(name))

@@ -1,37 +1,37 @@
 /**
- * The entries of an index file, all of one size and in ascending order: read in pages, as they are
- * asked for, and written in pages too. So an index takes next to no memory, whatever its file holds.
+ * The fixed-size, ascending entries of an index file. Entries are read on demand and written in
+ * pages, so an index uses almost no memory regardless of its size.
  *
- * After a crash the indexes of what was written last are built anew from the log, which recovery
- * reads anyway: nothing here needs to be on the device at a certain time.
+ * Writes need no immediate fsync: after a crash, recovery scans the most recent segments anyway and
+ * rebuilds their indexes.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { IndexPages } from "./index_pages.ts";
 
-/** How many entries are read, and written, at once. */
+/** The number of entries per read or write. */
 export const PAGE_ENTRIES = 512;
 
-/** An index begins with room for so many new entries. */
-const FIRST_ENTRIES = 32;
+/** The initial capacity of the buffer for new entries. */
+const INITIAL_ENTRIES = 32;
 
 const NO_ENTRIES = new DataView(new ArrayBuffer(0));
 
-/** An index file is not what it must be, and has to be rebuilt. */
+/** An index file is missing or invalid and must be rebuilt. */
 export class CorruptIndexError extends Error {
   override name = "CorruptIndexError";
 }
 
-/** What the entries of one kind of index are like. */
+/** The entry format of one type of index. */
 export interface EntryKind {
   readonly bytes: number;
-  /** Says in words what is wrong with entries that were read, from an entry's place in bytes on. */
+  /** Describes the first invalid entry in a page, or returns null if all are valid. */
   readonly fault: (entries: DataView) => string | null;
 }
 
 export class IndexEntries {
-  /** How many entries the file has that count; -1 until somebody asks. */
+  /** The number of valid entries in the file, or -1 until it is first needed. */
   private fileCount = -1;
-  /** What was added since the file was written. */
+  /** Entries that have not been written to the file yet. */
   protected added = NO_ENTRIES;
   private addedCount = 0;
   private key: number;
@@ -45,14 +45,14 @@ export class IndexEntries {
     this.key = pages.newKey();
   }
 
-  /** Checks the file without reading it. Throws `CorruptIndexError`. */
+  /** Checks the file's existence and size without reading it. Throws `CorruptIndexError`. */
   checkFile(): void {
-    const { path, kind } = this;
+    const { path, kind: format } = this;
     const status = this.files.status(path);
     if (status === null) throw new CorruptIndexError(`${path} does not exist`);
-    if (status.size % kind.bytes === 0) return;
+    if (status.size % format.bytes === 0) return;
     throw new CorruptIndexError(
-      `${path} has ${status.size} bytes, not a multiple of ${kind.bytes}`,
+      `${path} has ${status.size} bytes, not a multiple of ${format.bytes}`,
     );
   }
 
@@ -67,34 +67,34 @@ export class IndexEntries {
     return this.onFile + this.addedCount;
   }
 
-  /** Calls `read` with where the entry stands. Throws `CorruptIndexError`. */
+  /** Calls `read` with the buffer and position of an entry. Throws `CorruptIndexError`. */
   protected read<T>(index: number, read: (entries: DataView, at: number) => T): T {
-    const { onFile, kind } = this;
-    if (index >= onFile) return read(this.added, (index - onFile) * kind.bytes);
+    const { onFile: persistedCount, kind: format } = this;
+    if (index >= persistedCount) return read(this.added, (index - persistedCount) * format.bytes);
     const page = Math.floor(index / PAGE_ENTRIES);
-    return read(this.page(page), (index - page * PAGE_ENTRIES) * kind.bytes);
+    return read(this.page(page), (index - page * PAGE_ENTRIES) * format.bytes);
   }
 
   /**
-   * How many entries come before the first one that the condition does not hold for; behind that it must
-   * hold for none. Throws `CorruptIndexError`.
+   * Counts the leading entries that match `predicate`, by binary search. No later entry may match.
+   * Throws `CorruptIndexError`.
    */
-  protected countWhile(holds: (entries: DataView, at: number) => boolean): number {
-    const { onFile, addedCount, kind } = this;
-    if (addedCount > 0 && holds(this.added, 0)) {
-      return onFile + searchIn(this.added, addedCount, kind.bytes, holds);
+  protected countWhile(predicate: (entries: DataView, at: number) => boolean): number {
+    const { onFile: persistedCount, addedCount, kind: format } = this;
+    if (addedCount > 0 && predicate(this.added, 0)) {
+      return persistedCount + searchIn(this.added, addedCount, format.bytes, predicate);
     }
     let low = 0;
-    let high = Math.ceil(onFile / PAGE_ENTRIES);
+    let high = Math.ceil(persistedCount / PAGE_ENTRIES);
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (holds(this.page(middle), 0)) low = middle + 1;
+      if (predicate(this.page(middle), 0)) low = middle + 1;
       else high = middle;
     }
     if (low === 0) return 0;
     const page = this.page(low - 1);
     return (low - 1) * PAGE_ENTRIES +
-      searchIn(page, page.byteLength / kind.bytes, kind.bytes, holds);
+      searchIn(page, page.byteLength / format.bytes, format.bytes, predicate);
   }
 
   private page(page: number): DataView {
@@ -102,31 +102,31 @@ export class IndexEntries {
   }
 
   private readPage(page: number): DataView {
-    const { path, kind, onFile } = this;
+    const { path, kind: format, onFile: persistedCount } = this;
     const first = page * PAGE_ENTRIES;
-    const bytes = new Uint8Array(Math.min(PAGE_ENTRIES, onFile - first) * kind.bytes);
+    const bytes = new Uint8Array(Math.min(PAGE_ENTRIES, persistedCount - first) * format.bytes);
     const file = this.files.openRead(path);
     try {
-      if (file.readAt(bytes, first * kind.bytes) < bytes.length) {
-        throw new CorruptIndexError(`${path} was cut`);
+      if (file.readAt(bytes, first * format.bytes) < bytes.length) {
+        throw new CorruptIndexError(`${path} was truncated`);
       }
     } finally {
       file.close();
     }
     const entries = new DataView(bytes.buffer);
-    const fault = kind.fault(entries);
-    if (fault !== null) throw new CorruptIndexError(`${path} says that ${fault}`);
+    const problem = format.fault(entries);
+    if (problem !== null) throw new CorruptIndexError(`${path} has an invalid entry: ${problem}`);
     this.pages.add(this.key, page, entries);
     return entries;
   }
 
-  /** Adds an entry, which is to be written to `added`. Returns where it begins there. */
+  /** Reserves space for an entry in `added` and returns its position. */
   protected addEntry(): number {
     const { bytes } = this.kind;
     if (this.addedCount === PAGE_ENTRIES) this.persist();
     const at = this.addedCount * bytes;
     if (at === this.added.byteLength) {
-      const grown = new Uint8Array(Math.max(FIRST_ENTRIES * bytes, at * 2));
+      const grown = new Uint8Array(Math.max(INITIAL_ENTRIES * bytes, at * 2));
       grown.set(new Uint8Array(this.added.buffer));
       this.added = new DataView(grown.buffer);
     }
@@ -134,11 +134,11 @@ export class IndexEntries {
     return at;
   }
 
-  /** Forgets all entries but the first `count`; the file has them until it is written. */
+  /** Drops all but the first `count` entries. The file is not changed until `persist`. */
   protected truncate(count: number): void {
-    const { onFile } = this;
-    if (count >= onFile) {
-      this.addedCount = Math.min(this.addedCount, count - onFile);
+    const { onFile: persistedCount } = this;
+    if (count >= persistedCount) {
+      this.addedCount = Math.min(this.addedCount, count - persistedCount);
       return;
     }
     this.fileCount = count;
@@ -146,35 +146,37 @@ export class IndexEntries {
     this.key = this.pages.newKey();
   }
 
-  /** Goes by what the file holds from now on. */
+  /** Discards the in-memory state, so that it is reloaded from the file. */
   protected forget(): void {
     this.reset();
     this.fileCount = -1;
   }
 
-  /** Starts empty, whatever the file holds. */
+  /** Empties the index, ignoring the contents of the file. */
   reset(): void {
     this.fileCount = 0;
     this.addedCount = 0;
     this.key = this.pages.newKey();
   }
 
-  /** Brings the file to what it has to hold. Throws `CorruptIndexError` where it was cut or removed. */
+  /** Writes pending changes. Throws `CorruptIndexError` if the file was truncated or deleted. */
   persist(): void {
-    const { files, path, onFile, addedCount, kind } = this;
+    const { files, path, onFile: persistedCount, addedCount, kind: format } = this;
     const size = files.status(path)?.size ?? -1;
-    const kept = onFile * kind.bytes;
-    if (size < kept && onFile > 0) throw new CorruptIndexError(`${path} was cut or removed`);
-    if (addedCount === 0 && size === kept) return;
+    const persistedBytes = persistedCount * format.bytes;
+    if (size < persistedBytes && persistedCount > 0) {
+      throw new CorruptIndexError(`${path} was truncated or deleted`);
+    }
+    if (addedCount === 0 && size === persistedBytes) return;
     const file = files.openWrite(path);
     try {
-      file.writeAt(new Uint8Array(this.added.buffer, 0, addedCount * kind.bytes), kept);
-      if (size > kept) file.truncate(kept + addedCount * kind.bytes);
+      file.writeAt(new Uint8Array(this.added.buffer, 0, addedCount * format.bytes), persistedBytes);
+      if (size > persistedBytes) file.truncate(persistedBytes + addedCount * format.bytes);
     } finally {
       file.close();
     }
-    this.pages.remove(this.key, Math.floor(onFile / PAGE_ENTRIES));
-    this.fileCount = onFile + addedCount;
+    this.pages.remove(this.key, Math.floor(persistedCount / PAGE_ENTRIES));
+    this.fileCount = persistedCount + addedCount;
     this.addedCount = 0;
     this.added = NO_ENTRIES;
   }
@@ -184,13 +186,13 @@ function searchIn(
   entries: DataView,
   count: number,
   entryBytes: number,
-  holds: (entries: DataView, at: number) => boolean,
+  predicate: (entries: DataView, at: number) => boolean,
 ): number {
   let low = 0;
   let high = count;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (holds(entries, middle * entryBytes)) low = middle + 1;
+    if (predicate(entries, middle * entryBytes)) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -1,17 +1,16 @@
 /**
- * The pages of index files that were read last, in a bounded amount that all logs share. So an index
- * takes memory while somebody reads its segment, however many segments are kept.
+ * A bounded cache of recently read index pages, shared by all logs. An index uses memory only while
+ * its segment is being read, regardless of how many segments are retained.
  */
 
-/** How many bytes of index files are kept in memory. */
 export const INDEX_PAGES_BYTES_MAX = 32 * 1024 * 1024;
 
-/** More pages than an index may have: 2 GiB, the limit of `segment.index.bytes`, of the smallest. */
+/** An upper bound: 2 GiB (the limit of `segment.index.bytes`) divided by the smallest page size. */
 const PAGES_PER_INDEX = 2 ** 20;
 
 interface Page {
   readonly entries: DataView;
-  /** Whether it was asked for since it was last considered for giving up. */
+  /** Whether the page was accessed since it was last considered for eviction. */
   isUsed: boolean;
 }
 
@@ -22,21 +21,21 @@ export class IndexPages {
 
   constructor(private readonly bytesMax = INDEX_PAGES_BYTES_MAX) {}
 
-  /** How many bytes are kept at present. */
+  /** The number of cached bytes. */
   get size(): number {
     return this.bytes;
   }
 
-  /** What the pages of one index are kept under; what is kept under an earlier key is given up in time. */
+  /** Returns a new cache key for an index. Pages under its old key are eventually evicted. */
   newKey(): number {
     return PAGES_PER_INDEX * this.indexes++;
   }
 
   get(key: number, page: number): DataView | undefined {
-    const known = this.pages.get(key + page);
-    if (known === undefined) return undefined;
-    known.isUsed = true;
-    return known.entries;
+    const cached = this.pages.get(key + page);
+    if (cached === undefined) return undefined;
+    cached.isUsed = true;
+    return cached.entries;
   }
 
   add(key: number, page: number, entries: DataView): void {
@@ -45,7 +44,7 @@ export class IndexPages {
     if (this.bytes > this.bytesMax) this.makeRoom();
   }
 
-  /** Gives up the oldest pages; one that was used meanwhile counts as new once more. */
+  /** Evicts the oldest pages, but gives recently used ones a second chance. */
   private makeRoom(): void {
     for (const [at, page] of this.pages) {
       if (this.bytes <= this.bytesMax) return;
@@ -56,9 +55,9 @@ export class IndexPages {
   }
 
   remove(key: number, page: number): void {
-    const known = this.pages.get(key + page);
-    if (known === undefined) return;
+    const cached = this.pages.get(key + page);
+    if (cached === undefined) return;
     this.pages.delete(key + page);
-    this.bytes -= known.entries.byteLength;
+    this.bytes -= cached.entries.byteLength;
   }
 }

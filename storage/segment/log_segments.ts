@@ -1,6 +1,4 @@
-/**
- * The segments of one log, ascending: rolling, looking up, reading ranges, deleting old ones.
- */
+/** The segments of a log, in offset order. Handles rolling, lookups, reads and deletion. */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
@@ -21,29 +19,28 @@ import {
 import type { TailCache } from "./tail_cache.ts";
 import type { AbortedTransaction } from "./transaction_index.ts";
 
-/** What segments need of the world. */
 export interface SegmentEnvironment {
   readonly files: FileSystem;
   readonly openFiles: OpenFiles;
   readonly clock: Clock;
   readonly random: Random;
   readonly tail: TailCache;
-  /** For topics that are encrypted; a log that lacks it has none such. */
+  /** Required only for encrypted topics. */
   readonly cipher?: BatchCipher;
-  /** Told in words what had to be mended while a log was used. */
+  /** Receives a message for each repair made while the log is open. */
   readonly report?: (message: string) => void;
 }
 
-interface DoomedSegment {
+interface PendingDeletion {
   readonly segment: Segment;
   readonly timer: Timer;
 }
 
 export class LogSegments {
   private segments: Segment[] = [];
-  /** Segments that were deleted but whose files are still there, and what removes them. */
-  private doomed: readonly DoomedSegment[] = [];
-  /** Told when the disk fails outside of what the log itself does: later, or for a reader. */
+  /** Deleted segments whose files still exist, with the timers that will remove them. */
+  private doomed: readonly PendingDeletion[] = [];
+  /** Called if a background operation or a slice read fails. */
   private onFailure: ((error: unknown) => void) | null = null;
 
   constructor(
@@ -52,9 +49,11 @@ export class LogSegments {
     public config: LogConfig,
   ) {}
 
-  /** The log that these segments are of, once and for all, is told of failures that it does not see. */
+  /** Sets the owning log's handler for failures outside its own calls. May be called only once. */
   belongTo(onFailure: (error: unknown) => void): void {
-    if (this.onFailure !== null) throw new Error(`${this.directory} has its log already`);
+    if (this.onFailure !== null) {
+      throw new Error(`The segments in ${this.directory} already belong to a log`);
+    }
     this.onFailure = onFailure;
   }
 
@@ -63,7 +62,7 @@ export class LogSegments {
     this.onFailure(error);
   };
 
-  /** The segments that are not written any more: all but the active one. */
+  /** All segments except the active one. */
   get closed(): readonly Segment[] {
     return this.segments.slice(0, -1);
   }
@@ -93,7 +92,7 @@ export class LogSegments {
     return this.segments[Symbol.iterator]();
   }
 
-  /** A segment of this log that begins at `baseOffset`; neither its files nor the list know it yet. */
+  /** Constructs a segment object, without creating its files or adding it to the log. */
   make(baseOffset: number, suffix = ""): Segment {
     const { files, openFiles, tail, clock, random, report } = this.environment;
     const jitterMs = Math.min(this.config.segmentJitterMs, this.config.segmentMs);
@@ -113,18 +112,18 @@ export class LogSegments {
     });
   }
 
-  /** Takes over the segments that begin at these offsets, ascending, whose files are there. */
+  /** Opens the existing segments with these base offsets, which must be in ascending order. */
   open(baseOffsets: readonly number[]): void {
     this.segments = baseOffsets.map((baseOffset) => this.make(baseOffset).open());
   }
 
-  /** Adds a segment behind the others. */
+  /** Adds a segment at the end of the log. */
   add(segment: Segment): Segment {
-    this.segments = [...this.segments, segment]; // An array that grows by itself has room for 17.
+    this.segments = [...this.segments, segment]; // `push` would reserve 17 slots.
     return segment;
   }
 
-  /** Whether the batch must not go into the active segment any more (`LogSegment.shouldRoll`). */
+  /** Whether the batch requires a new segment (`LogSegment.shouldRoll`). */
   shouldRollFor(batch: BatchView): boolean {
     const { active, config } = this;
     if (active.size === 0) return !active.canHold(batch.lastOffset);
@@ -132,11 +131,11 @@ export class LogSegments {
     return active.size > config.segmentBytes - batch.size ||
       waitedMs > maxSegmentMs(config) - active.rollJitterMs ||
       active.indexes.isFull || !active.canHold(batch.lastOffset) ||
-      // Readers of a segment know from its first batch whether there is anything to decrypt.
+      // Reads use the first batch to determine whether the whole segment is encrypted.
       active.isSealed !== batch.isSealed;
   }
 
-  /** How long the segment has waited: by record time where records have one, else by the clock. */
+  /** Returns the segment's age in record time, or in wall-clock time if it has no timestamp. */
   private timeWaited(segment: Segment, timestamp: number): number {
     const { firstBatchTimestamp } = segment;
     return firstBatchTimestamp >= 0
@@ -144,13 +143,13 @@ export class LogSegments {
       : this.environment.clock.now() - segment.createdMs;
   }
 
-  /** Closes the active segment and begins the next at `baseOffset`. */
+  /** Closes the active segment and starts a new one at `baseOffset`. */
   roll(baseOffset: number): void {
     this.active.seal();
     this.add(this.make(baseOffset).create());
   }
 
-  /** Index of the last segment that begins at or before `offset`. */
+  /** Returns the index of the last segment whose base offset is at most `offset`. */
   private floor(offset: number): number {
     let low = 0;
     let high = this.segments.length - 1;
@@ -163,9 +162,9 @@ export class LogSegments {
   }
 
   /**
-   * At most `bytesMax` bytes from the batch that holds `offset` (or the next one) on, none of them
-   * at or beyond `upperOffset`; null where there are none. A first batch that is larger comes whole
-   * with `minOneBatch` and not at all without.
+   * Returns up to `bytesMax` bytes, from the batch that contains `offset` (or the next batch) to
+   * `upperOffset` (exclusive), or null if there are none. A first batch larger than `bytesMax` is
+   * returned in full if `minOneBatch` is true, and not at all otherwise.
    */
   slice(
     offset: number,
@@ -182,10 +181,12 @@ export class LogSegments {
       const limit = upperOffset >= nextBase
         ? segment.size
         : translateOffset(segment, upperOffset)?.position ?? segment.size;
-      if (bytesMax < 0) throw new KafkaError("UNKNOWN_SERVER_ERROR", `Invalid size ${bytesMax}`);
+      if (bytesMax < 0) {
+        throw new KafkaError("UNKNOWN_SERVER_ERROR", `Invalid max size ${bytesMax} for log read`);
+      }
       if (!minOneBatch && bytesMax < first.size) return null;
-      const wanted = Math.max(bytesMax, first.size);
-      const length = Math.min(wanted, limit - first.position);
+      const requestedBytes = Math.max(bytesMax, first.size);
+      const length = Math.min(requestedBytes, limit - first.position);
       const continues = upperOffset > nextBase;
       if (length <= 0) return null;
       return new LogSlice(segment, first.position, length, continues, this.fail);
@@ -193,11 +194,11 @@ export class LogSegments {
     return null;
   }
 
-  /** The aborted transactions of which records may lie in a slice that was read from `offset` on. */
+  /** Returns the aborted transactions that may overlap a slice that was read from `offset`. */
   abortedIn(slice: LogSlice, offset: number, logEndOffset: number): AbortedTransaction[] {
     const found: AbortedTransaction[] = [];
     let at = this.floor(slice.segment.baseOffset);
-    // The segment was deleted since; the reader gets nothing of it either.
+    // The segment has since been deleted, so the slice returns no records either.
     if (this.segments[at] !== slice.segment) return found;
     const upperOffset = slice.segment.indexes.upperBoundOffset(
       slice.position + slice.byteLength,
@@ -208,18 +209,18 @@ export class LogSegments {
     return found;
   }
 
-  /** The first record at or after a time, not before `startOffset`; null where there is none. */
+  /** Returns the first record at or after both `timestamp` and `startOffset`, or null. */
   findByTimestamp(timestamp: number, startOffset: number): TimestampedOffset | null {
     for (const segment of this.segments) {
       if (segment.indexes.largestTime.timestamp < timestamp) continue;
-      // Kafka looks no further, though what it sees may lie before the log's start.
+      // Kafka stops at this segment, even if its matches are all below the log start offset.
       const found = findByTimestamp(segment, timestamp, startOffset, this.environment.cipher);
       if (found !== null) return found;
     }
     return null;
   }
 
-  /** The first record with the largest timestamp; null where no record has one. */
+  /** Returns the first record with the largest timestamp, or null if there is none. */
   findMaxTimestamp(): TimestampedOffset | null {
     let best = this.segments[0];
     for (const segment of this.segments) {
@@ -230,8 +231,8 @@ export class LogSegments {
   }
 
   /**
-   * Deletes the first segments that lie wholly before `offset`, at most `segmentsMax`; the active one
-   * stays. Returns whether more lie there.
+   * Deletes up to `segmentsMax` segments that are entirely below `offset`, but never the active
+   * segment. Returns whether more remain.
    */
   deleteBefore(offset: number, segmentsMax: number): boolean {
     const isBefore = () => this.segments.length > 1 && this.segments[1].baseOffset <= offset;
@@ -240,18 +241,18 @@ export class LogSegments {
   }
 
   /**
-   * Puts what was compacted from some neighbouring segments in their place: the files that have their
-   * first base offset and the ending `.cleaned`, which are on the device. A kill at any point leaves
-   * what `completeSwaps` makes the old or the new state of. Returns false, and gives those files up,
-   * where one of the segments is gone or the log is not compacted any more.
+   * Replaces adjacent segments with their compacted form: the fsynced `.cleaned` files that have
+   * the first segment's base offset. After a crash at any point, `completeSwaps` restores either
+   * the old or the new state. Deletes the `.cleaned` files and returns false if one of the segments
+   * was deleted or the log is no longer compacted.
    */
   replace(replaced: readonly Segment[]): boolean {
     const { files } = this.environment;
     const { closed } = this;
     const [{ baseOffset }] = replaced;
     const at = closed.indexOf(replaced[0]);
-    const isThere = at >= 0 && replaced.every((segment, i) => segment === closed[at + i]);
-    if (!isThere || !this.config.compact) {
+    const areAllPresent = at >= 0 && replaced.every((segment, i) => segment === closed[at + i]);
+    if (!areAllPresent || !this.config.compact) {
       const paths = segmentPaths(this.directory, baseOffset, CLEANED_SUFFIX);
       for (const path of paths) files.remove(path);
       return false;
@@ -271,19 +272,19 @@ export class LogSegments {
       baseOffset,
       from,
     );
-    // The log comes first: without it nothing must be taken for whole, or given up for it.
+    // Rename the log file first: recovery uses it to decide which segments a swap replaces.
     [log, index, timeIndex].forEach((path, i) => files.rename(path, targets[i]));
     if (files.exists(transactionIndex)) files.rename(transactionIndex, targets[3]);
   }
 
-  /** Deletes the segments after the first `count`, the last one first: a kill leaves no gap. */
+  /** Deletes all but the first `count` segments, newest first so that a crash leaves no gap. */
   deleteAfter(count: number): void {
     while (this.segments.length > count) this.delete(this.segments.pop()!);
   }
 
   /**
-   * Cuts the batch that holds `offset`, and what follows it; the segment that it lies in is the active
-   * one from now on. `offset` must not lie before the first segment.
+   * Removes the batch that contains `offset` and all later batches. Its segment becomes the active
+   * segment. `offset` must not be below the first segment.
    */
   truncateTo(offset: number): void {
     this.deleteAfter(this.floor(offset) + 1);
@@ -294,8 +295,8 @@ export class LogSegments {
   }
 
   /**
-   * Deletes all segments, the last one first, and begins anew with an empty one at `offset`. Its files are
-   * made before: where descriptors are short, nothing has changed.
+   * Deletes all segments, newest first, and starts an empty one at `offset`. Its files are created
+   * first, so running out of file descriptors leaves the log unchanged.
    */
   restartAt(offset: number): void {
     this.make(offset, CLEANED_SUFFIX).create(0);
@@ -304,7 +305,7 @@ export class LogSegments {
     this.segments.splice(0, Infinity, this.make(offset).open());
   }
 
-  /** Renames a segment's files at once and removes them after `file.delete.delay.ms`. */
+  /** Renames a segment's files immediately and removes them after `file.delete.delay.ms`. */
   private delete(segment: Segment): void {
     const { files, clock } = this.environment;
     segment.retire();
@@ -321,25 +322,25 @@ export class LogSegments {
     this.doomed = [...this.doomed, { segment, timer }];
   }
 
-  /** The folder has been renamed to this; whoever reads goes on. */
+  /** Updates paths after the directory has been renamed. Reads in progress continue. */
   movedTo(directory: string): void {
     this.directory = directory;
     for (const segment of this.segments) segment.movedTo(directory);
     for (const { segment } of this.doomed) segment.movedTo(directory);
   }
 
-  /** All files are about to be moved out of their place. */
+  /** Called before the directory is renamed for removal. */
   retire(): void {
     for (const segment of this.segments) segment.retire();
   }
 
-  /** Gives up all files and memory. Writes nothing. */
+  /** Releases all files and memory without writing. */
   close(): void {
     this.closeDoomed();
     for (const segment of this.segments) segment.close();
   }
 
-  /** Lets go of segments whose files the next start removes. */
+  /** Closes the segments that are pending deletion. The next startup removes their files. */
   private closeDoomed(): void {
     for (const { segment, timer } of this.doomed) {
       timer.cancel();

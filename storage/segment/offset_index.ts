@@ -1,6 +1,6 @@
 /**
- * The sparse offset index of a segment (`.index`): pairs of int32, offset relative to the segment's
- * base and position in its log file, ascending.
+ * The sparse offset index of a segment (`.index`). Each entry is two int32 values, both ascending:
+ * an offset relative to the base offset, and a position in the log file.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { type EntryKind, IndexEntries } from "./index_entries.ts";
@@ -32,7 +32,7 @@ const OFFSET_ENTRIES: EntryKind = {
   },
 };
 
-/** Look-ups throw `CorruptIndexError` where they meet entries that do not ascend. */
+/** Lookups throw `CorruptIndexError` if they find entries that are out of order. */
 export class OffsetIndex extends IndexEntries {
   constructor(
     files: FileSystem,
@@ -48,12 +48,12 @@ export class OffsetIndex extends IndexEntries {
     return this.count >= Math.floor(this.bytesMax / OFFSET_ENTRY_BYTES);
   }
 
-  /** The last entry; the segment's beginning where there is none. */
+  /** The last entry, or the start of the segment if the index is empty. */
   get last(): OffsetPosition {
     return this.entryBefore(this.count);
   }
 
-  /** The entry before the one with this index; the segment's beginning for the first. */
+  /** Returns the entry before `index`, or the start of the segment if `index` is 0. */
   private entryBefore(index: number): OffsetPosition {
     const { baseOffset } = this;
     if (index === 0) return { offset: baseOffset, position: 0 };
@@ -69,26 +69,26 @@ export class OffsetIndex extends IndexEntries {
     this.added.setInt32(at + 4, position);
   }
 
-  /** The last entry at or before `offset`; the segment's beginning where there is none. */
+  /** Returns the last entry at or before `offset`, or the start of the segment if there is none. */
   lookup(offset: number): OffsetPosition {
     const relative = offset - this.baseOffset;
     return this.entryBefore(this.countWhile((entries, at) => entries.getInt32(at) <= relative));
   }
 
-  /** The offset of the first entry at or after `position`, or null. */
+  /** Returns the offset of the first entry at or after `position`, or null if there is none. */
   upperBoundOffset(position: number): number | null {
     const before = this.countWhile((entries, at) => entries.getInt32(at + 4) < position);
     return before === this.count ? null : this.entryBefore(before + 1).offset;
   }
 
-  /** The position of the last entry at or before `position`; 0 where there is none. */
+  /** Returns the position of the last entry at or before `position`, or 0 if there is none. */
   floorPosition(position: number): number {
     return this.entryBefore(
       this.countWhile((entries, at) => entries.getInt32(at + 4) <= position),
     ).position;
   }
 
-  /** Forgets all entries at or after `offset`. */
+  /** Removes all entries at or after `offset`. */
   truncateTo(offset: number): void {
     const relative = offset - this.baseOffset;
     this.truncate(this.countWhile((entries, at) => entries.getInt32(at) < relative));

@@ -8,7 +8,7 @@ import { OffsetIndex } from "./offset_index.ts";
 const PATH = "/data/demo-0/00000000000000001000.index";
 const BASE = 1000;
 
-function makeFiles(hex?: string): MemoryFiles {
+function createFiles(hex?: string): MemoryFiles {
   const files = new MemoryFiles();
   files.makeDirectory("/data/demo-0");
   if (hex !== undefined) files.put(PATH, Uint8Array.fromHex(hex));
@@ -18,23 +18,23 @@ function makeFiles(hex?: string): MemoryFiles {
 const open = (files: MemoryFiles, bytesMax = 1024) => new OffsetIndex(files, PATH, BASE, bytesMax);
 
 function indexOf(...entries: [offset: number, position: number][]) {
-  const files = makeFiles();
+  const files = createFiles();
   const index = open(files);
   index.reset();
   for (const [offset, position] of entries) index.append(offset, position);
   return { files, index };
 }
 
-Deno.test("offset index: the file has pairs of int32, offset relative to the base and position", () => {
+Deno.test("offset index: an entry is an int32 relative offset and an int32 position", () => {
   const { files, index } = indexOf([1003, 70], [1500, 0x01020304]);
   index.persist();
   assertEquals(files.readFile(PATH).toHex(), "0000000300000046" + "000001f401020304");
-  const again = open(files);
-  assertEquals([again.count, again.last.offset], [2, 1500]);
-  assertEquals(again.lookup(1500), { offset: 1500, position: 0x01020304 });
+  const reopened = open(files);
+  assertEquals([reopened.count, reopened.last.offset], [2, 1500]);
+  assertEquals(reopened.lookup(1500), { offset: 1500, position: 0x01020304 });
 });
 
-Deno.test("offset index: the last entry at or before an offset, else the segment's beginning", () => {
+Deno.test("offset index: lookup() returns the floor entry, or the start of the segment", () => {
   const { index } = indexOf([1003, 70], [1010, 200], [1020, 300]);
   const position = (offset: number) => index.lookup(offset).position;
   assertEquals([0, 999, 1000, 1002].map(position), [0, 0, 0, 0]);
@@ -45,22 +45,22 @@ Deno.test("offset index: the last entry at or before an offset, else the segment
   assertEquals(index.lookup(1001), { offset: BASE, position: 0 });
 });
 
-Deno.test("offset index: an empty one leads to the segment's beginning", () => {
+Deno.test("offset index: an empty index returns the start of the segment", () => {
   const { files, index } = indexOf();
   assertEquals([index.count, index.last.offset, index.lookup(1005).position], [0, BASE, 0]);
   index.persist();
   assertEquals(files.status(PATH)?.size, 0);
 });
 
-Deno.test("offset index: it is full when no further entry fits into its bytes", () => {
-  const index = open(makeFiles(), 8 * 2 + 7);
+Deno.test("offset index: is full when another entry would exceed its size limit", () => {
+  const index = open(createFiles(), 8 * 2 + 7);
   index.append(1001, 10);
   assertEquals(index.isFull, false);
   index.append(1002, 20);
   assertEquals(index.isFull, true);
 });
 
-Deno.test("offset index: entries at or after an offset are forgotten, in the file too", () => {
+Deno.test("offset index: truncateTo() removes entries at or after the offset, also from the file", () => {
   const truncated = (offset: number) => {
     const { files, index } = indexOf([1003, 70], [1010, 200], [1020, 300]);
     index.persist();
@@ -72,7 +72,7 @@ Deno.test("offset index: entries at or after an offset are forgotten, in the fil
   assertEquals([1021, 1020, 1011, 1010, 1003, 1000].map(truncated), [3, 2, 2, 1, 0, 0]);
 });
 
-Deno.test("offset index: after truncating, new entries take the place of old ones in the file", () => {
+Deno.test("offset index: after truncation, new entries overwrite old ones in the file", () => {
   const { files, index } = indexOf([1003, 70], [1010, 200]);
   index.persist();
   index.truncateTo(1010);
@@ -81,36 +81,36 @@ Deno.test("offset index: after truncating, new entries take the place of old one
   assertEquals(files.readFile(PATH).toHex(), "0000000300000046" + "0000000c000000de");
 });
 
-Deno.test("offset index: only what is new is written, and nothing where nothing is", () => {
+Deno.test("offset index: persist() writes only new entries", () => {
   const { files, index } = indexOf([1003, 70]);
   index.persist();
   index.append(1010, 200);
   index.persist();
   assertEquals(files.readFile(PATH).toHex(), "0000000300000046" + "0000000a000000c8");
-  files.failure = () => new Error("nothing is to be written");
+  files.failure = () => new Error("unexpected write");
   index.persist();
   open(files).persist();
 });
 
-Deno.test("offset index: one that somebody removed or cut is corrupt, not written from its middle on", () => {
+Deno.test("offset index: persist() throws if the file was deleted or truncated externally", () => {
   for (const size of [null, 8]) {
     const { files, index } = indexOf([1003, 70], [1010, 200]);
     index.persist();
     if (size === null) files.remove(PATH);
     else files.put(PATH, new Uint8Array(size));
     index.append(1020, 300);
-    assertThrows(() => index.persist(), CorruptIndexError, "was cut or removed");
+    assertThrows(() => index.persist(), CorruptIndexError, "was truncated or deleted");
   }
 });
 
-Deno.test("offset index: what has reached the file takes no memory but pages that are read", () => {
-  const files = makeFiles();
+Deno.test("offset index: persisted entries use no memory beyond the page cache limit", () => {
+  const files = createFiles();
   const pages = new IndexPages(8192);
   const index = new OffsetIndex(files, PATH, BASE, 1 << 20, pages);
   index.reset();
   const count = 10 * PAGE_ENTRIES + 7;
   for (let i = 1; i <= count; i++) index.append(BASE + i, i * 100);
-  assert(files.status(PATH)!.size >= 10 * 4096, "full pages are on file already");
+  assert(files.status(PATH)!.size >= 10 * 4096, "full pages are already written");
   index.persist();
   assertEquals(pages.size, 0);
   for (let i = 0; i <= count; i += 97) {
@@ -121,42 +121,42 @@ Deno.test("offset index: what has reached the file takes no memory but pages tha
   assert(pages.size > 0);
 });
 
-Deno.test("offset index: a missing file, or one of another size than whole entries, is corrupt", () => {
-  assertThrows(() => open(makeFiles()).checkFile(), CorruptIndexError, "does not exist");
-  assertThrows(() => open(makeFiles("00".repeat(9))).checkFile(), CorruptIndexError, "9 bytes");
-  open(makeFiles("")).checkFile();
-  open(makeFiles("00".repeat(16))).checkFile();
+Deno.test("offset index: a missing file or a partial entry is reported as corrupt", () => {
+  assertThrows(() => open(createFiles()).checkFile(), CorruptIndexError, "does not exist");
+  assertThrows(() => open(createFiles("00".repeat(9))).checkFile(), CorruptIndexError, "9 bytes");
+  open(createFiles("")).checkFile();
+  open(createFiles("00".repeat(16))).checkFile();
 });
 
-Deno.test("offset index: entries that do not ascend are corrupt, such as zeros that Kafka had preallocated", () => {
-  const good = "0000000300000046";
-  const wrong = [
-    good + "00000002000000c8",
-    good + "0000000400000045",
-    good + "00".repeat(8 * 100),
+Deno.test("offset index: out-of-order entries, such as Kafka's preallocated zeros, are corrupt", () => {
+  const valid = "0000000300000046";
+  const invalid = [
+    valid + "00000002000000c8",
+    valid + "0000000400000045",
+    valid + "00".repeat(8 * 100),
     "a5a5a5a500000046",
     "00000003a5a5a5a5",
     "00".repeat(8),
   ];
-  for (const hex of wrong) {
-    const index = open(makeFiles(hex));
+  for (const hex of invalid) {
+    const index = open(createFiles(hex));
     assertThrows(() => index.lookup(1009), CorruptIndexError, "relative offset");
     assertThrows(() => index.last, CorruptIndexError, PATH);
   }
 });
 
-Deno.test("offset index: lookups agree with a search through all entries, before and after reload", () => {
+Deno.test("offset index: lookups match a linear search, before and after reloading", () => {
   const offsets = fc.uniqueArray(fc.integer({ min: 1, max: 500 }), { maxLength: 60 });
   fc.assert(
-    fc.property(offsets, fc.array(fc.integer({ min: -5, max: 520 })), (relative, wanted) => {
+    fc.property(offsets, fc.array(fc.integer({ min: -5, max: 520 })), (relative, targets) => {
       const entries = relative.sort((a, b) => a - b).map((r, i) => [BASE + r, 10 + i] as const);
       const { files, index } = indexOf(...entries.map(([o, p]) => [o, p] as [number, number]));
       index.persist();
-      const again = open(files);
-      for (const offset of wanted.map((r) => BASE + r)) {
+      const reopened = open(files);
+      for (const offset of targets.map((r) => BASE + r)) {
         const [, position] = entries.findLast(([at]) => at <= offset) ?? [BASE, 0];
         assertEquals(index.lookup(offset).position, position);
-        assertEquals(again.lookup(offset), index.lookup(offset));
+        assertEquals(reopened.lookup(offset), index.lookup(offset));
       }
     }),
     { numRuns: 100, seed: 7 },

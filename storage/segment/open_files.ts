@@ -1,35 +1,34 @@
 /**
- * The open handles of segment files, in a number that is bounded: a file is opened when it is used,
- * and the one that was not used for the longest time is closed for it. So a node has many more
- * partitions than the system lets it have open files.
+ * An LRU cache of segment file handles. Files are opened on demand, so a node can host many more
+ * partitions than its file descriptor limit.
  */
 import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
 import { IndexPages } from "./index_pages.ts";
 import { sparingFiles } from "./emfile_retry.ts";
 
-/** Whose file it is; the handle is kept under it. */
+/** The cache key of a handle. */
 export type FileOwner = object;
 
 interface OpenFile {
   readonly handle: FileHandle;
-  /** How many users cannot do without the handle at present. */
+  /** The number of users that need the handle to stay open. */
   pins: number;
 }
 
 export class OpenFiles {
-  /** The least recently used first. */
+  /** Ordered from least to most recently used. */
   private readonly open = new Map<FileOwner, OpenFile>();
   private latest: FileOwner | null = null;
-  /** The files that were given, with the handles here given back where descriptors are short. */
+  /** A file system that closes cached handles and retries if it runs out of file descriptors. */
   readonly sparing: FileSystem;
-  /** What was read last of index files, which are not kept open. */
+  /** Recently read index pages. Index files are not held open. */
   readonly indexPages = new IndexPages();
 
   constructor(files: FileSystem, private readonly filesMax: number) {
     this.sparing = sparingFiles(files, () => this.closeOne());
   }
 
-  /** How many files are open. */
+  /** The number of open files. */
   get count(): number {
     return this.open.size;
   }
@@ -38,16 +37,16 @@ export class OpenFiles {
     return this.open.has(owner);
   }
 
-  /** The owner's handle, valid until anything else is opened here. The file must exist. */
+  /** Returns the owner's handle, valid until another file is opened. The file must exist. */
   use(owner: FileOwner, path: string): FileHandle {
-    const known = this.open.get(owner);
-    if (known === undefined) return this.openFile(owner, path).handle;
+    const cached = this.open.get(owner);
+    if (cached === undefined) return this.openFile(owner, path).handle;
     if (this.latest !== owner) {
       this.open.delete(owner);
-      this.open.set(owner, known);
+      this.open.set(owner, cached);
       this.latest = owner;
     }
-    return known.handle;
+    return cached.handle;
   }
 
   private openFile(owner: FileOwner, path: string): OpenFile {
@@ -58,12 +57,12 @@ export class OpenFiles {
     return opened;
   }
 
-  /** Files that are pinned stay open, though they be too many. */
+  /** Pinned files stay open, even if that exceeds the limit. */
   private makeRoom(): void {
-    while (this.open.size >= this.filesMax && this.closeOne()) { /* One more. */ }
+    while (this.open.size >= this.filesMax && this.closeOne()) { /* Keep evicting. */ }
   }
 
-  /** Closes the file that was not used for the longest time; false where all are pinned. */
+  /** Closes the least recently used unpinned file. Returns false if all files are pinned. */
   private closeOne(): boolean {
     for (const [owner, { pins }] of this.open) {
       if (pins > 0) continue;
@@ -73,7 +72,7 @@ export class OpenFiles {
     return false;
   }
 
-  /** The owner's handle, kept open until `unpin`, however long that takes. */
+  /** Returns the owner's handle and holds it open until `unpin`. */
   pin(owner: FileOwner, path: string): FileHandle {
     const handle = this.use(owner, path);
     this.open.get(owner)!.pins++;
@@ -81,16 +80,16 @@ export class OpenFiles {
   }
 
   unpin(owner: FileOwner): void {
-    const known = this.open.get(owner);
-    if (known !== undefined) known.pins--;
+    const cached = this.open.get(owner);
+    if (cached !== undefined) cached.pins--;
   }
 
   /** Closes the owner's file, if it is open. */
   close(owner: FileOwner): void {
-    const known = this.open.get(owner);
-    if (known === undefined) return;
+    const cached = this.open.get(owner);
+    if (cached === undefined) return;
     this.open.delete(owner);
     if (this.latest === owner) this.latest = null;
-    known.handle.close();
+    cached.handle.close();
   }
 }

@@ -15,7 +15,7 @@ function setUp(filesMax: number) {
   return { files, owners, openFiles, use, open };
 }
 
-Deno.test("open files: a file is opened once, for as long as there is room", () => {
+Deno.test("open files: a handle is reused while the cache is below its limit", () => {
   const { files, use, open } = setUp(3);
   const handle = use(0);
   use(1);
@@ -23,7 +23,7 @@ Deno.test("open files: a file is opened once, for as long as there is room", () 
   assertEquals([open(), files.openHandles], [["a", "b"], 2]);
 });
 
-Deno.test("open files: the one that was not used for the longest time makes room", () => {
+Deno.test("open files: the least recently used file is evicted", () => {
   const { files, use, open } = setUp(2);
   use(0);
   use(1);
@@ -32,7 +32,7 @@ Deno.test("open files: the one that was not used for the longest time makes room
   assertEquals([open(), files.openHandles], [["a", "c"], 2]);
 });
 
-Deno.test("open files: pinned ones stay, though they be too many", () => {
+Deno.test("open files: pinned files stay open, even above the limit", () => {
   const { openFiles, owners, use, open } = setUp(1);
   openFiles.pin(owners[0], "/a");
   use(1);
@@ -44,7 +44,7 @@ Deno.test("open files: pinned ones stay, though they be too many", () => {
   assertEquals(open(), ["d"]);
 });
 
-Deno.test("open files: what is closed is opened anew when it is used", () => {
+Deno.test("open files: a closed file is reopened on its next use", () => {
   const { openFiles, owners, use, open } = setUp(2);
   const handle = use(0);
   openFiles.close(owners[0]);
@@ -55,7 +55,7 @@ Deno.test("open files: what is closed is opened anew when it is used", () => {
   assertEquals(use(0).readAt(new Uint8Array(1), 0), 1);
 });
 
-Deno.test("open files: none is made by opening it", () => {
+Deno.test("open files: use() does not create a missing file", () => {
   const { openFiles, files } = setUp(2);
   assertThrows(() => openFiles.use({}, "/missing"));
   assertEquals([files.exists("/missing"), openFiles.count], [false, 0]);
@@ -64,7 +64,7 @@ Deno.test("open files: none is made by opening it", () => {
 const read = (node: TestManager) =>
   [...node.manager.all].map((log) => valuesIn(log.read(0, 1 << 20, Infinity, true)).join());
 
-Deno.test("open files: many logs are written and read with few open files", async () => {
+Deno.test("open files: many logs can be written and read with few handles", async () => {
   const node = new TestManager(new MemoryFiles(), ["/data"], 4);
   node.manager.start();
   const logs = Array.from({ length: 50 }, (_, i) => node.open("t", i));
@@ -77,13 +77,13 @@ Deno.test("open files: many logs are written and read with few open files", asyn
   }
   const expected = logs.map((_, i) => `${i}.0,${i}.1,${i}.2`);
   assertEquals(read(node), expected);
-  const again = await node.restarted();
-  for (let i = 0; i < 50; i++) again.open("t", i);
-  assertEquals(read(again), expected);
-  assertEquals(again.files.openHandles <= 4, true);
+  const restarted = await node.restarted();
+  for (let i = 0; i < 50; i++) restarted.open("t", i);
+  assertEquals(read(restarted), expected);
+  assertEquals(restarted.files.openHandles <= 4, true);
 });
 
-Deno.test("open files: what is being read from a deleted log stays open until its files go", () => {
+Deno.test("open files: a deleted log stays readable until its files are removed", () => {
   const node = new TestManager(new MemoryFiles(), ["/data"], 1);
   node.manager.start();
   const log = node.open("t");

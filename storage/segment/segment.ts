@@ -1,9 +1,8 @@
 /**
- * One segment of a log: a `.log` file with its offset and time index, and the part of it that is
- * still in the memory tail.
+ * One segment of a log: a `.log` file, its indexes, and its chunks in the tail cache.
  *
- * `size` counts what was appended, `writtenSize` what is on file; between them lies what the next
- * `flush` writes. Reads see everything that was appended.
+ * `size` counts appended bytes and `writtenSize` counts bytes written to the file. The next `flush`
+ * writes the difference. Reads see all appended bytes.
  */
 import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
@@ -14,14 +13,14 @@ import { syncFile } from "./sync_file.ts";
 import type { TailCache, TailChunk } from "./tail_cache.ts";
 import { TransactionIndex } from "./transaction_index.ts";
 
-/** The room that a written byte takes on most disks, in bytes; where it is more, nothing is told. */
+/** The usual file system block size. With larger blocks, `writtenUpTo` cannot detect holes. */
 const DISK_BLOCK_BYTES = 4096;
 
 /**
- * A batch of this size in bytes goes to the file at once, past the memory tail: to copy it costs more
- * than the write call that small ones save by sharing one, and reads this large come from the file anyway.
+ * Appends of at least this size bypass the tail cache. Copying them costs more than the write call
+ * that small appends save by sharing one, and reads this large are served from the file anyway.
  */
-const WRITTEN_THROUGH_BYTES = 256 << 10;
+const WRITE_THROUGH_BYTES_MIN = 256 << 10;
 
 /** A relative offset is an int32 in the indexes. */
 export const RELATIVE_OFFSET_MAX = 0x7fffffff;
@@ -30,7 +29,7 @@ const NO_BYTES = new Uint8Array(0);
 
 /** What the first batch of a segment implies about the whole segment. */
 interface FirstBatch {
-  /** Its largest timestamp, or -1. */
+  /** The batch's max timestamp, or -1 if it has none. */
   readonly timestamp: number;
   /** Whether the segment is encrypted. */
   readonly isSealed: boolean;
@@ -45,13 +44,13 @@ function firstBatchOf({ recordsMaxTimestamp: timestamp, isSealed }: BatchView): 
 export interface SegmentOptions extends SegmentIndexOptions {
   readonly tail: TailCache;
   readonly directory: string;
-  /** What the names of the files end with besides; a segment of the log has nothing there. */
+  /** An extra file name suffix, such as `.cleaned`. Live segments have none. */
   readonly suffix?: string;
-  /** The length that the log file is made with; what nothing was appended to is cut off in the end. */
+  /** The initial size of the log file. Unused space is truncated when the segment is closed. */
   readonly preallocatedBytes?: number;
-  /** What is taken off `segment.ms`, so that segments of many logs do not roll at once. */
+  /** Subtracted from `segment.ms`, so that many logs do not roll at the same time. */
   readonly rollJitterMs: number;
-  /** When the segment was made, in milliseconds since 1970. */
+  /** The creation time, as Unix time in milliseconds. */
   readonly createdMs: number;
 }
 
@@ -64,14 +63,14 @@ export class Segment {
   size = 0;
   writtenSize = 0;
   private first: FirstBatch | null = null;
-  /** Closed for good: what still reads from it finds nothing. */
+  /** Whether the segment is permanently closed. Remaining reads return no bytes. */
   private closed = false;
-  /** Whether the log file is longer than what was appended, with zeros behind it. */
+  /** Whether the log file is padded with zeros after the appended bytes. */
   private preallocated = false;
-  /** Whether the index files have entries that are not known to be on the device. */
+  /** Whether the index files may have entries that are not fsynced. */
   private indexesUnsynced = false;
   private readonly chunks: TailChunk[] = [];
-  /** Log, offset index, time index, transaction index. */
+  /** The paths of the log file, offset index, time index and transaction index. */
   paths: readonly string[];
 
   constructor(private readonly options: SegmentOptions) {
@@ -88,14 +87,16 @@ export class Segment {
     return this.paths[0];
   }
 
-  /** Makes the files of a new segment. What an earlier one of that name left is lost. */
+  /** Creates the files of a new segment, replacing any with the same base offset. */
   create(preallocatedBytes = this.options.preallocatedBytes ?? 0): this {
     this.createFirst(preallocatedBytes);
     this.options.files.remove(this.paths[3]);
     return this;
   }
 
-  /** The same in an empty directory. The files are not kept open, since most logs are idle. */
+  /**
+   * Like `create`, for an empty directory. The files are not held open, since most logs are idle.
+   */
   createFirst(preallocatedBytes = this.options.preallocatedBytes ?? 0): this {
     const { files } = this.options;
     for (const path of this.paths.slice(0, 3)) files.writeFile(path, NO_BYTES);
@@ -105,7 +106,7 @@ export class Segment {
     return this;
   }
 
-  /** Takes over the files that are there. */
+  /** Opens an existing segment. */
   open(): this {
     this.size = this.options.files.status(this.logPath)?.size ?? 0;
     this.writtenSize = this.size;
@@ -113,17 +114,17 @@ export class Segment {
   }
 
   /**
-   * Up to where the log file may hold more than zeros, when all of it up to `position` was written:
-   * behind that preallocation has left a hole. The size where that cannot be told.
+   * Given that all bytes before `position` were written, returns where the hole left by
+   * preallocation starts. Returns the segment size if that cannot be determined.
    */
   writtenUpTo(position: number): number {
     const allocatedBytes = this.options.files.status(this.logPath)?.allocatedBytes ?? 0;
-    // Less may be a file system that compresses, more may lie anywhere.
+    // Fewer bytes may mean a compressing file system, and extra bytes could be anywhere.
     const isAllBefore = allocatedBytes >= position && allocatedBytes < position + DISK_BLOCK_BYTES;
     return isAllBefore ? Math.min(allocatedBytes, this.size) : this.size;
   }
 
-  /** Whether there is anything of it to be brought to the device, or was. */
+  /** Whether the segment has any records or index entries to fsync, or that were fsynced. */
   get isWritten(): boolean {
     return this.size > 0 || this.indexesUnsynced;
   }
@@ -139,19 +140,19 @@ export class Segment {
     return relative >= 0 && relative <= RELATIVE_OFFSET_MAX;
   }
 
-  /** The largest timestamp, or when the file was last written where no record has one. */
+  /** The largest record timestamp, or the file's modification time if there is none. */
   get retentionTimeMs(): number {
     const { timestamp } = this.indexes.largestTime;
     if (timestamp >= 0) return timestamp;
     return this.options.files.status(this.logPath)?.modifiedMs ?? this.createdMs;
   }
 
-  /** The largest timestamp of the first batch: what rolling by time counts from; -1 for none. */
+  /** The first batch's max timestamp, from which `segment.ms` is measured; -1 if there is none. */
   get firstBatchTimestamp(): number {
     return this.firstBatch.timestamp;
   }
 
-  /** Whether what it holds is encrypted: all of it, or nothing. */
+  /** Whether the segment is encrypted. Encrypted and plaintext batches never share a segment. */
   get isSealed(): boolean {
     return this.firstBatch.isSealed;
   }
@@ -160,23 +161,23 @@ export class Segment {
     return (this.first ??= readFirstBatch(this)) ?? NO_BATCH;
   }
 
-  /** Notes a batch that was appended at `position` in the indexes. */
+  /** Indexes a batch that was appended at `position`. */
   noteBatch(batch: BatchView, position: number): void {
     if (position === 0) this.first = firstBatchOf(batch);
     this.indexes.note(batch, position);
   }
 
   /**
-   * Appends the bytes of whole batches: large ones to the file, others to the memory tail, from which
-   * `flush` brings them there.
+   * Appends complete batches. Large appends are written directly to the file. Smaller ones are
+   * buffered in the tail cache until `flush`.
    */
   append(bytes: Uint8Array): void {
-    if (bytes.length >= WRITTEN_THROUGH_BYTES) return this.writeThrough(bytes);
+    if (bytes.length >= WRITE_THROUGH_BYTES_MIN) return this.writeThrough(bytes);
     let chunk = this.chunks.at(-1);
-    const room = chunk === undefined ? 0 : chunk.buffer.length - chunk.length;
-    if (chunk === undefined || room < bytes.length) {
-      const grown = chunk === undefined ? 0 : chunk.sizeClass + 1;
-      chunk = this.newChunk(bytes.length, Math.max(0, grown));
+    const freeBytes = chunk === undefined ? 0 : chunk.buffer.length - chunk.length;
+    if (chunk === undefined || freeBytes < bytes.length) {
+      const nextSizeClass = chunk === undefined ? 0 : chunk.sizeClass + 1;
+      chunk = this.newChunk(bytes.length, Math.max(0, nextSizeClass));
     }
     chunk.buffer.set(bytes, chunk.length);
     chunk.length += bytes.length;
@@ -185,7 +186,7 @@ export class Segment {
 
   private writeThrough(bytes: Uint8Array): void {
     this.flush();
-    this.dropChunks(); // Chunks follow each other without a gap.
+    this.dropChunks(); // The chunks must stay contiguous.
     this.file().writeAt(bytes, this.size);
     this.size += bytes.length;
     this.writtenSize = this.size;
@@ -200,7 +201,7 @@ export class Segment {
     return chunk;
   }
 
-  /** Writes to the file what was appended since the last time. */
+  /** Writes the bytes appended since the last flush to the file. */
   flush(): void {
     if (this.writtenSize === this.size) return;
     for (const chunk of this.chunks) {
@@ -213,8 +214,8 @@ export class Segment {
   }
 
   /**
-   * Forces the segment to the device, off the event loop, once it is sealed its indexes too. One that
-   * was deleted meanwhile has no need of it.
+   * Fsyncs the segment off the event loop, including its indexes once it is sealed. Does nothing if
+   * the segment has been deleted.
    */
   async syncData(): Promise<void> {
     if (this.closed || !this.options.files.exists(this.logPath)) return;
@@ -244,27 +245,29 @@ export class Segment {
   }
 
   /**
-   * Reads from `position` into `target`. Returns how many bytes there were: fewer than the target
-   * takes only at the end of the segment.
+   * Reads from `position` into `target` and returns the byte count, which is short only at the end
+   * of the segment.
    */
   readInto(target: Uint8Array, position: number): number {
     const length = Math.min(target.length, this.size - position);
     if (length <= 0 || this.closed) return 0;
     if (this.copyFromTail(target, position, length)) return length;
-    const onFile = Math.min(length, this.writtenSize - position);
-    const read = onFile > 0 ? this.file().readAt(target.subarray(0, onFile), position) : 0;
+    const flushedBytes = Math.min(length, this.writtenSize - position);
+    const read = flushedBytes > 0
+      ? this.file().readAt(target.subarray(0, flushedBytes), position)
+      : 0;
     if (read < length && this.copyFromTail(target.subarray(read), position + read, length - read)) {
       return length;
     }
     return read;
   }
 
-  /** Has `send` send at most `length` bytes from `position` on, as far as they are on file. */
+  /** Sends up to `length` flushed bytes from `position` and returns how many were sent. */
   sendFrom(position: number, length: number, send: SendFile): number {
-    const onFile = Math.min(length, this.writtenSize - position);
-    if (onFile <= 0 || this.closed) return 0;
+    const flushedBytes = Math.min(length, this.writtenSize - position);
+    if (flushedBytes <= 0 || this.closed) return 0;
     const { descriptor } = this.file();
-    return descriptor === null ? 0 : send(descriptor, position, onFile);
+    return descriptor === null ? 0 : send(descriptor, position, flushedBytes);
   }
 
   private copyFromTail(target: Uint8Array, position: number, length: number): boolean {
@@ -283,23 +286,25 @@ export class Segment {
   }
 
   /**
-   * Bytes from `position`, as a view into the tail where one chunk has them all, else into
-   * `scratch`. They are valid until the next append or read.
+   * Returns bytes from `position` as a view into the tail cache if one chunk contains them all, and
+   * otherwise copies them to `scratch`. The result is valid until the next append or read.
    */
   view(position: number, length: number, scratch: Uint8Array): Uint8Array {
-    const wanted = Math.min(length, this.size - position);
+    const available = Math.min(length, this.size - position);
     for (let at = this.chunks.length - 1; at >= 0; at--) {
       const chunk = this.chunks[at];
       if (position < chunk.position) continue;
       const from = position - chunk.position;
-      if (from + wanted <= chunk.length) return chunk.buffer.subarray(from, from + wanted);
+      if (from + available <= chunk.length) return chunk.buffer.subarray(from, from + available);
       break;
     }
-    const target = wanted <= scratch.length ? scratch.subarray(0, wanted) : new Uint8Array(wanted);
+    const target = available <= scratch.length
+      ? scratch.subarray(0, available)
+      : new Uint8Array(available);
     return target.subarray(0, this.readInto(target, position));
   }
 
-  /** Cuts the log file at `position` and the indexes at `offset`. */
+  /** Truncates the log file to `position` and the indexes to `offset`. */
   truncate(position: number, offset: number): void {
     this.flush();
     this.dropChunks();
@@ -313,13 +318,13 @@ export class Segment {
     if (position === 0) this.first = null;
   }
 
-  /** Forgets what the indexes hold, before they are built anew from the log. */
+  /** Clears the indexes before they are rebuilt from the log file. */
   resetIndexes(): void {
     this.indexes.reset();
     this.first = null;
   }
 
-  /** Brings log and indexes to their files; called when the segment is rolled or closed. */
+  /** Writes the log and indexes to their files. Called when the segment is rolled or closed. */
   seal(): void {
     this.flush();
     if (this.preallocated) this.file().truncate(this.size);
@@ -328,19 +333,19 @@ export class Segment {
     this.indexesUnsynced = true;
   }
 
-  /** Notes that the index files were built anew: they are to go to the device with the segment. */
+  /** Marks rebuilt index files to be fsynced with the segment. */
   noteIndexesWritten(): void {
     this.indexesUnsynced = true;
   }
 
-  /** The files have been moved to another folder; those that are open stay so. */
+  /** Updates paths after the directory has been renamed. Open files stay open. */
   movedTo(directory: string): void {
     this.paths = segmentPaths(directory, this.baseOffset, this.options.suffix);
     this.indexes.movedTo(this.paths);
     this.transactionIndex.path = this.paths[3];
   }
 
-  /** Gives up the memory of what is on file. */
+  /** Releases the segment's tail cache chunks if they are all flushed. */
   releaseTail(): void {
     if (this.writtenSize === this.size) this.dropChunks();
   }
@@ -349,7 +354,7 @@ export class Segment {
     for (const chunk of [...this.chunks]) this.options.tail.release(chunk);
   }
 
-  /** Gives up file and memory. Writes nothing: what was not flushed is lost. */
+  /** Releases the file and memory without writing. Unflushed bytes are lost. */
   close(): void {
     this.closed = true;
     this.dropChunks();
@@ -357,8 +362,8 @@ export class Segment {
   }
 
   /**
-   * The file is about to be moved out of its place. Whoever still reads goes on with the handle that
-   * is open; without one there is nobody who does, and nothing more is read.
+   * Called before the files are renamed for removal. An open handle is pinned so that reads in
+   * progress can continue. Without one, no read is in progress, so the segment is closed.
    */
   retire(): void {
     const { openFiles } = this.options;
@@ -377,7 +382,7 @@ function preallocate(files: FileSystem, path: string, length: number): void {
   }
 }
 
-/** Null where the segment has none. */
+/** Returns null if the segment is empty. */
 function readFirstBatch(segment: Segment): FirstBatch | null {
   const header = segment.view(0, BATCH_HEADER_BYTES, new Uint8Array(BATCH_HEADER_BYTES));
   return header.length < BATCH_HEADER_BYTES ? null : firstBatchOf(new BatchView(header));

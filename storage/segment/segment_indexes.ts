@@ -1,10 +1,10 @@
 /**
- * The offset and the time index of a segment: what an append notes in them, and what they are asked.
+ * Maintains and queries the offset index and time index of a segment.
  *
- * A start does not read the indexes of closed segments. Each is checked when it is first used, and
- * wherever one turns out to be wrong both are built anew from the segment's batches: a wrong offset
- * index leads readers astray, a wrong time index hides records from those who ask by time. (Kafka
- * checks nothing but that the files are there.)
+ * The indexes of closed segments are not read on startup. Each is validated on first use, and if
+ * either is corrupt, both are rebuilt from the segment's batches. A corrupt offset index would send
+ * reads to the wrong position, and a corrupt time index would hide records from timestamp lookups.
+ * (Kafka only checks that the files exist.)
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
@@ -20,19 +20,19 @@ export interface SegmentIndexOptions {
   readonly baseOffset: number;
   readonly indexIntervalBytes: number;
   readonly indexBytesMax: number;
-  /** Told in words when indexes were wrong and are built anew. */
+  /** Receives a message when corrupt indexes are rebuilt. */
   readonly report?: (message: string) => void;
 }
 
-/** What indexes are checked with, and built from. */
+/** The batches that indexes are validated against and rebuilt from. */
 export interface IndexedBatches extends BatchBytes {
-  /** The largest timestamp of the first batch; -1 for none. */
+  /** The first batch's max timestamp, or -1 if there is none. */
   readonly firstBatchTimestamp: number;
 }
 
-/** What whoever runs the node is told when the indexes of a segment are built anew. */
+/** Returns the log message for an index rebuild. */
 export function describeRebuild({ message }: CorruptIndexError, baseOffset: number): string {
-  return `${message}: building the indexes of segment ${baseOffset} anew`;
+  return `${message}; rebuilding the indexes of segment ${baseOffset}`;
 }
 
 export class SegmentIndexes {
@@ -40,13 +40,13 @@ export class SegmentIndexes {
   readonly times: TimeIndex;
   /** Bytes appended since the last entry. */
   private bytesSinceEntry = 0;
-  /** Largest timestamp and the last offset of its batch; read from the index when asked. */
+  /** The max timestamp and the last offset of its batch. Loaded lazily from the time index. */
   private largest: TimestampOffset | null = null;
-  /** What `largest` was when it was last brought to the index. */
+  /** The value of `largest` that was last added to the time index. */
   private indexedTime: TimestampOffset | null = null;
-  /** All offsets of the segment are below it. */
+  /** An exclusive upper bound on the segment's offsets. */
   private offsetLimit = Infinity;
-  /** Whether what the files hold is yet to be checked. */
+  /** Whether the file's contents still need validation. */
   private offsetsUnchecked = false;
   private timesUnchecked = false;
 
@@ -66,39 +66,40 @@ export class SegmentIndexes {
     this.times.checkFile();
   }
 
-  /** Has the files checked before they are used; all offsets of the segment are below `offsetLimit`. */
+  /** Requires validation before the next use. All offsets must be below `offsetLimit`. */
   distrust(offsetLimit: number): void {
     this.offsetLimit = offsetLimit;
     this.offsetsUnchecked = true;
     this.timesUnchecked = true;
   }
 
-  /**
-   * Checks what is yet to be checked. Throws `CorruptIndexError`, where everybody else has the indexes
-   * built anew.
-   */
+  /** Runs pending validation. Throws `CorruptIndexError`, whereas lookups rebuild the indexes. */
   check(): void {
     this.checkOffsets();
     this.checkTimes();
     this.requireLargestTime();
   }
 
-  /** The last entry must lie in the segment; that the others come before it is seen when they are read. */
+  /** Checks that the last entry is inside the segment. Order is checked as pages are read. */
   private checkOffsets(): void {
     if (!this.offsetsUnchecked) return;
     const { path, last: { offset, position }, count } = this.offsets;
     if (count > 0 && (offset >= this.offsetLimit || position >= this.batches.size)) {
-      throw new CorruptIndexError(`${path} says that offset ${offset} is at position ${position}`);
+      throw new CorruptIndexError(
+        `${path} has an invalid entry: offset ${offset} is at position ${position}`,
+      );
     }
     this.offsetsUnchecked = false;
   }
 
-  /** The same; that all entries are missing, or are zeros, is seen only by what the segment holds. */
+  /** Like `checkOffsets`. An empty or zeroed index can only be detected by reading the segment. */
   private checkTimes(): void {
     if (!this.timesUnchecked) return;
     const { path, last: { timestamp, offset }, count } = this.times;
     if (count > 0 && offset >= this.offsetLimit) {
-      throw new CorruptIndexError(`${path} says that offset ${offset} has time ${timestamp}`);
+      throw new CorruptIndexError(
+        `${path} has an invalid entry: offset ${offset} has timestamp ${timestamp}`,
+      );
     }
     if (timestamp <= 0) this.requireLargestTime();
     this.timesUnchecked = false;
@@ -107,17 +108,17 @@ export class SegmentIndexes {
   private requireLargestTime(): void {
     const { path, last: { timestamp } } = this.times;
     if (this.batches.size === 0 || timestamp >= this.batches.firstBatchTimestamp) return;
-    throw new CorruptIndexError(`${path} lacks the largest time of its segment`);
+    throw new CorruptIndexError(`${path} does not contain the segment's max timestamp`);
   }
 
-  /** Answers a question to the indexes; where one of them is wrong, after both were built anew. */
-  private ask<T>(question: () => T): T {
+  /** Runs an index operation. If an index is corrupt, rebuilds both and retries once. */
+  private ask<T>(operation: () => T): T {
     try {
-      return question();
+      return operation();
     } catch (error) {
       if (!(error instanceof CorruptIndexError)) throw error;
       this.rebuild(error);
-      return question();
+      return operation();
     }
   }
 
@@ -129,7 +130,7 @@ export class SegmentIndexes {
     this.persist();
   }
 
-  /** Forgets what the indexes hold, before they are built anew from the log. */
+  /** Clears the indexes before they are rebuilt from the log file. */
   reset(): void {
     this.offsets.reset();
     this.times.reset();
@@ -140,7 +141,7 @@ export class SegmentIndexes {
     this.timesUnchecked = false;
   }
 
-  /** Notes a batch that was appended at `position`. */
+  /** Indexes a batch that was appended at `position`. */
   note(batch: BatchView, position: number): void {
     const { recordsMaxTimestamp: timestamp, lastOffset } = batch;
     if (timestamp > this.largestTime.timestamp) this.largest = { timestamp, offset: lastOffset };
@@ -158,7 +159,7 @@ export class SegmentIndexes {
       this.indexedTime = largestTime;
     } catch (error) {
       if (!(error instanceof CorruptIndexError)) throw error;
-      this.rebuild(error); // The batch is among those that are read for it.
+      this.rebuild(error); // The rebuild includes this batch.
     }
   }
 
@@ -166,61 +167,63 @@ export class SegmentIndexes {
     return this.offsets.isFull || this.times.isFull;
   }
 
-  /** The largest timestamp so far and where; -1 where no record has one. */
+  /** The max timestamp so far and its offset. The timestamp is -1 if no record has one. */
   get largestTime(): TimestampOffset {
     return this.largest ??= this.askTimes((times) => times.last);
   }
 
-  private askOffsets<T>(question: (offsets: OffsetIndex) => T): T {
+  private askOffsets<T>(operation: (offsets: OffsetIndex) => T): T {
     return this.ask(() => {
       this.checkOffsets();
-      return question(this.offsets);
+      return operation(this.offsets);
     });
   }
 
-  private askTimes<T>(question: (times: TimeIndex) => T): T {
+  private askTimes<T>(operation: (times: TimeIndex) => T): T {
     return this.ask(() => {
       this.checkTimes();
-      return question(this.times);
+      return operation(this.times);
     });
   }
 
-  /** The last entry at or before `offset`; the segment's beginning where there is none. */
+  /** Returns the last entry at or before `offset`, or the start of the segment if there is none. */
   lookup(offset: number): OffsetPosition {
     return this.askOffsets((offsets) => offsets.lookup(offset));
   }
 
-  /** The last entry; the segment's beginning where there is none. */
+  /** The last entry, or the start of the segment if the index is empty. */
   get last(): OffsetPosition {
     return this.askOffsets((offsets) => offsets.last);
   }
 
-  /** The offset of the first entry at or after `position`, or null. */
+  /** Returns the offset of the first entry at or after `position`, or null if there is none. */
   upperBoundOffset(position: number): number | null {
     return this.askOffsets((offsets) => offsets.upperBoundOffset(position));
   }
 
-  /** The position of the last entry at or before `position`; 0 where there is none. */
+  /** Returns the position of the last entry at or before `position`, or 0 if there is none. */
   floorPosition(position: number): number {
     return this.askOffsets((offsets) => offsets.floorPosition(position));
   }
 
-  /** The last entry at or before `timestamp`; the segment's beginning where there is none. */
+  /**
+   * Returns the last entry at or before `timestamp`, or the start of the segment if there is none.
+   */
   lookupTime(timestamp: number): TimestampOffset {
     return this.askTimes((times) => times.lookup(timestamp));
   }
 
-  /** Forgets all entries at or after `offset`, and has `cut` cut the batches there. */
-  truncateTo(offset: number, cut: () => void): void {
+  /** Removes all entries at or after `offset`, then calls `truncateBatches`. */
+  truncateTo(offset: number, truncateBatches: () => void): void {
     const { largestTime } = this;
     this.askOffsets((offsets) => offsets.truncateTo(offset));
     this.askTimes((times) => times.truncateTo(offset));
-    cut();
+    truncateBatches();
     this.bytesSinceEntry = 0;
     if (largestTime.offset >= offset) this.largest = this.findLargestTime();
   }
 
-  /** The largest timestamp of an open segment: behind the last index entry may be a larger one. */
+  /** Scans for the max timestamp, which may come after the last entry of an active segment. */
   private findLargestTime(): TimestampOffset {
     let largest = this.times.last;
     const { position } = this.lookup(largest.offset);
@@ -231,7 +234,7 @@ export class SegmentIndexes {
     return largest;
   }
 
-  /** Brings both to their files and gives up their memory: nothing follows for now. */
+  /** Writes both indexes to their files and releases their buffers. */
   seal(): void {
     this.ask(() => this.persist());
   }
@@ -242,7 +245,7 @@ export class SegmentIndexes {
     this.times.persist();
   }
 
-  /** The files have been moved. */
+  /** Updates paths after the files have been moved. */
   movedTo([, offsetPath, timePath]: readonly string[]): void {
     this.offsets.path = offsetPath;
     this.times.path = timePath;

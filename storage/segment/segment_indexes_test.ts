@@ -3,10 +3,10 @@ import { batchOfSize, producerBatch, TEST_TIME_MS } from "../testing/batches.ts"
 import { TestLog } from "../testing/test_log.ts";
 
 const RECORDS = 18;
-/** Segments have eight records of 100 bytes, each but the first two with an index entry. */
+/** Each segment has eight 100-byte batches, all indexed except the first two. */
 const SEGMENTS = [0, 8, 16];
 
-/** A log that was closed in order. */
+/** Creates a log and closes it cleanly. */
 async function closedLog(): Promise<TestLog> {
   const test = new TestLog({ segmentBytes: 800, indexIntervalBytes: 50 });
   for (let i = 0; i < RECORDS; i++) test.appendBatch(batchOfSize(100, TEST_TIME_MS + i));
@@ -16,78 +16,78 @@ async function closedLog(): Promise<TestLog> {
 
 const name = (offset: number, suffix: string) => `${String(offset).padStart(20, "0")}.${suffix}`;
 
-/** What becomes of a file that holds entries; null: it is removed. */
-const DAMAGES: Readonly<Record<string, (bytes: Uint8Array) => Uint8Array | null>> = {
+/** Ways to corrupt an index file. Returning null deletes the file. */
+const CORRUPTIONS: Readonly<Record<string, (bytes: Uint8Array) => Uint8Array | null>> = {
   "missing": () => null,
-  "garbage of its size": (bytes) => bytes.slice().fill(0xa5),
-  "small garbage of its size": (bytes) => bytes.map((_, i) => i % 4 === 3 ? 77 - i : 0),
-  "zeros of its size": (bytes) => new Uint8Array(bytes.length),
-  "longer by a part of an entry": (bytes) => new Uint8Array([...bytes, 0, 0, 7]),
-  "longer by zeros": (bytes) => new Uint8Array([...bytes, ...new Uint8Array(24)]),
-  "that of another segment": (bytes) => bytes.map((byte, i) => i % 4 === 3 ? byte + 100 : byte),
+  "filled with garbage": (bytes) => bytes.slice().fill(0xa5),
+  "filled with small garbage values": (bytes) => bytes.map((_, i) => i % 4 === 3 ? 77 - i : 0),
+  "filled with zeros": (bytes) => new Uint8Array(bytes.length),
+  "extended by a partial entry": (bytes) => new Uint8Array([...bytes, 0, 0, 7]),
+  "padded with zeros": (bytes) => new Uint8Array([...bytes, ...new Uint8Array(24)]),
+  "from another segment": (bytes) => bytes.map((byte, i) => i % 4 === 3 ? byte + 100 : byte),
 };
 
-/** Everything is found by its offset and by its time. */
-function assertWhole({ log, ...test }: TestLog, what: string): void {
+/** Asserts that every record can be found by offset and by timestamp. */
+function assertIntact({ log, ...test }: TestLog, label: string): void {
   for (let i = 0; i < RECORDS; i++) {
     const found = log.read(i, 1, Infinity, true);
-    assert(found !== null, `${what}: offset ${i}`);
-    assertEquals(log.findByTimestamp(TEST_TIME_MS + i)?.offset, i, `${what}: time ${i}`);
+    assert(found !== null, `${label}: offset ${i}`);
+    assertEquals(log.findByTimestamp(TEST_TIME_MS + i)?.offset, i, `${label}: time ${i}`);
   }
-  assertEquals(log.findMaxTimestamp()?.offset, RECORDS - 1, what);
+  assertEquals(log.findMaxTimestamp()?.offset, RECORDS - 1, label);
   assertEquals(test.failures, []);
 }
 
 for (const suffix of ["index", "timeindex"]) {
-  for (const [damage, change] of Object.entries(DAMAGES)) {
-    for (const how of ["after a stop", "before the recovery point, after a kill"]) {
-      Deno.test(`a ${suffix} that is ${damage} is built anew ${how}`, async () => {
-        const isKill = how !== "after a stop";
-        for (const base of isKill ? SEGMENTS.slice(0, -1) : SEGMENTS) {
+  for (const [corruption, change] of Object.entries(CORRUPTIONS)) {
+    for (const scenario of ["after a clean shutdown", "below the recovery point after a crash"]) {
+      Deno.test(`a .${suffix} file that is ${corruption} is rebuilt ${scenario}`, async () => {
+        const isCrash = scenario !== "after a clean shutdown";
+        for (const base of isCrash ? SEGMENTS.slice(0, -1) : SEGMENTS) {
           const test = await closedLog();
           const path = test.path(name(base, suffix));
           const before = test.files.readFile(path);
-          const damaged = change(before);
-          if (damaged === null) test.files.remove(path);
-          else test.files.put(path, damaged);
-          test.crash(isKill ? { recoveryPoint: RECORDS } : { clean: true });
-          const what = `segment ${base}`;
-          assertWhole(test, what);
-          assertEquals(test.files.readFile(path).toHex(), before.toHex(), what);
-          assert(test.reports.every((text) => text.includes("anew")), test.reports.join());
+          const corrupt = change(before);
+          if (corrupt === null) test.files.remove(path);
+          else test.files.put(path, corrupt);
+          test.crash(isCrash ? { recoveryPoint: RECORDS } : { clean: true });
+          const label = `segment ${base}`;
+          assertIntact(test, label);
+          assertEquals(test.files.readFile(path).toHex(), before.toHex(), label);
+          assert(test.reports.every((text) => text.includes("rebuilding")), test.reports.join());
         }
       });
     }
   }
 }
 
-for (const [damage, change] of Object.entries(DAMAGES)) {
-  Deno.test(`indexes that are ${damage} are built anew past the recovery point, after a kill`, async () => {
+for (const [corruption, change] of Object.entries(CORRUPTIONS)) {
+  Deno.test(`indexes that are ${corruption} are rebuilt above the recovery point after a crash`, async () => {
     const test = await closedLog();
     for (const base of SEGMENTS) {
       for (const suffix of ["index", "timeindex"]) {
         const path = test.path(name(base, suffix));
-        const damaged = change(test.files.readFile(path));
-        if (damaged === null) test.files.remove(path);
-        else test.files.put(path, damaged);
+        const corrupt = change(test.files.readFile(path));
+        if (corrupt === null) test.files.remove(path);
+        else test.files.put(path, corrupt);
       }
     }
     test.crash({ recoveryPoint: 0 });
-    assertWhole(test, damage);
+    assertIntact(test, corruption);
   });
 }
 
-Deno.test("a timeindex that is empty is built anew, an empty index of offsets leads to the beginning", async () => {
+Deno.test("an empty time index is rebuilt, and an empty offset index is valid", async () => {
   for (const suffix of ["index", "timeindex"]) {
     const test = await closedLog();
     test.files.put(test.path(name(8, suffix)), new Uint8Array());
     test.crash({ clean: true });
-    assertWhole(test, suffix);
+    assertIntact(test, suffix);
     assertEquals(test.reports.length, suffix === "index" ? 0 : 1);
   }
 });
 
-Deno.test("indexes of segments whose records have no time, or one from 1970, are right as they are", async () => {
+Deno.test("indexes of segments with no timestamps or timestamp 0 are not rebuilt", async () => {
   for (const timestamp of [-1, 0]) {
     const test = new TestLog({ segmentBytes: 300, indexIntervalBytes: 50 });
     for (let i = 0; i < 8; i++) test.appendBatch(batchOfSize(100, timestamp));
@@ -96,7 +96,7 @@ Deno.test("indexes of segments whose records have no time, or one from 1970, are
   }
 });
 
-/** Has the disk tell which of a log's indexes are read from now on, each once, in order. */
+/** Returns a live list of the index files that are read from now on, without duplicates. */
 function indexesRead({ files }: TestLog): string[] {
   const read: string[] = [];
   files.failure = (operation, path) => {
@@ -109,7 +109,7 @@ function indexesRead({ files }: TestLog): string[] {
   return read;
 }
 
-Deno.test("opening a log, retention and look-ups read no more indexes than they need", async () => {
+Deno.test("loading, retention and lookups read only the indexes that they need", async () => {
   const closed = await closedLog();
   closed.files = closed.files.copy();
   const read = indexesRead(closed);
@@ -119,18 +119,22 @@ Deno.test("opening a log, retention and look-ups read no more indexes than they 
     closed.files,
   );
   const take = () => read.splice(0).sort();
-  assertEquals(take(), [name(16, "index"), name(16, "timeindex")], "the end of the log");
+  assertEquals(
+    take(),
+    [name(16, "index"), name(16, "timeindex")],
+    "loading reads the active segment's indexes",
+  );
   assertEquals(test.log.enforceRetention(), []);
-  assertEquals(take(), [name(0, "timeindex")], "retention looks at the oldest segment");
+  assertEquals(take(), [name(0, "timeindex")], "retention checks the oldest segment");
   assertEquals(test.read(12, 1)?.byteLength, 100);
   assertEquals(take(), [name(8, "index")], "a read by offset");
   assertEquals(test.log.findByTimestamp(TEST_TIME_MS + 3)?.offset, 3);
-  assertEquals(take(), [name(0, "index")], "a look-up by time, where the time index is known");
+  assertEquals(take(), [name(0, "index")], "a timestamp lookup with a cached time index");
   test.clock.advance(2000);
   assertEquals(test.log.enforceRetention(), [{ count: 3, reason: "retention.ms" }]);
 });
 
-Deno.test("a hole in the middle of a large index is found when it is met, and mended", async () => {
+Deno.test("a hole in a large index is detected and repaired when a lookup reaches it", async () => {
   const test = new TestLog({ indexIntervalBytes: 0 });
   const batch = batchOfSize(70);
   const count = 4000;
@@ -146,11 +150,14 @@ Deno.test("a hole in the middle of a large index is found when it is met, and me
     assertEquals(test.records(offset, 70)[0].offset, offset);
   }
   assertEquals(test.reports.length, 1);
-  assertMatch(test.reports[0], /^.*\.index says that .*: building the indexes of segment 0 anew$/);
+  assertMatch(
+    test.reports[0],
+    /^.*\.index has an invalid entry: .*; rebuilding the indexes of segment 0$/,
+  );
   assertEquals(test.files.readFile(path), before);
 });
 
-Deno.test("an index that somebody removes while its segment is written is built anew", async () => {
+Deno.test("an index of the active segment that is deleted externally is rebuilt", async () => {
   const test = new TestLog({ indexIntervalBytes: 0 });
   const batch = batchOfSize(70);
   for (let i = 0; i < 2000; i++) {
@@ -163,17 +170,17 @@ Deno.test("an index that somebody removes while its segment is written is built 
   assertEquals([test.reports.length, test.failures], [1, []]);
 });
 
-/** The sizes in bytes that Kafka gives the indexes of an active segment, and leaves them with when killed. */
-const SET_ASIDE = { index: 10_485_760, timeindex: 10_485_756 };
+/** The sizes to which Kafka preallocates an active segment's indexes. They remain after a crash. */
+const PREALLOCATED_BYTES = { index: 10_485_760, timeindex: 10_485_756 };
 
-Deno.test("indexes with room that a killed Kafka had set aside are cut to their entries", async () => {
-  // None, some, and as many as are read at once.
+Deno.test("preallocated indexes left by a Kafka crash are trimmed to their entries", async () => {
+  // No entries, a few, and exactly one page.
   for (const records of [1, 5, 513]) {
     for (const clean of [false, true]) {
       const test = new TestLog({ indexIntervalBytes: 0 });
       for (let i = 0; i < records; i++) test.appendBatch(batchOfSize(100, TEST_TIME_MS + i));
       await test.log.close();
-      const exact = Object.entries(SET_ASIDE).map(([suffix, size]) => {
+      const exact = Object.entries(PREALLOCATED_BYTES).map(([suffix, size]) => {
         const path = test.path(name(0, suffix));
         const entries = test.files.readFile(path);
         const bytes = new Uint8Array(size);
@@ -187,25 +194,25 @@ Deno.test("indexes with room that a killed Kafka had set aside are cut to their 
       assertEquals(test.log.findByTimestamp(TEST_TIME_MS + last)?.offset, last);
       await test.log.close();
       for (const [path, entries] of exact) assertEquals(test.files.readFile(path), entries, path);
-      // After a kill that is as it has to be, after an orderly stop it is odd.
+      // Padding is expected after a crash, so it is reported only after a clean shutdown.
       assertEquals(test.reports.length > 0, clean, `${records} records: ${test.reports}`);
     }
   }
 });
 
-Deno.test("an index of a closed segment with room behind its entries is cut when it is used", async () => {
+Deno.test("a padded index of a closed segment is trimmed on first use", async () => {
   const test = await closedLog();
   const path = test.path(name(0, "index"));
   const before = test.files.readFile(path);
-  const bytes = new Uint8Array(SET_ASIDE.index);
+  const bytes = new Uint8Array(PREALLOCATED_BYTES.index);
   bytes.set(before);
   test.files.put(path, bytes);
   test.crash({ clean: true });
-  assertWhole(test, "with room");
+  assertIntact(test, "padded index");
   assertEquals(test.files.readFile(path), before);
 });
 
-Deno.test("an index of aborted transactions that is torn, or holds zeros, is built anew", async () => {
+Deno.test("a torn or zeroed transaction index is rebuilt", async () => {
   const torn = (bytes: Uint8Array) => bytes.slice(0, -1);
   const zeros = (bytes: Uint8Array) => new Uint8Array(bytes.length);
   for (const [aborted, change] of [[2, torn], [2, zeros], [1, zeros]] as const) {
@@ -225,7 +232,7 @@ Deno.test("an index of aborted transactions that is torn, or holds zeros, is bui
   }
 });
 
-Deno.test("a power loss may leave zeros in that index, and a torn batch in the log", async () => {
+Deno.test("recovery handles a zeroed transaction index together with a torn batch", async () => {
   for (const hasCopies of [false, true]) {
     const test = new TestLog();
     for (const producerId of [1, 2]) {

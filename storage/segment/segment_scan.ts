@@ -1,6 +1,4 @@
-/**
- * Walking the batches of a segment: by their headers only, or whole.
- */
+/** Scans the batches of a segment, reading either only the headers or entire batches. */
 import {
   BATCH_HEADER_BYTES,
   BatchView,
@@ -11,7 +9,7 @@ import { readRecords } from "../../protocol/records/read.ts";
 import { type BatchCipher, KEYLESS } from "../encryption/batch_cipher.ts";
 import type { Segment } from "./segment.ts";
 
-/** Where a batch stands in its segment. */
+/** The location of a batch in its segment. */
 export interface BatchPosition {
   readonly baseOffset: number;
   readonly lastOffset: number;
@@ -19,25 +17,25 @@ export interface BatchPosition {
   readonly size: number;
 }
 
-/** Bytes of whole batches one after the other: a segment, or a file. */
+/** A sequence of batches, such as a segment or a file. */
 export interface BatchBytes {
   readonly size: number;
-  /** Reads into `target` from `position` on; fewer bytes than it takes only at the end. */
+  /** Reads from `position` into `target`. The returned count is short only at the end. */
   readInto(target: Uint8Array, position: number): number;
 }
 
-/** How much is read at once where only headers are wanted, in bytes. */
+/** The read size for scanning headers. */
 const HEADER_SCAN_BYTES = 8 * 1024;
 
-/** How much is read at once where whole batches are wanted; a larger batch is read in one piece. */
-const WHOLE_SCAN_BYTES = 1024 * 1024;
+/** The read size for scanning entire batches. A larger batch is read in a single call. */
+const BATCH_SCAN_BYTES = 1024 * 1024;
 
 const headerScratch = new Uint8Array(HEADER_SCAN_BYTES);
 
 /**
- * The first batch, from `position` on, whose last offset is at or after `offset`; null at the end.
- * Reads headers only; a batch that is not whole ends the walk. Throws `CorruptBatchError` for a
- * length that no batch has: what follows it cannot be found.
+ * Returns the first batch from `position` whose last offset is at least `offset`, or null if there
+ * is none. Reads only headers and stops at a partial batch. Throws `CorruptBatchError` for an
+ * invalid length, because later batches cannot be located.
  */
 export function findBatch(
   segment: Segment,
@@ -47,11 +45,11 @@ export function findBatch(
   return walkHeaders(segment, position, ({ lastOffset }) => lastOffset >= offset);
 }
 
-/** The first batch from `position` on whose header is what is looked for; null at the end. */
+/** Returns the first batch from `position` whose header matches, or null if there is none. */
 function walkHeaders(
   segment: Segment,
   position: number,
-  isWanted: (batch: BatchView, position: number) => boolean,
+  matches: (batch: BatchView, position: number) => boolean,
 ): BatchPosition | null {
   let at = position;
   while (at + BATCH_HEADER_BYTES <= segment.size) {
@@ -63,10 +61,12 @@ function walkHeaders(
       batch.moveTo(inBlock);
       const { size } = batch;
       if (size < BATCH_HEADER_BYTES) {
-        throw new CorruptBatchError(`There is no batch at ${at + inBlock} of ${segment.logPath}`);
+        throw new CorruptBatchError(
+          `Invalid batch length at position ${at + inBlock} of ${segment.logPath}`,
+        );
       }
       if (at + inBlock + size > segment.size) return null;
-      if (isWanted(batch, at + inBlock)) {
+      if (matches(batch, at + inBlock)) {
         const { baseOffset, lastOffset } = batch;
         return { baseOffset, lastOffset, position: at + inBlock, size };
       }
@@ -77,21 +77,21 @@ function walkHeaders(
   return null;
 }
 
-/** The batch that holds `offset`, or the first one after it; null where the segment has neither. */
+/** Returns the batch that contains `offset` or the next batch, or null if there is neither. */
 export function translateOffset(segment: Segment, offset: number): BatchPosition | null {
   return findBatch(segment, offset, segment.indexes.lookup(offset).position);
 }
 
-/** Where the whole batches of a segment end. */
+/** The end of a segment's last complete batch. */
 export interface SegmentEnd {
-  /** The offset after the last batch; the segment's base offset where there is none. */
+  /** The offset after the last batch, or the base offset if the segment is empty. */
   readonly nextOffset: number;
   readonly position: number;
 }
 
 /**
- * The end of the segment's batches, found from its last index entry on by their headers.
- * Throws `CorruptBatchError` for a length that no batch has.
+ * Finds the end of a segment by scanning headers from its last index entry. Throws
+ * `CorruptBatchError` for an invalid length.
  */
 export function readEnd(segment: Segment): SegmentEnd {
   const { offset, position } = segment.indexes.last;
@@ -114,21 +114,21 @@ export function isTailValid(segment: Segment): boolean {
   return true;
 }
 
-/** The offset after the last batch of the segment; its base offset where it is empty. */
+/** Returns the offset after the last batch, or the base offset if the segment is empty. */
 export function readNextOffset(segment: Segment): number {
   return readEnd(segment).nextOffset;
 }
 
 /**
- * Walks whole batches from `position` on. The views are valid until the next step.
- * Ends before a batch that is not whole; throws `CorruptBatchError` for a header that no batch has.
+ * Yields the complete batches from `position`, stopping at a partial batch. Each view is valid
+ * until the next iteration. Throws `CorruptBatchError` for an invalid header.
  */
 export function* scanBatches(
   segment: BatchBytes,
   position: number,
-  bytesAtOnce = WHOLE_SCAN_BYTES,
+  readBytes = BATCH_SCAN_BYTES,
 ): Generator<{ batch: BatchView; position: number }> {
-  let scratch: Uint8Array = new Uint8Array(Math.min(bytesAtOnce, segment.size - position));
+  let scratch: Uint8Array = new Uint8Array(Math.min(readBytes, segment.size - position));
   let at = position;
   while (at < segment.size) {
     const bytes = scratch.subarray(0, segment.readInto(scratch, at));
@@ -145,13 +145,13 @@ export function* scanBatches(
     if (inBlock > 0) continue;
     if (bytes.length < LOG_OVERHEAD_BYTES) return;
     const needed = batch.moveTo(0).size;
-    // Where all of it was asked for, the file is shorter than it is said to be.
+    // If the buffer was large enough for the batch, the file is shorter than its reported size.
     if (needed <= scratch.length || at + needed > segment.size) return;
     scratch = new Uint8Array(needed);
   }
 }
 
-/** A record found by its time. */
+/** The result of a timestamp lookup. */
 export interface TimestampedOffset {
   readonly timestamp: number;
   readonly offset: number;
@@ -159,9 +159,9 @@ export interface TimestampedOffset {
 }
 
 /**
- * The first record at or after `timestamp`, with an offset at or after `startOffset`.
- * Throws `CorruptBatchError` where a batch on the way is damaged, `MissingKeyError` where it is encrypted
- * with a key that is not there.
+ * Returns the first record at or after both `timestamp` and `startOffset`, or null. Throws
+ * `CorruptBatchError` if a scanned batch is corrupt, and `MissingKeyError` if its encryption key is
+ * missing.
  */
 export function findByTimestamp(
   segment: Segment,
@@ -186,7 +186,7 @@ export function findByTimestamp(
   return null;
 }
 
-/** The first record that carries the segment's largest timestamp. */
+/** Returns the first record with the segment's max timestamp, or null if there is none. */
 export function findMaxTimestamp(
   segment: Segment,
   cipher: BatchCipher = KEYLESS,

@@ -18,13 +18,13 @@ import { batchOfSize, textRecord } from "../testing/batches.ts";
 
 const BASE = 100;
 
-function makeSegment(indexIntervalBytes = 4096): Segment {
+function createSegment(indexIntervalBytes = 4096): Segment {
   const files = new MemoryFiles();
   files.makeDirectory("/data/demo-0");
   return new Segment({
     files,
     openFiles: new OpenFiles(files, 100),
-    tail: new TailCache(1), // So that everything but the last append comes from the file.
+    tail: new TailCache(1), // Only the last append is cached.
     directory: "/data/demo-0",
     baseOffset: BASE,
     indexIntervalBytes,
@@ -45,9 +45,9 @@ function append(segment: Segment, offset: number, bytes: Uint8Array): void {
   segment.flush();
 }
 
-/** A segment of batches whose records have these times; offsets follow each other. */
+/** Creates a segment of batches with these record timestamps and consecutive offsets. */
 function segmentOfTimes(times: number[][], indexIntervalBytes?: number): Segment {
-  const segment = makeSegment(indexIntervalBytes);
+  const segment = createSegment(indexIntervalBytes);
   let offset = BASE;
   for (const batch of times) {
     append(segment, offset, buildBatch(batch.map((time) => textRecord("v", time))));
@@ -72,7 +72,7 @@ function bytesOf(...parts: Uint8Array[]): BatchBytes {
 const positions = (bytes: BatchBytes, from = 0) =>
   [...scanBatches(bytes, from)].map(({ position }) => position);
 
-Deno.test("scan: whole batches from a position on, however large", () => {
+Deno.test("scanBatches() yields complete batches of any size from a position", () => {
   const sizes = [100, 900_000, 500_000, 3_000_000, 80];
   const bytes = bytesOf(...sizes.map((size) => batchOfSize(size)));
   assertEquals(positions(bytes), [0, 100, 900_100, 1_400_100, 4_400_100]);
@@ -80,7 +80,7 @@ Deno.test("scan: whole batches from a position on, however large", () => {
   for (const { batch } of scanBatches(bytes, 0)) assertEquals(batch.isValid, true);
 });
 
-Deno.test("scan: it ends before a batch that is not whole", () => {
+Deno.test("scanBatches() stops at a partial batch", () => {
   const torn = batchOfSize(2_000_000);
   for (const length of [1, 11, 12, 16, 17, 60, 61, 1_500_000, 1_999_999]) {
     assertEquals(positions(bytesOf(batchOfSize(100), torn.subarray(0, length))), [0]);
@@ -88,13 +88,13 @@ Deno.test("scan: it ends before a batch that is not whole", () => {
   assertEquals(positions(bytesOf()), []);
 });
 
-Deno.test("scan: a header that no batch has is an error", () => {
+Deno.test("scanBatches() throws for an invalid header", () => {
   const zeros = bytesOf(batchOfSize(100), new Uint8Array(50));
   assertThrows(() => positions(zeros), CorruptBatchError, "length 0");
 });
 
-Deno.test("translating an offset gives the batch that holds it, or the first one after it", () => {
-  const segment = makeSegment(150);
+Deno.test("translateOffset() returns the batch that contains the offset, or the next batch", () => {
+  const segment = createSegment(150);
   for (const offset of [100, 103, 104, 110, 115]) append(segment, offset, batchOfSize(100));
   const at = (offset: number) => translateOffset(segment, offset)?.baseOffset ?? null;
   assertEquals([0, 100, 101, 103].map(at), [100, 100, 103, 103]);
@@ -108,8 +108,8 @@ Deno.test("translating an offset gives the batch that holds it, or the first one
   });
 });
 
-Deno.test("finding a batch reads headers only, over blocks and large batches", () => {
-  const segment = makeSegment(1 << 30);
+Deno.test("findBatch() follows headers across read blocks and large batches", () => {
+  const segment = createSegment(1 << 30);
   const sizes = [5000, 4000, 20_000, 100, 9000, 68];
   let position = 0;
   const expected = sizes.map((size, i) => {
@@ -121,8 +121,8 @@ Deno.test("finding a batch reads headers only, over blocks and large batches", (
   assertEquals(found, expected);
 });
 
-Deno.test("finding a batch ends where one is not whole", () => {
-  const segment = makeSegment();
+Deno.test("findBatch() stops at a partial batch", () => {
+  const segment = createSegment();
   append(segment, BASE, batchOfSize(100));
   const torn = batchOfSize(100);
   new BatchView(torn).baseOffset = BASE + 1;
@@ -130,25 +130,29 @@ Deno.test("finding a batch ends where one is not whole", () => {
   assertEquals(findBatch(segment, BASE + 1, 0), null);
 });
 
-Deno.test("finding a batch behind damage is an error, not the end", () => {
-  const segment = makeSegment();
+Deno.test("findBatch() throws at corruption instead of treating it as the end", () => {
+  const segment = createSegment();
   append(segment, BASE, batchOfSize(100));
   segment.append(new Uint8Array(200));
   assertEquals(findBatch(segment, BASE, 0)?.position, 0);
-  assertThrows(() => findBatch(segment, BASE + 1, 0), CorruptBatchError, "no batch at 100 of");
+  assertThrows(
+    () => findBatch(segment, BASE + 1, 0),
+    CorruptBatchError,
+    "Invalid batch length at position 100 of",
+  );
   assertThrows(() => readNextOffset(segment), CorruptBatchError, segment.logPath);
 });
 
-Deno.test("the next offset follows the last batch, with index entries and without", () => {
+Deno.test("readNextOffset() returns the offset after the last batch, with or without index entries", () => {
   for (const interval of [50, 150, 1 << 30]) {
-    const segment = makeSegment(interval);
+    const segment = createSegment(interval);
     assertEquals(readNextOffset(segment), BASE);
     for (const offset of [100, 103, 120]) append(segment, offset, batchOfSize(100));
     assertEquals(readNextOffset(segment), 121);
   }
 });
 
-Deno.test("by time: the first record at or after it, with its epoch", () => {
+Deno.test("findByTimestamp() returns the first record at or after the timestamp, with its epoch", () => {
   for (const interval of [0, 100, 1 << 30]) {
     const segment = segmentOfTimes([[10, 20], [15, 40, 30], [35], [50]], interval);
     const found = (timestamp: number, from = BASE) => {
@@ -158,16 +162,16 @@ Deno.test("by time: the first record at or after it, with its epoch", () => {
     assertEquals(found(-1), [100, 10, 7]);
     assertEquals(found(10), [100, 10, 7]);
     assertEquals(found(11), [101, 20, 7]);
-    assertEquals(found(21), [103, 40, 7], "records of a batch need not be in order of time");
+    assertEquals(found(21), [103, 40, 7], "timestamps within a batch may be out of order");
     assertEquals(found(41), [106, 50, 7]);
     assertEquals(found(51), null);
-    assertEquals(found(11, 102), [102, 15, 7], "nothing before the log's start");
+    assertEquals(found(11, 102), [102, 15, 7], "records below the log start offset are skipped");
     assertEquals(found(11, 103), [103, 40, 7]);
   }
 });
 
-Deno.test("by time: compressed batches are looked into, log append time counts for all records", () => {
-  const segment = makeSegment();
+Deno.test("findByTimestamp() searches compressed batches and applies LogAppendTime to all records", () => {
+  const segment = createSegment();
   const records = [10, 20, 30].map((time) => textRecord("v", time));
   append(segment, 100, buildBatch(records, { compression: 1 }));
   append(segment, 103, buildBatch(records, { logAppendTime: 99 }));
@@ -175,18 +179,18 @@ Deno.test("by time: compressed batches are looked into, log append time counts f
   assertEquals(findByTimestamp(segment, 31, BASE), { timestamp: 99, offset: 103, leaderEpoch: 7 });
 });
 
-Deno.test("largest time: the first record that has it", () => {
+Deno.test("findMaxTimestamp() returns the first record with the max timestamp", () => {
   for (const interval of [0, 100, 1 << 30]) {
     const segment = segmentOfTimes([[10], [15, 40, 40], [35], [40], [39]], interval);
     assertEquals(findMaxTimestamp(segment), { timestamp: 40, offset: 102, leaderEpoch: 7 });
   }
 });
 
-Deno.test("largest time: of records without times, the first one, as Kafka answers", () => {
+Deno.test("findMaxTimestamp() returns the first record if none has a timestamp, as Kafka does", () => {
   const segment = segmentOfTimes([[-1, -1], [-1]]);
   assertEquals(findMaxTimestamp(segment), { timestamp: -1, offset: 100, leaderEpoch: 7 });
 });
 
-Deno.test("largest time: none where there are no records", () => {
-  assertEquals(findMaxTimestamp(makeSegment()), null);
+Deno.test("findMaxTimestamp() returns null for an empty segment", () => {
+  assertEquals(findMaxTimestamp(createSegment()), null);
 });

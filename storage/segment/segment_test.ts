@@ -17,7 +17,7 @@ interface Fixture {
   readonly segment: Segment;
 }
 
-function makeSegment(options: Partial<SegmentOptions> & { tailBytesMax?: number } = {}): Fixture {
+function createSegment(options: Partial<SegmentOptions> & { tailBytesMax?: number } = {}): Fixture {
   const files = new MemoryFiles();
   files.makeDirectory(DIRECTORY);
   const tail = new TailCache(options.tailBytesMax ?? 1 << 20);
@@ -40,7 +40,7 @@ function segmentOn(files: MemoryFiles, tail: TailCache, options: Partial<Segment
   });
 }
 
-/** Appends a batch of one record of `size` bytes, as a log does. Returns its bytes. */
+/** Appends and indexes a single-record batch of `size` bytes, and returns its bytes. */
 function append(segment: Segment, offset: number, size: number, timestamp = 5000): Uint8Array {
   const bytes = batchOfSize(size, timestamp);
   const batch = new BatchView(bytes);
@@ -59,10 +59,10 @@ const read = (segment: Segment, position: number, length: number) => {
 const indexEntries = (files: MemoryFiles) =>
   files.readFile(`${DIRECTORY}/${offsetFileName(BASE, ".index")}`).toHex();
 
-Deno.test("segment: files are named by the base offset in 20 digits", () => {
+Deno.test("segment: file names are the base offset padded to 20 digits", () => {
   assertEquals(offsetFileName(0, ".log"), "00000000000000000000.log");
   assertEquals(offsetFileName(9007199254740991, ".index"), "00009007199254740991.index");
-  const { files } = makeSegment();
+  const { files } = createSegment();
   assertEquals(files.list(DIRECTORY).map(({ name }) => name), [
     "00000000000000001000.index",
     "00000000000000001000.log",
@@ -70,18 +70,18 @@ Deno.test("segment: files are named by the base offset in 20 digits", () => {
   ]);
 });
 
-Deno.test("segment: a new one begins empty, whatever an earlier one of its name left", () => {
-  const { files, tail, segment } = makeSegment();
+Deno.test("segment: create() replaces the files of an earlier segment with the same base offset", () => {
+  const { files, tail, segment } = createSegment();
   append(segment, BASE, 100);
   segment.seal();
   segment.close();
-  const again = segmentOn(files, tail).create();
-  assertEquals([again.size, files.readFile(again.logPath).length], [0, 0]);
-  assertEquals(again.indexes.largestTime.timestamp, -1);
+  const reopened = segmentOn(files, tail).create();
+  assertEquals([reopened.size, files.readFile(reopened.logPath).length], [0, 0]);
+  assertEquals(reopened.indexes.largestTime.timestamp, -1);
 });
 
-Deno.test("segment: what was appended is read at once, and is on file after the flush", () => {
-  const { files, segment } = makeSegment();
+Deno.test("segment: appended bytes are readable immediately and written by flush()", () => {
+  const { files, segment } = createSegment();
   const bytes = append(segment, BASE, 100);
   assertEquals(read(segment, 0, 100), bytes);
   assertEquals(files.readFile(segment.logPath).length, 0);
@@ -91,8 +91,8 @@ Deno.test("segment: what was appended is read at once, and is on file after the 
   assertEquals([segment.size, segment.writtenSize], [100, 100]);
 });
 
-Deno.test("segment: one flush takes several appends to the file in one write", () => {
-  const { files, segment } = makeSegment();
+Deno.test("segment: flush() combines multiple appends into one write", () => {
+  const { files, segment } = createSegment();
   let writes = 0;
   files.failure = (operation) => {
     if (operation === "write") writes++;
@@ -104,20 +104,20 @@ Deno.test("segment: one flush takes several appends to the file in one write", (
   assertEquals(writes, 1);
 });
 
-Deno.test("segment: a large batch is on file at once, behind what was appended before it", () => {
-  const { files, tail, segment } = makeSegment();
+Deno.test("segment: a large batch is written immediately, after earlier appends", () => {
+  const { files, tail, segment } = createSegment();
   const all = [100, 300_000, 200].map((size, i) => append(segment, BASE + i, size));
   const bytes = Uint8Array.from(all.flatMap((each) => [...each]));
   assertEquals([segment.size, segment.writtenSize], [300_300, 300_100]);
   assertEquals(files.readFile(segment.logPath), bytes.subarray(0, 300_100));
-  assert(tail.size < 300_000, "the large batch takes no memory");
+  assert(tail.size < 300_000, "the large batch is not cached");
   for (const [position, length] of [[0, 300_300], [50, 100], [300_000, 300], [300_100, 200]]) {
     assertEquals(read(segment, position, length), bytes.subarray(position, position + length));
   }
 });
 
-Deno.test("segment: a large batch that could not be written is not there, and fits again", () => {
-  const { files, segment } = makeSegment();
+Deno.test("segment: a failed write of a large batch leaves the size unchanged and can be retried", () => {
+  const { files, segment } = createSegment();
   const before = append(segment, BASE, 100);
   segment.flush();
   files.failure = () => new Error("the disk is full");
@@ -129,10 +129,10 @@ Deno.test("segment: a large batch that could not be written is not there, and fi
   assertEquals(read(segment, 100, 300_000), after);
 });
 
-Deno.test("segment: memory and file give the same bytes, wherever the one ends", () => {
+Deno.test("segment: reads return the same bytes regardless of how much is cached", () => {
   const random = new SeededRandom(5);
   for (const tailBytesMax of [1, 40_000, 1 << 20]) {
-    const { segment } = makeSegment({ tailBytesMax });
+    const { segment } = createSegment({ tailBytesMax });
     const all: number[] = [];
     for (let i = 0; i < 60; i++) {
       all.push(...append(segment, BASE + i, 100 + Math.floor(random.fraction() * 3000)));
@@ -149,29 +149,29 @@ Deno.test("segment: memory and file give the same bytes, wherever the one ends",
   }
 });
 
-Deno.test("segment: a read beyond the end gives what there is", () => {
-  const { segment } = makeSegment();
+Deno.test("segment: a read past the end returns only the available bytes", () => {
+  const { segment } = createSegment();
   const bytes = append(segment, BASE, 100);
   assertEquals(read(segment, 90, 50), bytes.subarray(90));
   assertEquals(read(segment, 100, 50).length, 0);
   assertEquals(read(segment, 200, 50).length, 0);
 });
 
-Deno.test("segment: an index entry follows after more than the interval, of the batch then begun", () => {
-  const { files, segment } = makeSegment({ indexIntervalBytes: 200 });
+Deno.test("segment: a batch is indexed once more than index.interval.bytes precede it", () => {
+  const { files, segment } = createSegment({ indexIntervalBytes: 200 });
   append(segment, 1000, 100, 5000);
   append(segment, 1001, 100, 9000); // 100 bytes since the last entry: not enough.
-  append(segment, 1002, 100, 7000); // 200: not more than the interval.
-  append(segment, 1003, 100, 7000); // 300: an entry.
+  append(segment, 1002, 100, 7000); // 200 bytes: equal to the interval.
+  append(segment, 1003, 100, 7000); // 300 bytes: adds an entry.
   append(segment, 1004, 100, 7000);
   segment.seal();
   assertEquals(indexEntries(files), "00000003" + "0000012c");
   const time = files.readFile(`${DIRECTORY}/${offsetFileName(BASE, ".timeindex")}`).toHex();
-  assertEquals(time, "0000000000002328" + "00000001", "the largest time so far, and where it was");
+  assertEquals(time, "0000000000002328" + "00000001", "the max timestamp so far and its offset");
 });
 
-Deno.test("segment: sealing adds the largest time, unless its entry is there", () => {
-  const { segment } = makeSegment();
+Deno.test("segment: seal() adds the max timestamp to the time index only once", () => {
+  const { segment } = createSegment();
   append(segment, 1000, 100, 5000);
   append(segment, 1001, 100, 9000);
   append(segment, 1002, 100, 8000);
@@ -182,30 +182,30 @@ Deno.test("segment: sealing adds the largest time, unless its entry is there", (
   assertEquals(segment.indexes.times.count, 1);
 });
 
-Deno.test("segment: an opened one knows its size and its largest time", () => {
-  const { files, tail, segment } = makeSegment();
+Deno.test("segment: open() restores the size and max timestamp", () => {
+  const { files, tail, segment } = createSegment();
   const bytes = append(segment, 1000, 100, 5000);
   segment.seal();
   segment.close();
-  const again = segmentOn(files, tail).open();
-  assertEquals([again.size, again.writtenSize], [100, 100]);
-  assertEquals(again.indexes.largestTime, { timestamp: 5000, offset: 1000 });
-  assertEquals(read(again, 0, 100), bytes);
-  append(again, 1001, 120);
-  again.flush();
-  assertEquals(files.readFile(again.logPath).length, 220);
+  const reopened = segmentOn(files, tail).open();
+  assertEquals([reopened.size, reopened.writtenSize], [100, 100]);
+  assertEquals(reopened.indexes.largestTime, { timestamp: 5000, offset: 1000 });
+  assertEquals(read(reopened, 0, 100), bytes);
+  append(reopened, 1001, 120);
+  reopened.flush();
+  assertEquals(files.readFile(reopened.logPath).length, 220);
 });
 
-Deno.test("segment: it holds offsets whose distance from its base is an int32", () => {
-  const { segment } = makeSegment();
+Deno.test("segment: canHold() requires the relative offset to be a non-negative int32", () => {
+  const { segment } = createSegment();
   assertEquals(segment.canHold(BASE - 1), false);
   assertEquals(segment.canHold(BASE), true);
   assertEquals(segment.canHold(BASE + 0x7fffffff), true);
   assertEquals(segment.canHold(BASE + 0x80000000), false);
 });
 
-Deno.test("segment: truncating cuts memory, file and indexes; the time of the rest stays known", () => {
-  const { files, segment } = makeSegment({ indexIntervalBytes: 50 });
+Deno.test("segment: truncate() shortens the cache, file and indexes, and updates the max timestamp", () => {
+  const { files, segment } = createSegment({ indexIntervalBytes: 50 });
   append(segment, 1000, 100, 5000);
   append(segment, 1001, 100, 4000);
   append(segment, 1002, 100, 9000);
@@ -222,8 +222,8 @@ Deno.test("segment: truncating cuts memory, file and indexes; the time of the re
   assertEquals(files.readFile(segment.logPath), bytes);
 });
 
-Deno.test("segment: truncating keeps the largest time though no index entry has it", () => {
-  const { segment } = makeSegment();
+Deno.test("segment: truncate() preserves a max timestamp that is not in the time index", () => {
+  const { segment } = createSegment();
   append(segment, 1000, 100, 9000);
   append(segment, 1001, 100, 5000);
   append(segment, 1002, 100, 7000);
@@ -231,8 +231,8 @@ Deno.test("segment: truncating keeps the largest time though no index entry has 
   assertEquals(segment.indexes.largestTime, { timestamp: 9000, offset: 1000 });
 });
 
-Deno.test("segment: a closed one gives no bytes, takes none and keeps no memory", async () => {
-  const { files, tail, segment } = makeSegment();
+Deno.test("segment: a closed segment reads nothing, writes nothing and holds no memory", async () => {
+  const { files, tail, segment } = createSegment();
   append(segment, 1000, 100);
   segment.flush();
   segment.close();
@@ -240,19 +240,19 @@ Deno.test("segment: a closed one gives no bytes, takes none and keeps no memory"
   assertEquals(read(segment, 0, 100).length, 0);
   files.remove(segment.logPath);
   await segment.syncData();
-  assert(!files.exists(segment.logPath), "it must not come back");
+  assert(!files.exists(segment.logPath), "the file must not be re-created");
 });
 
-Deno.test("segment: closing writes nothing", () => {
-  const { files, tail, segment } = makeSegment();
+Deno.test("segment: close() writes nothing", () => {
+  const { files, tail, segment } = createSegment();
   append(segment, 1000, 100);
   segment.close();
   assertEquals(files.readFile(segment.logPath).length, 0);
   assertEquals(tail.size, 0);
 });
 
-Deno.test("segment: a write that failed is tried again, at its place", () => {
-  const { files, segment } = makeSegment();
+Deno.test("segment: a failed flush is retried at the same position", () => {
+  const { files, segment } = createSegment();
   const bytes = append(segment, 1000, 100);
   files.failure = () => new Error("the disk is full");
   assertThrows(() => segment.flush(), Error, "the disk is full");
@@ -261,18 +261,18 @@ Deno.test("segment: a write that failed is tried again, at its place", () => {
   assertEquals(files.readFile(segment.logPath), bytes);
 });
 
-Deno.test("segment: forcing to the device writes before, and tells of a failure", async () => {
-  const { files, segment } = makeSegment();
+Deno.test("segment: syncData() flushes first and rejects if the fsync fails", async () => {
+  const { files, segment } = createSegment();
   const bytes = append(segment, 1000, 100);
   await segment.syncData();
   files.crash();
   assertEquals(files.readFile(segment.logPath), bytes);
-  files.failure = (operation) => operation === "sync" ? new Error("the disk is gone") : null;
-  await assertRejects(() => segment.syncData(), Error, "the disk is gone");
+  files.failure = (operation) => operation === "sync" ? new Error("disk failure") : null;
+  await assertRejects(() => segment.syncData(), Error, "disk failure");
 });
 
-Deno.test("segment: a failure to force one that is closed meanwhile is no failure", async () => {
-  const { files, segment } = makeSegment();
+Deno.test("segment: syncData() ignores an error if the segment was closed concurrently", async () => {
+  const { files, segment } = createSegment();
   append(segment, 1000, 100);
   files.failure = (operation) => {
     if (operation !== "sync") return null;
@@ -282,8 +282,8 @@ Deno.test("segment: a failure to force one that is closed meanwhile is no failur
   await segment.syncData();
 });
 
-Deno.test("segment: once sealed, its indexes go to the device with it", async () => {
-  const { files, segment } = makeSegment({ indexIntervalBytes: 50 });
+Deno.test("segment: syncData() also fsyncs the indexes of a sealed segment", async () => {
+  const { files, segment } = createSegment({ indexIntervalBytes: 50 });
   append(segment, 1000, 100, 5000);
   append(segment, 1001, 100, 9000);
   segment.seal();
@@ -293,8 +293,8 @@ Deno.test("segment: once sealed, its indexes go to the device with it", async ()
   assertEquals(files.readFile(segment.paths[2]).length, 12);
 });
 
-Deno.test("segment: its paths are all files that it may have", () => {
-  const { segment } = makeSegment();
+Deno.test("segment: paths lists every file that a segment can have", () => {
+  const { segment } = createSegment();
   const suffixes = segment.paths.map((path) => path.split("/").at(-1)!.slice(20));
   assertEquals(suffixes, [".log", ".index", ".timeindex", ".txnindex"]);
 });

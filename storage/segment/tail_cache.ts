@@ -1,58 +1,58 @@
 /**
- * The memory tail: what was appended last, in chunks that all logs share a bounded amount of.
+ * A bounded cache of the most recently appended bytes, in chunks, shared by all logs.
  *
- * An append copies into the newest chunk of its segment; one write per turn of the event loop takes
- * what is new from there to the file, and readers that keep up are served from it. The oldest chunk
- * makes room for the newest, whichever log it belongs to, once it is on file.
+ * An append copies into the newest chunk of its segment. One write per event loop iteration flushes
+ * the new bytes to the file, and consumers that are caught up read from the cache. The oldest
+ * flushed chunk is evicted first, regardless of its log.
  *
- * Buffers are used again as long as they fit the bound: for each few MB of new ones V8 collects all
- * garbage there is, which holds the event loop for milliseconds each time.
+ * Buffers are reused within the size limit, because every few MB of new buffers trigger a full V8
+ * garbage collection, which blocks the event loop for milliseconds.
  */
 
-/** Chunks come in these sizes, in bytes; a log that fills one gets the next larger. */
+/** The chunk size classes. A log that fills a chunk gets the next larger size. */
 const CHUNK_BYTES = [16 << 10, 64 << 10, 256 << 10, 1 << 20];
 
-/** A run of bytes of one segment. */
+/** A contiguous byte range of one segment. */
 export interface TailChunk {
   readonly buffer: Uint8Array;
-  /** Where in the segment's file the chunk begins, and how many bytes of it are in use. */
+  /** The position of the chunk in the segment file. `length` is the number of bytes in use. */
   readonly position: number;
   length: number;
-  /** How many of them are on file. */
+  /** The number of bytes that have been written to the file. */
   written: number;
-  /** Index into the chunk sizes; -1 for one of its own size. */
+  /** An index into `CHUNK_BYTES`, or -1 for an oversized chunk. */
   readonly sizeClass: number;
-  /** Takes the chunk from its segment. */
+  /** Removes the chunk from its segment. */
   readonly evict: () => void;
 }
 
 export class TailCache {
   /** In order of allocation. */
   private readonly chunks = new Set<TailChunk>();
-  /** Buffers that no chunk has at present, by their sizes. */
+  /** Unused buffers, by size class. */
   private readonly spare: Uint8Array[][] = CHUNK_BYTES.map(() => []);
   private bytes = 0;
   private spareBytes = 0;
 
-  /** After each allocation there are at most `bytesMax` in all, but for what is not on file yet. */
+  /** @param bytesMax The size limit after each allocation. Only unflushed chunks can exceed it. */
   constructor(private readonly bytesMax: number) {}
 
-  /** The bytes that chunks hold at present. */
+  /** The total size of the chunks in use, in bytes. */
   get size(): number {
     return this.bytes;
   }
 
-  /** The bytes that are kept for later chunks. */
+  /** The total size of the unused buffers, in bytes. */
   get spareSize(): number {
     return this.spareBytes;
   }
 
   /**
-   * A chunk for at least `needed` bytes at `position` of a segment. `grown` is the size class of
-   * the segment's last chunk plus one, where that chunk filled up.
+   * Allocates a chunk of at least `needed` bytes for `position` in a segment. If the segment's last
+   * chunk filled up, `sizeClassMin` is that chunk's size class plus one.
    */
-  allocate(position: number, needed: number, grown: number, evict: () => void): TailChunk {
-    let sizeClass = Math.min(grown, CHUNK_BYTES.length - 1);
+  allocate(position: number, needed: number, sizeClassMin: number, evict: () => void): TailChunk {
+    let sizeClass = Math.min(sizeClassMin, CHUNK_BYTES.length - 1);
     while (sizeClass >= 0 && sizeClass < CHUNK_BYTES.length && CHUNK_BYTES[sizeClass] < needed) {
       sizeClass++;
     }
@@ -73,7 +73,7 @@ export class TailCache {
     return buffer;
   }
 
-  /** Gives up spare buffers, small ones first, until what is left fits the bound. */
+  /** Frees unused buffers, smallest first, until the cache is within its limit. */
   private limitSpare(): void {
     for (let i = 0; i < this.spare.length; i++) {
       while (this.bytes + this.spareBytes > this.bytesMax && this.takeSpare(i) !== undefined);
@@ -87,7 +87,7 @@ export class TailCache {
     }
   }
 
-  /** Gives a chunk back; nobody may read it any more. */
+  /** Returns a chunk to the cache. It must not be read afterward. */
   release(chunk: TailChunk): void {
     if (!this.chunks.delete(chunk)) return;
     this.bytes -= chunk.buffer.length;

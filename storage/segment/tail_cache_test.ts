@@ -8,7 +8,7 @@ import { TailCache, type TailChunk } from "./tail_cache.ts";
 
 const KIB = 1024;
 
-/** Allocates a chunk and says in `evicted` when it is taken away. */
+/** Allocates a chunk whose name is added to `evicted` when it is evicted. */
 function allocate(
   cache: TailCache,
   needed: number,
@@ -20,13 +20,13 @@ function allocate(
 const fill = (chunk: TailChunk) => chunk.length = chunk.buffer.length;
 const write = (chunk: TailChunk) => chunk.written = chunk.length;
 
-Deno.test("tail: the first chunk is small, the next ones of a busy log larger", () => {
+Deno.test("tail cache: chunks start small and grow for a busy log", () => {
   const cache = new TailCache(64 * KIB * KIB);
   const sizes = [0, 1, 2, 3, 4, 9].map((grown) => allocate(cache, 100, { grown }).buffer.length);
   assertEquals(sizes, [16 * KIB, 64 * KIB, 256 * KIB, KIB * KIB, KIB * KIB, KIB * KIB]);
 });
 
-Deno.test("tail: a chunk has room for what it is made for, at any size", () => {
+Deno.test("tail cache: a chunk is always at least as large as requested", () => {
   const cache = new TailCache(64 * KIB * KIB);
   assertEquals(allocate(cache, 16 * KIB).buffer.length, 16 * KIB);
   assertEquals(allocate(cache, 16 * KIB + 1).buffer.length, 64 * KIB);
@@ -35,7 +35,7 @@ Deno.test("tail: a chunk has room for what it is made for, at any size", () => {
   assertEquals([large.buffer.length, large.sizeClass], [3 * KIB * KIB, -1]);
 });
 
-Deno.test("tail: the oldest chunks that are on file make room for a new one", () => {
+Deno.test("tail cache: the oldest flushed chunks are evicted first", () => {
   const cache = new TailCache(64 * KIB);
   const evicted: string[] = [];
   for (const name of ["a", "b", "c", "d"]) write(allocate(cache, 1, { evicted, name }));
@@ -47,7 +47,7 @@ Deno.test("tail: the oldest chunks that are on file make room for a new one", ()
   assertEquals(evicted, ["a", "b", "c", "d", "e"]);
 });
 
-Deno.test("tail: what is not on file yet stays, though the limit be passed", () => {
+Deno.test("tail cache: unflushed chunks are never evicted", () => {
   const cache = new TailCache(32 * KIB);
   const evicted: string[] = [];
   const [a, b] = ["a", "b"].map((name) => allocate(cache, 1, { evicted, name }));
@@ -62,7 +62,7 @@ Deno.test("tail: what is not on file yet stays, though the limit be passed", () 
   assertLessOrEqual(cache.size, 32 * KIB);
 });
 
-Deno.test("tail: a chunk that is given back is used again, one of its own size is not", () => {
+Deno.test("tail cache: released buffers are reused, unless they are oversized", () => {
   const cache = new TailCache(64 * KIB * KIB);
   const chunk = allocate(cache, 1);
   cache.release(chunk);
@@ -73,7 +73,7 @@ Deno.test("tail: a chunk that is given back is used again, one of its own size i
   assert(allocate(cache, 2 * KIB * KIB).buffer !== large.buffer);
 });
 
-Deno.test("tail: giving a chunk back twice does nothing the second time", () => {
+Deno.test("tail cache: release() is idempotent", () => {
   const cache = new TailCache(64 * KIB * KIB);
   const evicted: string[] = [];
   const chunk = allocate(cache, 1, { evicted, name: "a" });
@@ -85,7 +85,7 @@ Deno.test("tail: giving a chunk back twice does nothing the second time", () => 
   assertEquals(cache.size, 32 * KIB);
 });
 
-Deno.test("tail: all that a log gave back serves the next one", () => {
+Deno.test("tail cache: all buffers released by one log are reused by the next", () => {
   const cache = new TailCache(64 * KIB * KIB);
   const busy = () => Array.from({ length: 60 }, () => allocate(cache, 1, { grown: 3 }));
   const first = busy();
@@ -94,7 +94,7 @@ Deno.test("tail: all that a log gave back serves the next one", () => {
   assertEquals(busy().filter(({ buffer }) => buffers.has(buffer)).length, 60);
 });
 
-Deno.test("tail: spare buffers count to the bound, and make way for others", () => {
+Deno.test("tail cache: unused buffers count toward the limit and are freed when needed", () => {
   const cache = new TailCache(4 * KIB * KIB);
   const large = Array.from({ length: 4 }, () => allocate(cache, KIB * KIB));
   for (const chunk of large) cache.release(chunk);

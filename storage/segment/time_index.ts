@@ -1,6 +1,6 @@
 /**
- * The sparse time index of a segment (`.timeindex`): pairs of int64 timestamp and int32 relative
- * offset, both ascending. An entry says: up to this offset no timestamp is larger.
+ * The sparse time index of a segment (`.timeindex`). Each entry is an int64 timestamp and an int32
+ * relative offset, both ascending. The timestamp is the largest one up to that offset.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { getInt64, setInt64 } from "../../protocol/records/batch.ts";
@@ -10,7 +10,7 @@ import { IndexPages } from "./index_pages.ts";
 export const TIME_ENTRY_BYTES = 12;
 
 export interface TimestampOffset {
-  /** Milliseconds since 1970; -1 for none. */
+  /** Unix time in milliseconds, or -1 for none. */
   readonly timestamp: number;
   readonly offset: number;
 }
@@ -24,7 +24,7 @@ const TIME_ENTRIES: EntryKind = {
       const entryTimestamp = getInt64(entries, at);
       const entryOffset = entries.getInt32(at + 8);
       if (entryTimestamp <= timestamp || entryOffset < offset) {
-        return `relative offset ${entryOffset} has time ${entryTimestamp}`;
+        return `relative offset ${entryOffset} has timestamp ${entryTimestamp}`;
       }
       timestamp = entryTimestamp;
       offset = entryOffset;
@@ -33,7 +33,7 @@ const TIME_ENTRIES: EntryKind = {
   },
 };
 
-/** Look-ups throw `CorruptIndexError` where they meet entries that do not ascend. */
+/** Lookups throw `CorruptIndexError` if they find entries that are out of order. */
 export class TimeIndex extends IndexEntries {
   constructor(
     files: FileSystem,
@@ -45,12 +45,12 @@ export class TimeIndex extends IndexEntries {
     super(files, path, pages, TIME_ENTRIES);
   }
 
-  /** One entry less than fits: the last place is kept for the segment's largest timestamp. */
+  /** The last slot is reserved for the segment's max timestamp. */
   get isFull(): boolean {
     return this.count >= Math.floor(this.bytesMax / TIME_ENTRY_BYTES) - 1;
   }
 
-  /** The last entry; one without a timestamp where there is none. */
+  /** The last entry, or an entry with timestamp -1 if the index is empty. */
   get last(): TimestampOffset {
     return this.entryBefore(this.count);
   }
@@ -64,7 +64,7 @@ export class TimeIndex extends IndexEntries {
     }));
   }
 
-  /** Adds an entry where its timestamp is larger than the last one. */
+  /** Adds an entry if its timestamp is larger than the last entry's. */
   maybeAppend(timestamp: number, offset: number): void {
     if (timestamp <= this.last.timestamp) return;
     const at = this.addEntry();
@@ -72,12 +72,14 @@ export class TimeIndex extends IndexEntries {
     this.added.setInt32(at + 8, offset - this.baseOffset);
   }
 
-  /** The last entry at or before `timestamp`; the segment's beginning where there is none. */
+  /**
+   * Returns the last entry at or before `timestamp`, or the start of the segment if there is none.
+   */
   lookup(timestamp: number): TimestampOffset {
     return this.entryBefore(this.countWhile((entries, at) => getInt64(entries, at) <= timestamp));
   }
 
-  /** Forgets all entries at or after `offset`. */
+  /** Removes all entries at or after `offset`. */
   truncateTo(offset: number): void {
     const relative = offset - this.baseOffset;
     this.truncate(this.countWhile((entries, at) => entries.getInt32(at + 8) < relative));

@@ -1,6 +1,6 @@
 /**
- * The aborted transactions of a segment (`.txnindex`, KIP-98), in the order of their markers. A
- * segment without any has no such file.
+ * The aborted transactions of a segment (`.txnindex`, KIP-98), in the order of their markers. The
+ * file exists only if the segment has an aborted transaction.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { getInt64, setInt64 } from "../../protocol/records/batch.ts";
@@ -11,18 +11,18 @@ import type { IndexPages } from "./index_pages.ts";
 const VERSION = 0;
 const ENTRY_BYTES = 34;
 
-/** A transaction that was aborted, by the offsets of its first record and of its marker. */
+/** An aborted transaction, from its first record (`firstOffset`) to its marker (`lastOffset`). */
 export interface AbortedTransaction {
   readonly producerId: number;
   readonly firstOffset: number;
   readonly lastOffset: number;
-  /** The last stable offset once the marker was written. */
+  /** The last stable offset after the marker was written. */
   readonly lastStableOffset: number;
 }
 
 /**
- * Reads an index; a file that is not there has no entries, a torn one at its end does not count.
- * Throws `MalformedFileError` for a version that is not known.
+ * Reads all entries, ignoring a torn entry at the end. A missing file has no entries. Throws
+ * `MalformedFileError` for an unknown version.
  */
 export function readTransactionIndex(files: FileSystem, path: string): AbortedTransaction[] {
   if (files.status(path) === null) return [];
@@ -33,7 +33,7 @@ export function readTransactionIndex(files: FileSystem, path: string): AbortedTr
     const at = i * ENTRY_BYTES;
     const version = view.getInt16(at);
     if (version > VERSION) {
-      throw new MalformedFileError(`Cannot read ${path}: version ${version} is not known`);
+      throw new MalformedFileError(`Cannot read ${path}: unknown version ${version}`);
     }
     return readEntry(view, at);
   });
@@ -56,7 +56,7 @@ function writeEntry(view: DataView, at: number, entry: AbortedTransaction): void
   setInt64(view, at + 26, entry.lastStableOffset);
 }
 
-/** The entries as they stand in an index. */
+/** Encodes entries in the index file format. */
 export function transactionIndexBytes(entries: readonly AbortedTransaction[]): Uint8Array {
   const bytes = new Uint8Array(entries.length * ENTRY_BYTES);
   const view = new DataView(bytes.buffer);
@@ -70,11 +70,13 @@ const TRANSACTION_ENTRIES: EntryKind = {
     let marker = -1;
     for (let at = 0; at < entries.byteLength; at += ENTRY_BYTES) {
       const version = entries.getInt16(at);
-      if (version > VERSION) return `an entry has version ${version}, which is not known`;
+      if (version > VERSION) return `unknown version ${version}`;
       const { firstOffset, lastOffset } = readEntry(entries, at);
-      if (lastOffset <= marker) return `a marker at offset ${lastOffset} follows one at ${marker}`;
+      if (lastOffset <= marker) {
+        return `the marker at offset ${lastOffset} follows a marker at offset ${marker}`;
+      }
       if (firstOffset >= lastOffset) {
-        return `the marker of offset ${firstOffset} is at ${lastOffset}`;
+        return `the transaction that starts at offset ${firstOffset} ends at offset ${lastOffset}`;
       }
       marker = lastOffset;
     }
@@ -82,7 +84,7 @@ const TRANSACTION_ENTRIES: EntryKind = {
   },
 };
 
-/** The index of one segment. Its file is written at once: few transactions are aborted. */
+/** The transaction index of one segment. Entries are written immediately, since aborts are rare. */
 export class TransactionIndex extends IndexEntries {
   constructor(files: FileSystem, path: string, pages: IndexPages) {
     super(files, path, pages, TRANSACTION_ENTRIES);
@@ -95,8 +97,8 @@ export class TransactionIndex extends IndexEntries {
   }
 
   /**
-   * Adds to `found` the transactions of which records lie between `offset` and `upperOffset`. Returns
-   * whether later segments have none of them.
+   * Adds the transactions that overlap the range from `offset` to `upperOffset` to `found`. Returns
+   * true if later segments need not be searched.
    */
   collect(offset: number, upperOffset: number, found: AbortedTransaction[]): boolean {
     const { count } = this;
@@ -109,23 +111,23 @@ export class TransactionIndex extends IndexEntries {
     return false;
   }
 
-  /** How many transactions have their markers before `offset`. */
+  /** Counts the transactions whose markers are before `offset`. */
   private countBefore(offset: number): number {
     return this.countWhile((entries, at) => getInt64(entries, at + 18) < offset);
   }
 
-  /** Forgets transactions whose markers lie at or after `offset`. */
+  /** Removes the transactions whose markers are at or after `offset`. */
   truncateTo(offset: number): void {
     const { count } = this;
     if (count === 0) return;
-    const kept = this.countBefore(offset);
-    if (kept === count) return;
-    this.truncate(kept);
-    if (kept > 0) this.persist();
+    const retained = this.countBefore(offset);
+    if (retained === count) return;
+    this.truncate(retained);
+    if (retained > 0) this.persist();
     else this.files.remove(this.path);
   }
 
-  /** Lets the index hold these, and brings them to the device where the file does not. */
+  /** Replaces all entries. Rewrites and fsyncs the file only if its contents differ. */
   replace(entries: readonly AbortedTransaction[]): void {
     const bytes = transactionIndexBytes(entries);
     if (this.holds(bytes)) return;
@@ -149,10 +151,14 @@ export class TransactionIndex extends IndexEntries {
     return this.files.readFile(this.path).every((byte, i) => byte === expected[i]);
   }
 
-  /** Throws `CorruptIndexError` for a file that cannot be the index of a segment from `baseOffset` on. */
+  /**
+   * Throws `CorruptIndexError` if the file is invalid for a segment that starts at `baseOffset`.
+   */
   check(baseOffset: number): void {
     this.checkFile();
     if (this.countBefore(baseOffset) === 0) return;
-    throw new CorruptIndexError(`${this.path} holds a marker from before offset ${baseOffset}`);
+    throw new CorruptIndexError(
+      `${this.path} contains a marker below the base offset ${baseOffset}`,
+    );
   }
 }

@@ -9,14 +9,14 @@ const ENTRIES = [
   { producerId: 2 ** 40, firstOffset: 12, lastOffset: 2 ** 33, lastStableOffset: 2 ** 33 + 1 },
 ];
 
-Deno.test("transaction index: an entry is version, producer, first, last and last stable offset", () => {
+Deno.test("transaction index: an entry has a version, a producer ID and three offsets", () => {
   assertEquals(
     transactionIndexBytes(ENTRIES.slice(0, 1)).toHex(),
     "0000" + "0000000000000007" + "000000000000000a" + "0000000000000013" + "000000000000000c",
   );
 });
 
-Deno.test("transaction index: what is written is read, a torn entry at the end is not", () => {
+Deno.test("transaction index: entries round-trip, and a torn last entry is ignored", () => {
   const files = new MemoryFiles();
   const bytes = transactionIndexBytes(ENTRIES);
   files.put(PATH, bytes);
@@ -25,11 +25,11 @@ Deno.test("transaction index: what is written is read, a torn entry at the end i
   assertEquals(readTransactionIndex(files, PATH), ENTRIES.slice(0, 1));
 });
 
-Deno.test("transaction index: most segments have none", () => {
+Deno.test("transaction index: a missing file has no entries", () => {
   assertEquals(readTransactionIndex(new MemoryFiles(), PATH), []);
 });
 
-Deno.test("transaction index: a version that is not known is refused", () => {
+Deno.test("transaction index: an unknown version is rejected", () => {
   const files = new MemoryFiles();
   const bytes = transactionIndexBytes(ENTRIES);
   bytes[1] = 1;
