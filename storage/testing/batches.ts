@@ -1,13 +1,13 @@
-/** Batches as clients send them, for tests. */
+/** Builds client record batches for tests. */
 import { BatchView } from "../../protocol/records/batch.ts";
 import { type BatchOptions, buildBatch, type RecordInput } from "../../protocol/records/builder.ts";
 
-/** When records of tests are from, unless they say otherwise: milliseconds since 1970. */
+/** The default record timestamp, as Unix time in milliseconds. */
 export const TEST_TIME_MS = 1_700_000_000_000;
 
 const encoder = new TextEncoder();
 
-/** A record with a text as its value, and as its key where there is one. */
+/** Builds a record with a string value and an optional string key. */
 export function textRecord(
   value: string,
   timestamp: number = TEST_TIME_MS,
@@ -20,7 +20,7 @@ export function textRecord(
   };
 }
 
-/** One batch of records with these texts as values, all of the same time. */
+/** Builds a batch with one record per value, all with the same timestamp. */
 export function textBatch(
   values: readonly string[],
   options: BatchOptions & { readonly timestamp?: number } = {},
@@ -28,16 +28,16 @@ export function textBatch(
   return buildBatch(values.map((value) => textRecord(value, options.timestamp)), options);
 }
 
-/** One batch of one record, `size` bytes long altogether (68 at least). */
+/** Builds a single-record batch of exactly `size` bytes (at least 68). */
 export function batchOfSize(size: number, timestamp: number = TEST_TIME_MS): Uint8Array {
   for (let length = size - 67; length >= 0; length--) {
     const bytes = buildBatch([{ timestamp, value: new Uint8Array(length).fill(97) }]);
     if (bytes.length === size) return bytes;
   }
-  throw new RangeError(`There is no batch of ${size} bytes`);
+  throw new RangeError(`Cannot build a batch of exactly ${size} bytes`);
 }
 
-/** A batch of an idempotent producer, its sequence numbers beginning at `sequence`. */
+/** Builds an idempotent producer's batch that starts at `baseSequence`. */
 export function producerBatch(
   producerId: number,
   producerEpoch: number,

@@ -1,4 +1,4 @@
-/** A node whose logs are compacted, and what a test does to them. */
+/** Helpers for testing a node with compacted logs. */
 import { inLaterTurn } from "../../lib/async/clock.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogConfig } from "../log/log_config.ts";
@@ -14,7 +14,7 @@ export function started(node = new TestManager()): TestManager {
   return node;
 }
 
-/** Appends a segment of one batch, as `a=1 b=1`. */
+/** Appends a segment with one batch, written as `a=1 b=1`. */
 export function segment(node: TestManager, log: PartitionLog, texts: string): void {
   node.clock.advance(2000);
   const batch = keyedBatch(texts.split(" "), { timestamp: node.clock.now() });
@@ -27,7 +27,7 @@ export function fill(node: TestManager, log: PartitionLog, ...segments: string[]
   for (const texts of segments) segment(node, log, texts);
 }
 
-/** Lets the cleaner look for logs to compact, and do so. */
+/** Advances the clock so that the log cleaner runs one pass. */
 export async function pass(node: TestManager, ms = CLEANER_BACKOFF_MS): Promise<void> {
   node.clock.advance(ms);
   await new Promise<void>((resolve) => inLaterTurn(resolve));

@@ -1,4 +1,4 @@
-/** Cleaning by hand: batches through a filter, and a log on a disk in memory that is compacted. */
+/** Helpers for testing compaction directly: keyed batches and an in-memory compacted log. */
 import { assert } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
@@ -19,10 +19,10 @@ import { TestLog } from "./test_log.ts";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** A record as `key=value`; `key!` is a tombstone, `=value` a record without a key. */
+/** A record written as `key=value`. `key!` is a tombstone, and `=value` has no key. */
 export type RecordText = string;
 
-/** One batch of records from the given time. */
+/** Builds a batch from these records, all with the same timestamp. */
 export function keyedBatch(
   texts: readonly RecordText[],
   options: BatchOptions & { readonly timestamp?: number } = {},
@@ -39,7 +39,7 @@ export function keyedBatch(
   return new BatchView(buildBatch(records, options));
 }
 
-/** The marker that ends a transaction. */
+/** Builds a transaction marker. */
 export function markerBatch(
   type: "commit" | "abort",
   producerId: number,
@@ -47,7 +47,7 @@ export function markerBatch(
   producerEpoch = 0,
 ): BatchView {
   const key = controlRecordKey(type === "commit" ? ControlType.COMMIT : ControlType.ABORT);
-  const value = new Uint8Array(6); // Version and coordinator's epoch.
+  const value = new Uint8Array(6); // Version and coordinator epoch.
   return new BatchView(buildBatch([{ timestamp: TEST_TIME_MS, key, value }], {
     producerId,
     producerEpoch,
@@ -62,13 +62,13 @@ export function textOf({ key, value }: Record): RecordText {
   return value === null ? `${text}!` : `${text}=${decoder.decode(value)}`;
 }
 
-/** The records in some batches, as `offset key=value`. */
+/** Formats the records in these batches as `offset key=value`. */
 export function textsIn(bytes: Uint8Array): string[] {
   return [...batchesOf(bytes)].flatMap((batch) => readRecords(batch))
     .map((record) => `${record.offset} ${textOf(record)}`);
 }
 
-/** A map of these keys. */
+/** Builds an `OffsetMap` from keys and their offsets. */
 export function offsetMapOf(offsets: globalThis.Record<string, number>, latestOffset: number) {
   const map = new OffsetMap(100_000, 0.9, KeyHash.withRandomSecret(new SeededRandom(1)));
   for (const [key, offset] of Object.entries(offsets)) {
@@ -79,10 +79,9 @@ export function offsetMapOf(offsets: globalThis.Record<string, number>, latestOf
   return map;
 }
 
-/** Long enough that the next batch begins a segment. */
 const SEGMENT_MS = 1000;
 
-/** A compacted log whose segments end where the test says. */
+/** A compacted log with explicit segment boundaries. */
 export class CompactedLog {
   readonly test: TestLog;
   settings: CleanerSettings = {
@@ -92,9 +91,9 @@ export class CompactedLog {
     ioBufferLoadFactor: 1,
     ioMaxBytesPerSecond: Infinity,
   };
-  /** When the next records are from. */
+  /** The timestamp of the next records. */
   private timestamp = TEST_TIME_MS;
-  /** Up to where the log is compacted. */
+  /** The offset up to which the log is compacted. */
   cleanedOffset = 0;
 
   constructor(
@@ -110,7 +109,7 @@ export class CompactedLog {
     return this.test.log;
   }
 
-  /** Appends a segment of these batches, each `a=1 b!`. */
+  /** Appends a segment with these batches, each written as `a=1 b!`. */
   segment(...batches: readonly string[]): this {
     this.timestamp += 2 * SEGMENT_MS;
     for (const texts of batches) this.append(keyedBatch(texts.split(" "), this.now));
@@ -131,7 +130,7 @@ export class CompactedLog {
     this.log.raiseHighWatermark(Infinity);
   }
 
-  job(more: Partial<CleaningJob> = {}): CleaningJob {
+  job(overrides: Partial<CleaningJob> = {}): CleaningJob {
     const { config, segments, activeSegmentOffset } = this.log;
     return {
       directory: this.log.directory,
@@ -146,27 +145,27 @@ export class CompactedLog {
       settings: this.settings,
       keys: this.test.cipher?.keysInUse ?? null,
       ...config,
-      ...more,
+      ...overrides,
     };
   }
 
-  /** What compacting needs of the world, with the disk of the log. */
-  world(more: Partial<CleaningWorld> = {}): CleaningWorld {
+  /** Returns a cleaner environment that uses the log's disk and clock. */
+  world(overrides: Partial<CleaningWorld> = {}): CleaningWorld {
     return {
       files: this.test.files,
       clock: this.test.clock,
       random: new SeededRandom(1),
       pause: (ms) => this.test.clock.advance(ms),
       isAborted: () => false,
-      ...more,
+      ...overrides,
     };
   }
 
-  /** Compacts the log and puts what comes of it in place. */
-  clean(more: Partial<CleaningJob> = {}): CleaningResult {
+  /** Compacts the log and swaps in the resulting segments. */
+  clean(overrides: Partial<CleaningJob> = {}): CleaningResult {
     const { log } = this;
     const segments = new Map(log.segments.closed.map((segment) => [segment.baseOffset, segment]));
-    const result = cleanLog(this.world(), this.job(more), (replaced) => {
+    const result = cleanLog(this.world(), this.job(overrides), (replaced) => {
       assert(log.replaceSegments(replaced.map((baseOffset) => segments.get(baseOffset)!)));
     });
     this.cleanedOffset = result.endOffset;
@@ -178,7 +177,7 @@ export class CompactedLog {
     return this.test.records().map((record) => `${record.offset} ${textOf(record)}`);
   }
 
-  /** The names of the segments' files, by base offset. */
+  /** The segment file names, without leading zeros. */
   get segmentNames(): string[] {
     return this.test.names.filter((name) => /^\d{20}\./.test(name) && !name.includes("snapshot"))
       .map((name) => Number(name.slice(0, 20)) + name.slice(20));

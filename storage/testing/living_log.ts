@@ -1,4 +1,4 @@
-/** A log that is written while a snapshot of it is taken. */
+/** A log that is written to while a snapshot is taken. */
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { type MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
@@ -14,7 +14,7 @@ import { TEST_DIRECTORY } from "./test_log.ts";
 import { readManifest } from "../backup/manifest.ts";
 import { verifySnapshot } from "../backup/verify.ts";
 
-/** A log, the broker that serves it, and the disk that both the log and the snapshot are on. */
+/** A log, a fake broker that serves it, and the disk that holds both the log and the snapshot. */
 export class Living {
   readonly compacted: CompactedLog;
   readonly source: LogSource;
@@ -32,7 +32,7 @@ export class Living {
     return this.compacted.test.files;
   }
 
-  /** Takes a snapshot, which must be whole. Returns it with its records as `offset key=value`. */
+  /** Takes and verifies a snapshot. Returns it with its records as `offset key=value`. */
   async take(pause = () => {}) {
     const created = await takeSnapshot(this.files, this.source, pause);
     this.files.failure = () => null;
@@ -44,20 +44,20 @@ export class Living {
     return { ...created, topic, partition, texts, names: partition.files.map(({ name }) => name) };
   }
 
-  /** Puts another file in a segment's place, with those of its batches that begin at these offsets. */
-  rewrite(baseOffset: number, ...kept: readonly number[]): void {
+  /** Replaces a segment file with one that has only the batches at the `retained` base offsets. */
+  rewrite(baseOffset: number, ...retained: readonly number[]): void {
     const path = `${TEST_DIRECTORY}/${logName(baseOffset)}`;
     const batches = [...batchesOf(this.files.readFile(path))]
-      .filter((batch) => kept.includes(batch.baseOffset))
+      .filter((batch) => retained.includes(batch.baseOffset))
       .flatMap((batch) => [...batch.bytes.subarray(batch.at, batch.end)]);
     this.files.put(path, new Uint8Array(batches));
   }
 
-  /** Whether a file of the snapshot is the log's own. */
+  /** Whether a snapshot file is a hard link to the log's file. */
   isShared(name: string): boolean {
-    const [own, taken] = [TEST_DIRECTORY, `${SNAPSHOT_FOLDER}/topic-0`]
-      .map((folder) => this.files.status(`${folder}/${name}`));
-    return own!.inode === taken!.inode;
+    const [original, snapshot] = [TEST_DIRECTORY, `${SNAPSHOT_FOLDER}/topic-0`]
+      .map((directory) => this.files.status(`${directory}/${name}`));
+    return original!.inode === snapshot!.inode;
   }
 }
 
@@ -66,13 +66,13 @@ export const INDEX_NAME = `${"0".repeat(20)}.txnindex`;
 
 export const logName = (offset: number) => `${String(offset).padStart(20, "0")}.log`;
 
-/** Runs a test with links, and on file systems that have none. */
+/** Registers a test twice: with hard links, and on a file system that does not support them. */
 export function linkedAndCopied(
-  behaviour: string,
-  run: (prepare: (living: Living) => void) => unknown,
+  name: string,
+  run: (prepare: (live: Living) => void) => unknown,
 ) {
-  Deno.test(`snapshot: ${behaviour}`, async () => void await run(() => {}));
-  Deno.test(`snapshot, copied: ${behaviour}`, async () => {
-    await run((living) => refuseLinks(living.files));
+  Deno.test(`snapshot: ${name}`, async () => void await run(() => {}));
+  Deno.test(`snapshot, copied: ${name}`, async () => {
+    await run((live) => refuseLinks(live.files));
   });
 }

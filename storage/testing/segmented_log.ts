@@ -1,4 +1,4 @@
-/** Logs whose files a test changes as a crash, or a bad disk, does. */
+/** Helpers for corrupting a log's files, as a crash or a bad disk would. */
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { PartitionLog } from "../log/log.ts";
 import { type LoadOptions, tryLoadLog } from "../log/log_loader.ts";
@@ -12,14 +12,14 @@ export const BATCH = 100;
 
 export const logName = (offset: number) => `${String(offset).padStart(20, "0")}.log`;
 
-/** A log of records of 100 bytes, three to a segment: 0 to 2, 3 to 5, and so on. */
+/** Creates a log of 100-byte batches, three per segment: offsets 0 to 2, 3 to 5, and so on. */
 export function segmented(records: number): TestLog {
   const test = new TestLog({ segmentBytes: 3 * BATCH, indexIntervalBytes: 50 });
   for (let i = 0; i < records; i++) test.appendBatch(batchOfSize(BATCH, TEST_TIME_MS + i));
   return test;
 }
 
-/** Changes the log file of a segment as it lies on the disk. */
+/** Modifies a segment's log file directly on disk. */
 export function rewrite(
   test: TestLog,
   segment: number,
@@ -36,11 +36,11 @@ export const offsets = (test: TestLog) => test.records().map(({ offset }) => off
 
 export const upTo = (end: number) => Array.from({ length: end }, (_, i) => i);
 
-/** Everything in the log's folder. */
+/** Returns the path and contents of every file on the log's disk. */
 export const contents = ({ files }: TestLog) =>
   files.paths.map((path) => [path, files.readFile(path).toBase64()]);
 
-/** The job that opening a log comes to. */
+/** Returns the recovery job that loading the log requires. */
 export function jobOf(test: TestLog, options: Partial<LoadOptions>): RecoveryJob {
   const loaded = tryLoadLog(test.environment, {
     partition: { topic: "topic", partition: 0 },
@@ -54,15 +54,15 @@ export function jobOf(test: TestLog, options: Partial<LoadOptions>): RecoveryJob
     report() {},
     ...options,
   });
-  assert(!(loaded instanceof PartitionLog), "there is nothing to recover");
+  assert(!(loaded instanceof PartitionLog), "expected the log to need recovery");
   return loaded;
 }
 
-/** Gives the batch at a position another length. */
+/** Overwrites the length field of the batch at position `at`. */
 export const lengthOf = (bytes: Uint8Array, at: number, length: number) =>
   new DataView(bytes.buffer, bytes.byteOffset).setInt32(at + 8, length);
 
-/** What a start after a kill finds damaged; the folder must be as it was. */
+/** Returns the corruption that recovery reports, and asserts that no file was modified. */
 export function damageOf(test: TestLog, options: Partial<LoadOptions> = {}): LogDamage {
   const before = contents(test);
   const error = assertThrows(() => test.crash(options), DamagedLogError);
@@ -71,12 +71,12 @@ export function damageOf(test: TestLog, options: Partial<LoadOptions> = {}): Log
 }
 
 export function assertDamage(
-  damage: LogDamage,
+  corruption: LogDamage,
   segment: number,
   range: [position: number, end: number],
   offsets: [first: number, last: number | null],
 ): void {
-  assertEquals(damage.path, `${TEST_DIRECTORY}/${logName(segment)}`);
-  assertEquals([damage.position, damage.end], range);
-  assertEquals([damage.firstOffset, damage.lastOffset], offsets);
+  assertEquals(corruption.path, `${TEST_DIRECTORY}/${logName(segment)}`);
+  assertEquals([corruption.position, corruption.end], range);
+  assertEquals([corruption.firstOffset, corruption.lastOffset], offsets);
 }

@@ -1,13 +1,13 @@
-/** Lets work that is under way in memory come to its end. */
+/** Waits for in-memory asynchronous work to complete. */
 
-/** How many steps of promises are waited for. */
+/** The minimum number of microtasks to wait for. */
 const STEPS = 50;
 const STEPS_MAX = 100_000;
 
-/** Waits for some steps of promises, and for more until `isSo`. */
-export async function settle(isSo: () => boolean = () => true): Promise<void> {
-  for (let step = 0; step < STEPS || !isSo(); step++) {
-    if (step === STEPS_MAX) throw new Error(`it never came to ${isSo}`);
+/** Waits for `STEPS` microtasks, and then until `condition` is true. */
+export async function settle(condition: () => boolean = () => true): Promise<void> {
+  for (let step = 0; step < STEPS || !condition(); step++) {
+    if (step === STEPS_MAX) throw new Error(`condition was never met: ${condition}`);
     await Promise.resolve();
   }
 }

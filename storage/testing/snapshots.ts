@@ -1,4 +1,4 @@
-/** Snapshots of a log on a disk in memory, which goes on living while they are taken. */
+/** Helpers for taking snapshots of an in-memory log while it is being written. */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { FileSystemError, type MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
@@ -18,16 +18,16 @@ import { TEST_TOPIC_ID } from "./test_log.ts";
 
 export const SNAPSHOT_FOLDER = "/snapshot";
 
-/** Answers as the broker of a log would, and lets a test act before and after each answer. */
+/** A fake broker for one log, with hooks that run before and after its responses. */
 export class LogSource implements SnapshotSource {
   topicId = TEST_TOPIC_ID;
   configs: { [name: string]: string } = {};
   leaderEpoch = 0;
-  /** How often the ends were asked for. */
+  /** The number of `endOffsets` calls. */
   rounds = 0;
   beforeStart = () => {};
   beforeEnd = () => {};
-  /** After the end was read and before the answer is known. */
+  /** Runs after the end offset is read and before it is returned. */
   afterEnd = () => {};
 
   constructor(private readonly log: () => PartitionLog) {}
@@ -45,9 +45,9 @@ export class LogSource implements SnapshotSource {
   endOffsets(): Promise<PartitionOffsets> {
     this.rounds++;
     this.beforeEnd();
-    const answer = new Map([["topic-0", this.log().lastStableOffset]]);
+    const response = new Map([["topic-0", this.log().lastStableOffset]]);
     this.afterEnd();
-    return Promise.resolve(answer);
+    return Promise.resolve(response);
   }
 
   nextProducerId(): Promise<number> {
@@ -77,18 +77,18 @@ export function takeSnapshot(
   });
 }
 
-/** Has the disk refuse links, as between two file systems. */
+/** Makes hard links fail, as they do across file systems. */
 export function refuseLinks(files: MemoryFiles): void {
   files.failure = (operation, path) =>
     operation === "link" ? new FileSystemError("EXDEV", path) : null;
 }
 
-/** The records that a snapshot has of its only partition, from its start on. */
+/** Returns the records of a snapshot's only partition, from its start offset. */
 export function snapshotRecords(files: FileSystem, partition: SnapshotPartition): Record[] {
-  const folder = joinPath(SNAPSHOT_FOLDER, "topic-0");
+  const directory = joinPath(SNAPSHOT_FOLDER, "topic-0");
   return partition.files.filter(({ name }) => name.endsWith(".log")).flatMap(({ name }) => {
     const records: Record[] = [];
-    for (const { batch } of batchesInFile(files, joinPath(folder, name))) {
+    for (const { batch } of batchesInFile(files, joinPath(directory, name))) {
       const bytes = batch.bytes.slice(batch.at, batch.end);
       if (!batch.isControl) records.push(...readRecords(new BatchView(bytes)));
     }

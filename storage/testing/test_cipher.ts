@@ -1,4 +1,4 @@
-/** What encrypts the logs of tests, where they are to be encrypted. */
+/** The cipher for encrypted logs in tests. */
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchCipher } from "../encryption/batch_cipher.ts";
 

@@ -1,4 +1,4 @@
-/** A partition's log on a disk in memory, with a clock that the test moves. */
+/** A partition log on an in-memory disk, with a manual clock. */
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
@@ -23,29 +23,28 @@ const OPEN_FILES_MAX = 100;
 
 const decoder = new TextDecoder();
 
-/** All bytes of a slice. */
 export function bytesOf(slice: LogSlice | null): Uint8Array {
   const bytes = new Uint8Array(slice?.byteLength ?? 0);
   return bytes.subarray(0, slice?.copyTo(bytes, 0) ?? 0);
 }
 
-/** The records of the whole batches in a slice. */
+/** Returns the records of the complete batches in a slice. */
 export function recordsIn(slice: LogSlice | null): Record[] {
   return [...batchesOf(bytesOf(slice))].flatMap((batch) => readRecords(batch));
 }
 
-/** The values in a slice, as text. */
+/** Returns the record values in a slice as strings. */
 export function valuesIn(slice: LogSlice | null): string[] {
   return recordsIn(slice).map(({ value }) => decoder.decode(value!));
 }
 
 export class TestLog {
   readonly clock = new ManualClock(TEST_TIME_MS);
-  /** What recovery said, and what was mended later. */
+  /** Messages from recovery and from later repairs. */
   readonly reports: string[] = [];
-  /** What took the log offline. */
+  /** The errors that took the log offline. */
   readonly failures: unknown[] = [];
-  /** How often bytes to be flushed were announced. */
+  /** The number of `onDirty` calls. */
   dirtied = 0;
   readonly config: LogConfig;
   log: PartitionLog;
@@ -53,10 +52,10 @@ export class TestLog {
   constructor(
     config: Partial<LogConfig> = {},
     options: Partial<LoadOptions> = {},
-    /** The disk; another one to go on with what a crash left. */
+    /** The disk. `crash` replaces it with a copy. */
     public files: MemoryFiles = new MemoryFiles(),
     private readonly tailBytesMax = 1 << 20,
-    /** For a log that is encrypted. */
+    /** Required only for an encrypted log. */
     readonly cipher?: BatchCipher,
   ) {
     this.config = { ...DEFAULT_LOG_CONFIG, ...config };
@@ -92,13 +91,13 @@ export class TestLog {
     });
   }
 
-  /** Kills the process and starts anew on what it had written, unclean unless `options` says so. */
+  /** Simulates a process crash and reloads the log, as unclean unless `options.clean` is set. */
   crash(options: Partial<LoadOptions> = {}): PartitionLog {
     this.files = this.files.copy();
     return this.log = this.load(options);
   }
 
-  /** Closes the log in order and opens it again. */
+  /** Closes the log cleanly and reopens it. */
   async reopen(options: Partial<LoadOptions> = {}): Promise<PartitionLog> {
     await this.log.close();
     return this.log = this.load({ clean: true, ...options });
@@ -109,12 +108,12 @@ export class TestLog {
     return this.appendAt(TEST_TIME_MS, ...values);
   }
 
-  /** The same, with records of another time. */
+  /** Like `append`, with the given record timestamp. */
   appendAt(timestamp: number, ...values: string[]): AppendInfo {
     return this.appendBatch(textBatch(values, { timestamp }));
   }
 
-  /** Appends a client's batch and flushes; one that begins a transaction is verified first. */
+  /** Appends a client's batch and flushes. A batch that starts a transaction is verified first. */
   appendBatch(bytes: Uint8Array, leaderEpoch = 0): AppendInfo {
     const batch = new BatchView(bytes);
     const guard = batch.isTransactional ? this.log.beginVerification(batch, true) : null;
@@ -142,18 +141,17 @@ export class TestLog {
     return info;
   }
 
-  /** The slice from `offset` on. */
   read(offset: number, bytesMax = Infinity, minOneBatch = true): LogSlice | null {
     return this.log.read(offset, bytesMax, Infinity, minOneBatch);
   }
 
-  /** The same as a client gets it. */
+  /** Like `read`, but decrypts the slice as for a client. */
   readOpened(offset: number, bytesMax = Infinity): LogSlice | null {
     const slice = this.read(offset, bytesMax);
     return slice?.isSealed ? OpenedSlice.of(slice, this.cipher ?? KEYLESS, Infinity) : slice;
   }
 
-  /** Everything from `offset` on, read in pieces of about `bytesMax`, as records. */
+  /** Returns all records from `offset`, reading about `bytesMax` bytes at a time. */
   records(offset: number = this.log.logStartOffset, bytesMax = 1 << 20): Record[] {
     const all: Record[] = [];
     for (let at = offset;;) {
@@ -165,7 +163,7 @@ export class TestLog {
     }
   }
 
-  /** The values of everything from `offset` on. */
+  /** Returns the values of all records from `offset`. */
   values(offset?: number): string[] {
     return this.records(offset).map(({ value }) => decoder.decode(value!));
   }
@@ -174,7 +172,7 @@ export class TestLog {
     return `${TEST_DIRECTORY}/${name}`;
   }
 
-  /** The names of the files in the log's folder. */
+  /** The sorted names of the files in the log's directory. */
   get names(): string[] {
     return this.files.list(TEST_DIRECTORY).map(({ name }) => name).sort();
   }

@@ -1,4 +1,4 @@
-/** A node's logs on a disk in memory, with a clock and turns of the event loop that the test ends. */
+/** A `LogManager` on an in-memory disk. The test controls the clock and event loop iterations. */
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { parentPath } from "../../lib/fs/files.ts";
 import type { LogFields } from "../../lib/logging/log_output.ts";
@@ -21,7 +21,7 @@ import { TEST_TIME_MS, textBatch } from "./batches.ts";
 import { TEST_CIPHER } from "./test_cipher.ts";
 import { TEST_TOPIC_ID } from "./test_log.ts";
 
-/** How often checkpoints of recovery points, log starts and high watermarks are written. */
+/** The checkpoint intervals for recovery points, log start offsets and high watermarks. */
 export const CHECKPOINT_MS = 60_000;
 export const START_CHECKPOINT_MS = 61_000;
 export const HIGH_WATERMARK_MS = 5_000;
@@ -31,14 +31,14 @@ export const FLUSH_CHECK_MS = 1000;
 export const INITIAL_DELAY_MS = 30_000;
 export const CLEANER_BACKOFF_MS = 15_000;
 
-/** What else a test may have in its hand. */
+/** Optional overrides for the manager's dependencies. */
 export interface TestWorld {
   readonly clock?: ManualClock;
-  /** How many bytes the memory tails may hold; as many as a broker's by default. */
+  /** The size limit of the tail cache (default: the broker's limit). */
   readonly tailBytesMax?: number;
-  /** What compacts, made from what does so in this thread. */
+  /** Wraps or replaces the in-process compaction runner. */
   readonly runner?: (runner: CleaningRunner) => CleaningRunner;
-  /** Makes what recovers in place of a worker. */
+  /** Creates a substitute for a recovery worker. */
   readonly startRecoveryWorker?: () => RecoveryRunner;
 }
 
@@ -60,16 +60,16 @@ export class TestManager {
     readonly files = new MemoryFiles(),
     readonly paths: readonly string[] = ["/data"],
     private readonly openFilesMax = 1000,
-    world: TestWorld = {},
+    environment: TestWorld = {},
   ) {
-    this.clock = world.clock ?? new ManualClock(TEST_TIME_MS);
+    this.clock = environment.clock ?? new ManualClock(TEST_TIME_MS);
     const inProcess = new CleaningInProcess({
       files,
       clock: this.clock,
       random: new SeededRandom(1),
       pause: (ms) => this.clock.advance(ms),
     });
-    const note = (level: string) => (message: string, fields?: LogFields) =>
+    const capture = (level: string) => (message: string, fields?: LogFields) =>
       void this.lines.push({ level, message, fields });
     this.manager = new LogManager({
       files,
@@ -78,14 +78,14 @@ export class TestManager {
       cipher: TEST_CIPHER,
       directories: paths.map((path) => this.directory(path)),
       logger: {
-        debug: note("debug"),
-        info: note("info"),
-        warn: note("warn"),
-        error: note("error"),
+        debug: capture("debug"),
+        info: capture("info"),
+        warn: capture("warn"),
+        error: capture("error"),
       },
       defer: (run) => void this.deferred.push(run),
       openFilesMax,
-      tailBytesMax: world.tailBytesMax ?? TAIL_BYTES_MAX,
+      tailBytesMax: environment.tailBytesMax ?? TAIL_BYTES_MAX,
       checkpointIntervalMs: CHECKPOINT_MS,
       startCheckpointIntervalMs: START_CHECKPOINT_MS,
       highWatermarkIntervalMs: HIGH_WATERMARK_MS,
@@ -94,13 +94,13 @@ export class TestManager {
       retentionCheckIntervalMs: RETENTION_CHECK_MS,
       initialTaskDelayMs: INITIAL_DELAY_MS,
       cleaner: {
-        runner: world.runner?.(inProcess) ?? inProcess,
+        runner: environment.runner?.(inProcess) ?? inProcess,
         settings: () => this.cleanerSettings,
       },
       recovery: {
         threadsPerDirectory: () => 2,
         inProcess: new RecoveryInProcess(files),
-        startWorker: world.startRecoveryWorker ?? null,
+        startWorker: environment.startRecoveryWorker ?? null,
       },
     });
   }
@@ -114,7 +114,7 @@ export class TestManager {
     });
   }
 
-  /** Ends the turn of the event loop. */
+  /** Ends the event loop iteration by running the deferred callbacks. */
   endTurn(): void {
     const { deferred } = this;
     this.deferred = [];
@@ -134,12 +134,12 @@ export class TestManager {
     this.endTurn();
   }
 
-  /** The node after it was killed. */
+  /** Returns a new manager on the files that a crash would leave. */
   crashed(): TestManager {
     return new TestManager(this.files.copy(), this.paths, this.openFilesMax);
   }
 
-  /** The node after an orderly stop. */
+  /** Shuts down cleanly and returns a new manager on the same disk. */
   async restarted(): Promise<TestManager> {
     await this.manager.close(7);
     return new TestManager(this.files, this.paths, this.openFilesMax);
@@ -150,8 +150,8 @@ export class TestManager {
   }
 
   /**
-   * From now on this operation fails for paths that have this part: the disk is to blame, or without
-   * a code something else.
+   * Makes `operation` fail for paths that contain `part`. It throws a disk error with `code`, or a
+   * generic error if `code` is empty.
    */
   failOn(operation: DiskOperation, part: string, code = "EIO"): void {
     this.files.failure = (each, path) => {

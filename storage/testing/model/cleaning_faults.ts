@@ -1,22 +1,22 @@
-/** Things that compaction could do wrong, done on purpose, by what the model must then see. */
+/** Compaction bugs that are injected on purpose. The model must detect each one. */
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import type { CleaningJob, CleaningResult, CleaningRunner } from "../../cleaner/cleaning.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
 import type { Fault } from "./modelled_node.ts";
 
-/** A runner with another job, another end, or something done before segments are handed over. */
+/** Wraps the cleaner's runner to alter its job or result, or to act just before a swap. */
 function wrapped(changes: {
   readonly job?: (job: CleaningJob) => CleaningJob;
   readonly result?: (result: CleaningResult) => CleaningResult;
   readonly replaced?: (replaced: readonly number[]) => readonly number[];
-  readonly beforeSwap?: (files: MemoryFiles, cleanedPath: (ending: string) => string) => void;
+  readonly beforeSwap?: (files: MemoryFiles, cleanedPath: (suffix: string) => string) => void;
 }): Fault {
   return {
     runner: (runner, files): CleaningRunner => ({
       run(job, onCleaned) {
         const cleaning = runner.run(changes.job?.(job) ?? job, (replaced) => {
           const base = String(replaced[0]).padStart(20, "0");
-          changes.beforeSwap?.(files, (ending) => `${job.directory}/${base}.${ending}.cleaned`);
+          changes.beforeSwap?.(files, (suffix) => `${job.directory}/${base}.${suffix}.cleaned`);
           onCleaned(changes.replaced?.(replaced) ?? replaced);
         });
         const done = cleaning.done.then((result) => changes.result?.(result) ?? result);
@@ -27,7 +27,7 @@ function wrapped(changes: {
   };
 }
 
-/** Adds to each int32 of an index that stands at `at` of its entries. */
+/** Adds `by` to the int32 at byte `at` of each index entry. */
 function shiftIndex(
   files: MemoryFiles,
   path: string,
@@ -43,7 +43,7 @@ function shiftIndex(
   files.put(path, bytes);
 }
 
-/** Renames all files with one ending to another. */
+/** Changes the suffix of all matching files. */
 function renameAll(files: MemoryFiles, from: string, to: string): void {
   for (const path of files.paths.filter((each) => each.endsWith(from))) {
     files.rename(path, path.slice(0, -from.length) + to);
@@ -51,18 +51,20 @@ function renameAll(files: MemoryFiles, from: string, to: string): void {
 }
 
 export const CLEANING_FAULTS: Readonly<Record<string, Fault>> = {
-  "tombstones go at once": wrapped({ job: (job) => ({ ...job, deleteRetentionMs: 0 }) }),
+  "tombstones are removed immediately": wrapped({
+    job: (job) => ({ ...job, deleteRetentionMs: 0 }),
+  }),
   "the clock jumps ahead after the first pass": wrapped({
     job: (job) => ({ ...job, nowMs: job.nowMs + (job.firstDirtyOffset > 0 ? 3_600_000 : 0) }),
   }),
-  "the last batch of a producer goes": wrapped({ job: (job) => ({ ...job, producers: [] }) }),
-  "part of what is dirty is taken for clean": wrapped({
+  "a producer's last batch is removed": wrapped({ job: (job) => ({ ...job, producers: [] }) }),
+  "part of the dirty range is treated as clean": wrapped({
     job: (job) => ({
       ...job,
       firstDirtyOffset: Math.min(job.firstDirtyOffset + 7, job.firstUncleanableOffset),
     }),
   }),
-  "more counts as compacted than is": wrapped({
+  "the cleaned offset is too high": wrapped({
     result: (result) => ({ ...result, endOffset: result.endOffset + 3 }),
   }),
   "only the first of several segments is replaced": wrapped({
@@ -75,13 +77,13 @@ export const CLEANING_FAULTS: Readonly<Record<string, Fault>> = {
       if (last !== undefined) files.put(path("log"), bytes.subarray(0, last.at));
     },
   }),
-  "the offset index is off": wrapped({
+  "the cleaned offset index is wrong": wrapped({
     beforeSwap: (files, path) => shiftIndex(files, path("index"), 8, 0, -3),
   }),
-  "the time index is off": wrapped({
+  "the cleaned time index is wrong": wrapped({
     beforeSwap: (files, path) => shiftIndex(files, path("timeindex"), 12, 8, 5),
   }),
-  "a segment is not on the device when it is swapped in": wrapped({
+  "a segment is swapped in without an fsync": wrapped({
     beforeSwap(files, path) {
       const bytes = files.readFile(path("log"));
       files.remove(path("log"));
@@ -90,13 +92,13 @@ export const CLEANING_FAULTS: Readonly<Record<string, Fault>> = {
       file.close();
     },
   }),
-  "an interrupted swap is thrown away": {
+  "an interrupted swap is discarded": {
     disk(files) {
       for (const path of files.paths) if (path.endsWith(".swap")) files.remove(path);
     },
   },
-  "what was only begun to be cleaned counts": {
+  "incomplete .cleaned files are swapped in": {
     disk: (files) => renameAll(files, ".cleaned", ""),
   },
-  "deleted segments come back": { disk: (files) => renameAll(files, ".deleted", "") },
+  "deleted segments reappear": { disk: (files) => renameAll(files, ".deleted", "") },
 };

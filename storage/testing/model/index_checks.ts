@@ -1,11 +1,10 @@
-/** The files of closed segments: what their indexes say is what their batches are. */
+/** Checks that the indexes of closed segments match their batches. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { getInt64 } from "../../../protocol/records/batch.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
 import type { Segment } from "../../segment/segment.ts";
 import type { CheckedLog } from "./log_checks.ts";
 
-/** A batch by its place in the file. */
 interface StoredBatch {
   readonly position: number;
   readonly lastOffset: number;
@@ -36,14 +35,14 @@ function checkOffsetIndex(
   { baseOffset, paths }: Segment,
   batches: readonly StoredBatch[],
 ): void {
-  assertEquals(bytes.length % 8, 0, `${paths[1]} has whole entries`);
+  assertEquals(bytes.length % 8, 0, `${paths[1]} has no partial entry`);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = 0; at < bytes.length; at += 8) {
     const offset = baseOffset + view.getInt32(at);
     const batch = batches.find(({ position }) => position === view.getInt32(at + 4));
     assertEquals(batch?.lastOffset, offset, `entry ${at / 8} of ${paths[1]}`);
     const follows = at === 0 || view.getInt32(at) > view.getInt32(at - 8);
-    assert(follows, `entry ${at / 8} of ${paths[1]} follows the one before`);
+    assert(follows, `entry ${at / 8} of ${paths[1]} is in order`);
   }
 }
 
@@ -52,20 +51,20 @@ function checkTimeIndex(
   { baseOffset, paths }: Segment,
   batches: readonly StoredBatch[],
 ): void {
-  assertEquals(bytes.length % 12, 0, `${paths[2]} has whole entries`);
+  assertEquals(bytes.length % 12, 0, `${paths[2]} has no partial entry`);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let last = -1;
   for (let at = 0; at < bytes.length; at += 12) {
     const timestamp = getInt64(view, at);
     const offset = baseOffset + view.getInt32(at + 8);
-    const what = `entry ${at / 12} of ${paths[2]}`;
+    const label = `entry ${at / 12} of ${paths[2]}`;
     const batch = batches.find(({ lastOffset }) => lastOffset === offset);
-    assertEquals(batch?.maxTimestamp, timestamp, what);
-    assert(timestamp > last, `${what} follows the one before`);
+    assertEquals(batch?.maxTimestamp, timestamp, label);
+    assert(timestamp > last, `${label} is in order`);
     const isLargest = batches.every((each) =>
       each.lastOffset > offset || each.maxTimestamp <= timestamp
     );
-    assert(isLargest, `${what} has the largest time up to its offset`);
+    assert(isLargest, `${label} has the max timestamp up to its offset`);
     last = timestamp;
   }
   const largest = Math.max(-1, ...batches.map(({ maxTimestamp }) => maxTimestamp));

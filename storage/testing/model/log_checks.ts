@@ -1,4 +1,4 @@
-/** What always holds of a log: its records beside those of the model, and its state beside itself. */
+/** The invariants of a log: its records match the model, and its state is consistent. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { batchesOf, readRecords, type Record } from "../../../protocol/records/read.ts";
 import type { PartitionLog } from "../../log/log.ts";
@@ -10,8 +10,8 @@ import type { ModelLog, ModelRecord } from "./model_log.ts";
 import { checkProducers } from "./producer_checks.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 
-/** Of so many records one is looked up, each time another one. */
-const LOOKED_UP = 5;
+/** Each check looks up every Nth record, starting from a different one. */
+const LOOKUP_STRIDE = 5;
 
 export interface CheckedLog {
   readonly log: PartitionLog;
@@ -19,17 +19,17 @@ export interface CheckedLog {
   readonly view: LogView;
   readonly files: MemoryFiles;
   readonly nowMs: number;
-  /** The last leader epoch that the log was told of before it had records of it. */
+  /** The last leader epoch that was assigned before it had any records. */
   readonly announcedEpoch: number;
-  /** Up to where the checkpoint says that the log is compacted. */
+  /** The offset in the cleaner checkpoint. */
   readonly cleanedOffset: number;
-  /** Which of the records are looked up. */
+  /** Selects the records to look up. */
   readonly turn: number;
 }
 
 const decoder = new TextDecoder();
 
-/** Holds all that there is of a log against the model. */
+/** Checks all invariants of a log against its model. */
 export function checkLog(checked: CheckedLog): void {
   checkOffsets(checked);
   checkRecords(checked);
@@ -42,14 +42,14 @@ export function checkLog(checked: CheckedLog): void {
 }
 
 function checkOffsets({ log, model, view }: CheckedLog): void {
-  assertEquals(log.logEndOffset, model.endOffset, "the log's end");
-  assertEquals(log.logStartOffset, model.startOffset, "the log's start");
-  assertEquals(log.highWatermark, model.highWatermark, "the high watermark");
+  assertEquals(log.logEndOffset, model.endOffset, "log end offset");
+  assertEquals(log.logStartOffset, model.startOffset, "log start offset");
+  assertEquals(log.highWatermark, model.highWatermark, "high watermark");
   assertEquals(log.lastStableOffset, log.highWatermark, "no transaction is open");
   const { logStartOffset, highWatermark, logEndOffset, recoveryPoint } = log;
   const firstSegmentOffset = log.segments.first.baseOffset;
   const inOrder = [firstSegmentOffset, logStartOffset, highWatermark, logEndOffset];
-  assertEquals([...inOrder].sort((a, b) => a - b), inOrder, "offsets stand in order");
+  assertEquals([...inOrder].sort((a, b) => a - b), inOrder, "offsets are in order");
   assert(recoveryPoint <= logEndOffset, `the recovery point ${recoveryPoint} is in the log`);
   for (const { baseOffset, endOffset } of view.segments) {
     assert(baseOffset <= endOffset, `segment ${baseOffset} ends at ${endOffset}`);
@@ -61,12 +61,12 @@ function textOf(bytes: Uint8Array | null): string | null {
   return bytes === null ? null : decoder.decode(bytes);
 }
 
-/** What is there is right, and what no compaction may have taken is there. */
+/** Every record in the log matches the model, and only compactable records are missing. */
 function checkRecords({ model, view, nowMs }: CheckedLog): void {
   const present = new Set<number>();
   for (const { offset, key, value, timestamp } of view.records) {
     const record = model.records[offset];
-    assert(record != null, `there is no record at ${offset}`);
+    assert(record != null, `unexpected record at offset ${offset}`);
     assertEquals(
       [textOf(key), textOf(value), timestamp],
       [record.key, record.value, record.timestamp],
@@ -78,17 +78,20 @@ function checkRecords({ model, view, nowMs }: CheckedLog): void {
     const record = model.records[baseOffset] ?? model.records[lastOffset];
     if (record != null) assertEquals(leaderEpoch, record.batch.leaderEpoch, `at ${baseOffset}`);
   }
-  const mayBeGone = model.compactionRule(nowMs);
+  const mayBeCompacted = model.compactionRule(nowMs);
   for (let offset = model.startOffset; offset < model.endOffset; offset++) {
     const record = model.records[offset];
     if (record === null || present.has(offset)) continue;
-    assert(mayBeGone(record), `the record at ${offset} is there, or was compacted rightly`);
+    assert(
+      mayBeCompacted(record),
+      `the record at offset ${offset} is present or was eligible for compaction`,
+    );
   }
 }
 
-/** Whoever reads from the start has the last value of each key: none, where a tombstone was it. */
+/** Reading from the start yields each key's last value. A key may be absent after a tombstone. */
 function checkLastValues({ log, model, view }: CheckedLog): void {
-  if (log.logStartOffset < model.startMax) return; // A crash has brought deleted records back.
+  if (log.logStartOffset < model.startMax) return; // A crash has restored deleted records.
   const last = new Map<string, ModelRecord>();
   for (const record of model.records.slice(model.startOffset)) {
     if (record?.key != null) last.set(record.key, record);
@@ -101,17 +104,18 @@ function checkLastValues({ log, model, view }: CheckedLog): void {
   for (const [key, record] of last) {
     if (record.isForgiven) continue;
     const found = seen.get(key);
-    if (found === undefined) assertEquals(record.value, null, `the last value of ${key} is there`);
-    else assertEquals(found, record.offset, `the last record of ${key}`);
+    if (found === undefined) {
+      assertEquals(record.value, null, `the last value of ${key} is present`);
+    } else assertEquals(found, record.offset, `the last record of ${key}`);
   }
 }
 
-/** Up to where the checkpoint says that the log is compacted, each key is there once. */
+/** Below the cleaner checkpoint, each key appears only once. */
 function checkCleaned({ log, model, view, cleanedOffset }: CheckedLog): void {
   if (log.logStartOffset < model.startMax || !log.config.compact) return;
   const keys = view.records.filter(({ offset }) => offset < cleanedOffset)
     .map(({ offset }) => model.records[offset]!.key);
-  assertEquals(keys.length, new Set(keys).size, `each key is there once before ${cleanedOffset}`);
+  assertEquals(keys.length, new Set(keys).size, `keys are unique below offset ${cleanedOffset}`);
 }
 
 function checkEpochs({ log, model, view, announcedEpoch }: CheckedLog): void {
@@ -119,24 +123,24 @@ function checkEpochs({ log, model, view, announcedEpoch }: CheckedLog): void {
   entries.forEach(({ epoch, startOffset }, i) => {
     const before = entries[i - 1];
     const follows = i === 0 || (before.epoch < epoch && before.startOffset < startOffset);
-    assert(follows, `epoch ${epoch} from ${startOffset} follows the one before`);
-    // A log without records knows the epoch of the last one that it had.
-    const isBegun = startOffset === log.logEndOffset &&
+    assert(follows, `epoch ${epoch} at offset ${startOffset} is in order`);
+    // An empty log retains the epoch of its last deleted record.
+    const isEmptyEpoch = startOffset === log.logEndOffset &&
       (epoch === announcedEpoch || startOffset === log.logStartOffset);
-    assert(startOffset < log.logEndOffset || isBegun, `epoch ${epoch} begins within the log`);
+    assert(startOffset < log.logEndOffset || isEmptyEpoch, `epoch ${epoch} starts within the log`);
   });
   for (const { baseOffset, leaderEpoch: epoch } of view.batches) {
     const offset = Math.max(baseOffset, log.logStartOffset);
-    const known = entries.findLast(({ startOffset }) => startOffset <= offset);
-    if (known === undefined && offset < model.startMax) continue;
-    assertEquals(known?.epoch, epoch, `the epoch of the batch at ${baseOffset}`);
+    const entry = entries.findLast(({ startOffset }) => startOffset <= offset);
+    if (entry === undefined && offset < model.startMax) continue;
+    assertEquals(entry?.epoch, epoch, `the epoch of the batch at ${baseOffset}`);
   }
 }
 
-/** Each record is found by its offset, and the first one at or after each time. */
-function checkLookups({ log, view, turn }: CheckedLog): void {
+/** Sampled records can be found by offset and by timestamp. */
+function checkLookups({ log, view, turn: round }: CheckedLog): void {
   const { records } = view;
-  for (let i = turn % LOOKED_UP; i < records.length; i += LOOKED_UP) {
+  for (let i = round % LOOKUP_STRIDE; i < records.length; i += LOOKUP_STRIDE) {
     const { offset, timestamp } = records[i];
     const [batch] = batchesOf(bytesOf(log.read(offset, 1, Infinity, true)));
     const found = readRecords(TEST_CIPHER.opened(batch)).find((record) => record.offset >= offset);
@@ -145,7 +149,7 @@ function checkLookups({ log, view, turn }: CheckedLog): void {
   }
 }
 
-/** Looks for a time, and finds the first record at or after it. */
+/** Asserts that a timestamp lookup returns the first record at or after `timestamp`. */
 export function checkFindByTime(
   log: PartitionLog,
   records: readonly Record[],
@@ -153,6 +157,6 @@ export function checkFindByTime(
 ): void {
   const expected = records.find((record) => record.timestamp >= timestamp);
   const found = log.findByTimestamp(timestamp);
-  assertEquals(found?.offset, expected?.offset, `looking for the time ${timestamp}`);
+  assertEquals(found?.offset, expected?.offset, `lookup of timestamp ${timestamp}`);
   assertEquals(found?.timestamp, expected?.timestamp);
 }

@@ -1,4 +1,4 @@
-/** Things that a log could do wrong, done on purpose, by what the model must then see. */
+/** Log bugs that are injected on purpose. The model must detect each one. */
 import type { FileHandle } from "../../../lib/fs/files.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { patchAccessor, patchMethod, replace } from "../../../lib/testing/patches.ts";
@@ -14,36 +14,36 @@ import { ProducerState } from "../../producer/producer_state.ts";
 import { TimeIndex } from "../../segment/time_index.ts";
 import type { Fault } from "./modelled_node.ts";
 
-/** Changes what a method does, by what it did. */
+/** Replaces a method with a wrapper around the original. */
 function method<T extends object, K extends keyof T & string>(
   ...change: Parameters<typeof patchMethod<T, K>>
 ): Fault {
   return { patch: patchMethod(...change) };
 }
 
-/** Changes what an accessor returns. */
+/** Replaces a getter. */
 function accessor<T extends object, K extends keyof T & string>(
   ...change: Parameters<typeof patchAccessor<T, K>>
 ): Fault {
   return { patch: patchAccessor(...change) };
 }
 
-/** Changes the handles of files that are written. `noted` is for what is to be known of a disk. */
+/** Wraps writable file handles. `state` is a set that the fault can use, one per disk. */
 function handles(
-  change: (handle: FileHandle, path: string, noted: Set<string>) => FileHandle,
+  change: (handle: FileHandle, path: string, state: Set<string>) => FileHandle,
 ): Fault {
   return {
     disk(files) {
-      const noted = new Set<string>();
+      const state = new Set<string>();
       for (const name of ["openWrite", "openExisting"] as const) {
         const open = files[name].bind(files);
-        files[name] = (path) => change(open(path), path, noted);
+        files[name] = (path) => change(open(path), path, state);
       }
     },
   };
 }
 
-/** Changes what is written of whole files; undefined is not written. */
+/** Intercepts whole-file writes. Returning undefined drops the write. */
 function wholeFiles(
   change: (path: string, content: Uint8Array, files: MemoryFiles) => Uint8Array | undefined,
 ): Fault {
@@ -63,26 +63,26 @@ function wholeFiles(
   };
 }
 
-/** The newest snapshot in the folder of `path`. */
+/** Returns the latest producer snapshot in the same directory as `path`. */
 function newestSnapshot(files: MemoryFiles, path: string): string | undefined {
   const directory = path.slice(0, path.lastIndexOf("/") + 1);
   return files.paths.findLast((each) => each.startsWith(directory) && each.endsWith(".snapshot"));
 }
 
 export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
-  "syncs are skipped": handles((handle) => ({ ...handle, syncData: () => Promise.resolve() })),
+  "fsyncs are skipped": handles((handle) => ({ ...handle, syncData: () => Promise.resolve() })),
   "partition.metadata is not fsynced": handles((handle, path) =>
     path.endsWith(PARTITION_METADATA) ? { ...handle, syncData: () => Promise.resolve() } : handle
   ),
-  "an append is acknowledged before it is on file": method(PartitionLog, "flush", () => () => {}),
-  "the recovery point is ahead of what is on the device": accessor(
+  "an append is acknowledged before it is written": method(PartitionLog, "flush", () => () => {}),
+  "the recovery point is ahead of the fsynced offset": accessor(
     PartitionLog,
     "recoveryPoint",
     function () {
       return this.logEndOffset;
     },
   ),
-  "a sync from before a cut counts for what came after": method(
+  "an fsync from before a truncation covers later appends": method(
     DeviceProgress,
     "begin",
     (begin) =>
@@ -106,12 +106,12 @@ export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
         maybeAppend.call(this, timestamp, offset + 1);
       },
   ),
-  "the time index goes back": accessor(
+  "the time index is out of order": accessor(
     TimeIndex,
     "last",
     () => ({ timestamp: -1, offset: 0 }),
   ),
-  "recovery keeps what is torn": handles((handle, path, written) => ({
+  "recovery retains a torn batch": handles((handle, path, written) => ({
     ...handle,
     writeAt(bytes, position) {
       written.add(path);
@@ -121,32 +121,32 @@ export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
       if (written.has(path) || !path.endsWith(".log")) handle.truncate(length);
     },
   })),
-  "a log that is cut keeps its end on file": handles((handle, path) =>
+  "truncation does not shorten the log file": handles((handle, path) =>
     path.endsWith(".log") ? { ...handle, truncate() {} } : handle
   ),
-  "a log that is cut keeps its index": method(OffsetIndex, "truncateTo", () => () => {}),
-  "a log that is cut keeps its times": method(TimeIndex, "truncateTo", () => () => {}),
-  "a log that is cut keeps its leader epochs": method(
+  "truncation skips the offset index": method(OffsetIndex, "truncateTo", () => () => {}),
+  "truncation skips the time index": method(TimeIndex, "truncateTo", () => () => {}),
+  "truncation skips the leader epochs": method(
     LeaderEpochs,
     "truncateFromEnd",
     () => () => {},
   ),
-  "leader epochs do not reach the disk": method(
+  "leader epochs are not persisted": method(
     LeaderEpochs,
     "persistInBackground",
     () => () => Promise.resolve(),
   ),
-  "a log that is cut counts as compacted as before": method(
+  "truncation does not lower the cleaner checkpoint": method(
     LogDirectory,
     "lowerCleaned",
     () => () => {},
   ),
-  "a producer's snapshot is an old one": wholeFiles((path, content, files) => {
+  "a producer snapshot is stale": wholeFiles((path, content, files) => {
     if (!path.endsWith(".snapshot")) return content;
     const newest = newestSnapshot(files, path);
     return newest === undefined ? content : files.readFile(newest);
   }),
-  "a batch that is sent again is appended again": {
+  "a retried batch is appended twice": {
     patch() {
       const { prototype } = ProducerState;
       const { check } = prototype;
@@ -162,7 +162,7 @@ export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
       return () => undo.forEach((each) => each());
     },
   },
-  "the log's start is not checkpointed": wholeFiles((path, content) =>
+  "the log start offset is not checkpointed": wholeFiles((path, content) =>
     path.endsWith(LOG_START_CHECKPOINT) ? undefined : content
   ),
   "retention deletes more than it should": method(
@@ -175,7 +175,7 @@ export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
         return expired;
       },
   ),
-  "retention deletes what is not committed": method(
+  "retention deletes uncommitted records": method(
     PartitionLog,
     "enforceRetention",
     (enforce) =>
@@ -188,7 +188,7 @@ export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
         return expired;
       },
   ),
-  "a log that is cut is not brought to the device": method(
+  "a truncation is not fsynced": method(
     LogSegments,
     "truncateTo",
     (truncateTo) =>
@@ -197,8 +197,9 @@ export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
         this.active.syncData = () => Promise.resolve();
       },
   ),
-  // It is brought there at once, and again by a recovery that finds it cut by one that was killed.
-  "what recovery cuts is not brought to the device": handles((handle, path) =>
+  // Recovery fsyncs right after truncating, and again if an interrupted recovery did the
+  // truncation.
+  "truncation during recovery is not fsynced": handles((handle, path) =>
     path.endsWith(".log") ? { ...handle, sync() {} } : handle
   ),
 };

@@ -1,4 +1,4 @@
-/** All that a log shows of itself to readers, batch by batch, and where its segments begin. */
+/** A snapshot of a log as consumers see it: its batches and segment boundaries. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { batchesOf, readRecords, type Record } from "../../../protocol/records/read.ts";
@@ -6,7 +6,6 @@ import type { PartitionLog } from "../../log/log.ts";
 import { TEST_CIPHER } from "../test_cipher.ts";
 import { bytesOf } from "../test_log.ts";
 
-/** How much of a log is read at once, in bytes. */
 const READ_BYTES = 2000;
 
 export interface ViewedBatch {
@@ -20,19 +19,19 @@ export interface ViewedBatch {
 
 export interface ViewedSegment {
   readonly baseOffset: number;
-  /** Where the next one begins, or the log ends. */
+  /** The next segment's base offset, or the log end offset. */
   readonly endOffset: number;
   readonly size: number;
-  /** Its batches, as far as readers see them. */
+  /** The segment's readable batches. */
   readonly batches: readonly ViewedBatch[];
-  /** Whether the log begins behind the segment's beginning. */
+  /** Whether the log start offset is above the segment's base offset. */
   readonly isPartlyHidden: boolean;
 }
 
 export interface LogView {
   readonly batches: readonly ViewedBatch[];
   readonly segments: readonly ViewedSegment[];
-  /** All records from the log's start on. */
+  /** All records from the log start offset. */
   readonly records: readonly Record[];
 }
 
@@ -40,24 +39,24 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }
 
-/** Reads the whole log; batches that are as they were before are not decoded again. */
+/** Reads the entire log, reusing decoded batches that are unchanged since `before`. */
 export function viewLog(log: PartitionLog, before: LogView | null): LogView {
-  const known = new Map(before?.batches.map((batch) => [batch.baseOffset, batch]));
+  const cached = new Map(before?.batches.map((batch) => [batch.baseOffset, batch]));
   const batches: ViewedBatch[] = [];
   const start = log.logStartOffset;
   for (let at = start;;) {
     const slice = log.read(at, READ_BYTES, Infinity, true);
     const found = [...batchesOf(bytesOf(slice))];
     if (found.length === 0) {
-      assertEquals(slice, null, `a read from ${at} returns a whole batch`);
+      assertEquals(slice, null, `a read from ${at} returns a complete batch`);
       break;
     }
     for (const batch of found) {
-      assert(batch.lastOffset >= at, `the batch at ${batch.baseOffset} comes after ${at}`);
+      assert(batch.lastOffset >= at, `the batch at ${batch.baseOffset} ends at or after ${at}`);
       const previous = batches.at(-1)?.lastOffset ?? -1;
       assert(batch.baseOffset > previous, `the batch at ${batch.baseOffset} follows ${previous}`);
       const bytes = batch.bytes.subarray(batch.at, batch.end);
-      const same = known.get(batch.baseOffset);
+      const same = cached.get(batch.baseOffset);
       batches.push(same !== undefined && isSame(same.bytes, bytes) ? same : viewBatch(bytes));
     }
     at = found[found.length - 1].nextOffset;
@@ -72,7 +71,7 @@ export function viewLog(log: PartitionLog, before: LogView | null): LogView {
 function viewBatch(bytes: Uint8Array): ViewedBatch {
   const batch = new BatchView(bytes.slice());
   const { baseOffset, lastOffset, leaderEpoch, maxTimestamp } = batch;
-  assert(batch.isValid, `the batch at ${baseOffset} has its checksum`);
+  assert(batch.isValid, `the batch at ${baseOffset} has a valid CRC`);
   const records = readRecords(TEST_CIPHER.opened(batch));
   return { baseOffset, lastOffset, leaderEpoch, maxTimestamp, bytes: batch.bytes, records };
 }
@@ -97,7 +96,7 @@ function viewSegments(log: PartitionLog, batches: readonly ViewedBatch[]): Viewe
   });
 }
 
-/** What retention is allowed to make the start of a log. */
+/** Returns the highest log start offset that retention may set. */
 export function retainedFrom(
   { segments }: LogView,
   startOffset: number,
@@ -115,10 +114,10 @@ export function retainedFrom(
   for (const { endOffset, size, batches } of segments) {
     const maxTimestamp = Math.max(-1, ...batches.map((batch) => batch.maxTimestamp));
     const isOld = retentionMs >= 0 && nowMs - maxTimestamp > retentionMs;
-    const isTooMuch = retentionBytes >= 0 && bytes - size >= retentionBytes;
-    const mayGo = endOffset <= startOffset || (rules.delete && (isOld || isTooMuch));
+    const exceedsSize = retentionBytes >= 0 && bytes - size >= retentionBytes;
+    const isExpired = endOffset <= startOffset || (rules.delete && (isOld || exceedsSize));
     const isEmptyLast = size === 0 && endOffset === segments[segments.length - 1].endOffset;
-    if (isEmptyLast || !mayGo || endOffset > rules.highWatermark) break;
+    if (isEmptyLast || !isExpired || endOffset > rules.highWatermark) break;
     bytes -= size;
     from = Math.max(from, endOffset);
   }

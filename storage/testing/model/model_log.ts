@@ -1,16 +1,16 @@
 /**
- * The plainest thing that says what a log must hold: every record that was ever appended and not cut,
- * by offset, with what may be missing of it and why. It knows nothing of segments, files or indexes.
+ * A minimal reference model of a log: every record that was appended and not truncated, by offset,
+ * and the reasons that a record may be missing. It has no concept of segments, files or indexes.
  */
 import { assert } from "../../../lib/testing/assert.ts";
 
-/** How long tombstones outlive compaction, in all logs of the model, in milliseconds. */
+/** `delete.retention.ms` for all modeled logs. */
 export const DELETE_RETENTION_MS = 10_000;
 
-/** After how long an idle producer is forgotten, in milliseconds. */
+/** `producer.id.expiration.ms` for all modeled logs. */
 export const PRODUCER_EXPIRATION_MS = 200_000;
 
-/** Who wrote a batch, and as what. */
+/** The producer fields of a batch. */
 export interface ModelProducer {
   readonly id: number;
   readonly epoch: number;
@@ -24,13 +24,13 @@ export interface ModelBatch {
   readonly leaderEpoch: number;
   readonly maxTimestamp: number;
   readonly producer: ModelProducer | null;
-  /** The bytes that were sent, for a retry. */
+  /** The original bytes, for retries. */
   readonly sent: Uint8Array;
-  /** A power loss has taken it. */
+  /** Whether the batch was lost in a power failure. */
   isLost: boolean;
   /**
-   * It was compacted away, perhaps: for a later one of its producer, which was cut then, or since the
-   * producer was forgotten.
+   * Whether compaction may have removed the batch, either because its producer expired or because
+   * of a later batch that was then truncated.
    */
   isForgiven: boolean;
 }
@@ -42,36 +42,38 @@ export interface ModelRecord {
   readonly value: string | null;
   readonly timestamp: number;
   readonly batch: ModelBatch;
-  /** When it could be compacted for the first time; Infinity where it never could. */
+  /** When the record first became eligible for compaction, or Infinity if it never has. */
   cleanableMs: number;
-  /** It was compacted away, perhaps; what that was for was cut then. */
+  /**
+   * Whether compaction may have removed the record because of a later one that was then truncated.
+   */
   isForgiven: boolean;
 }
 
 export class ModelLog {
-  /** By offset; null where there is no record: cut within a batch, lost, or skipped. */
+  /** Indexed by offset. Null if the record was truncated with its batch, lost or skipped. */
   readonly records: (ModelRecord | null)[] = [];
   batches: ModelBatch[] = [];
   startOffset = 0;
-  /** The furthest start that the log ever had; epochs before it are not all known. */
+  /** The highest log start offset so far. Leader epochs below it may have been dropped. */
   startMax = 0;
-  /** Where the log begins at the latest after a crash: what the checkpoint says. */
+  /** The checkpointed log start offset, which is the minimum after a crash. */
   checkpointedStart = 0;
   highWatermark = 0;
-  /** Everything before it is on file, and outlives a kill. */
+  /** Records below this offset are written to the file and survive a crash. */
   flushedEnd = 0;
-  /** Everything before it is on the device, and outlives a power loss. */
+  /** Records below this offset are fsynced and survive a power failure. */
   syncedEnd = 0;
-  /** What lies at or beyond it was never open to compaction. */
+  /** Records at or above this offset have never been eligible for compaction. */
   openedUpTo = 0;
-  /** How many of its last batches a log must know of a producer that it knows, by producer. */
+  /** The minimum number of recent batches that the log must retain for each known producer. */
   readonly batchesKnown = new Map<number, number>();
 
   get endOffset(): number {
     return this.records.length;
   }
 
-  /** The offset after the last record before `offset` that is there for sure. */
+  /** Returns the offset after the last record below `offset` that must be present. */
   lastRecordEnd(offset: number): number {
     return this.records.findLastIndex((record, at) =>
       at < offset && record !== null && !record.isForgiven
@@ -92,8 +94,8 @@ export class ModelLog {
     this.batches.push(batch);
     const { producer } = batch;
     if (producer === null) return;
-    const begins = this.lastOf(producer.id, batch)?.producer?.epoch !== producer.epoch;
-    const known = begins ? 0 : this.batchesKnown.get(producer.id) ?? 0;
+    const isNewEpoch = this.lastOf(producer.id, batch)?.producer?.epoch !== producer.epoch;
+    const known = isNewEpoch ? 0 : this.batchesKnown.get(producer.id) ?? 0;
     this.batchesKnown.set(producer.id, Math.min(5, known + 1));
   }
 
@@ -106,12 +108,12 @@ export class ModelLog {
     return this.batches.filter(({ producer }) => producer?.id === producerId);
   }
 
-  /** A log that is loaded knows no more than the last batch of each producer for sure. */
+  /** After loading, only each producer's last batch is guaranteed to be retained. */
   forgetBatches(): void {
     for (const id of this.batchesKnown.keys()) this.batchesKnown.set(id, 1);
   }
 
-  /** Notes that everything before `offset` is open to compaction from now on until some time. */
+  /** Marks the records below `offset` as eligible for compaction from `nowMs` to `endMs`. */
   openUpTo(offset: number, nowMs: number, endMs: number): void {
     for (let at = this.openedUpTo; at < offset; at++) {
       const record = this.records[at];
@@ -119,12 +121,12 @@ export class ModelLog {
     }
     this.openedUpTo = Math.max(this.openedUpTo, offset);
     for (const batch of this.batches) {
-      const isForgotten = endMs - batch.maxTimestamp >= PRODUCER_EXPIRATION_MS;
-      if (isForgotten && batch.baseOffset < this.openedUpTo) batch.isForgiven = true;
+      const isExpired = endMs - batch.maxTimestamp >= PRODUCER_EXPIRATION_MS;
+      if (isExpired && batch.baseOffset < this.openedUpTo) batch.isForgiven = true;
     }
   }
 
-  /** The offset of the last record of each key that compaction could have seen. */
+  /** Returns each key's last offset that compaction could have seen. */
   private lastCleanable(): Map<string, number> {
     const last = new Map<string, number>();
     for (let at = 0; at < this.openedUpTo; at++) {
@@ -134,7 +136,7 @@ export class ModelLog {
     return last;
   }
 
-  /** Tells for any record of the log whether compaction may have taken it. */
+  /** Returns a predicate for whether compaction may have removed a record. */
   compactionRule(nowMs: number): (record: ModelRecord) => boolean {
     const last = this.lastCleanable();
     return (record) => {
@@ -149,11 +151,11 @@ export class ModelLog {
     return value === null && nowMs >= cleanableMs + DELETE_RETENTION_MS;
   }
 
-  /** What may have been compacted away is not asked for any more: what that was for is cut. */
+  /** Before a truncation, stops requiring the records that compaction may already have removed. */
   forgiveCompacted(nowMs: number): void {
-    const mayBeGone = this.compactionRule(nowMs);
+    const mayBeCompacted = this.compactionRule(nowMs);
     for (const record of this.records) {
-      if (record !== null && mayBeGone(record)) record.isForgiven = true;
+      if (record !== null && mayBeCompacted(record)) record.isForgiven = true;
     }
     const later = new Set<number | undefined>();
     for (const batch of this.batches.toReversed()) {
@@ -163,19 +165,19 @@ export class ModelLog {
     }
   }
 
-  /** The log is cut at `offset`: the batch that holds it goes as a whole. */
+  /** Truncates to `offset`. The batch that contains it is removed entirely. */
   cutAt(offset: number, nowMs: number): void {
     this.forgiveCompacted(nowMs);
-    const kept = this.batches.filter(({ lastOffset }) => lastOffset < offset);
-    const end = this.batches[kept.length]?.baseOffset ?? offset;
-    this.batches = kept;
+    const retained = this.batches.filter(({ lastOffset }) => lastOffset < offset);
+    const end = this.batches[retained.length]?.baseOffset ?? offset;
+    this.batches = retained;
     this.records.fill(null, Math.min(end, offset));
     this.endAt(offset);
     this.startOffset = Math.min(this.startOffset, offset);
     this.forgetBatches();
   }
 
-  /** The log has lost everything; it begins and ends at `offset`. */
+  /** Removes all records, so that the log starts and ends at `offset`. */
   restartAt(offset: number): void {
     this.batches = [];
     this.records.fill(null);
@@ -186,7 +188,7 @@ export class ModelLog {
     this.batchesKnown.clear();
   }
 
-  /** The log ends at `offset`; there are no records behind it, or none any more. */
+  /** Sets the end offset, dropping later records or padding with gaps. */
   private endAt(offset: number): void {
     while (this.records.length < offset) this.records.push(null);
     this.records.length = offset;
@@ -196,31 +198,31 @@ export class ModelLog {
     this.openedUpTo = Math.min(this.openedUpTo, offset);
   }
 
-  /** A kill has taken what was at or behind `offset`. */
+  /** Drops the records at or after `offset`, which were lost in a crash. */
   loseEnd(offset: number): void {
     this.batches = this.batches.filter(({ baseOffset }) => baseOffset < offset);
     this.endAt(offset);
   }
 
-  /** A power loss has left, of what was not synced, only the records at these offsets. */
+  /** Drops the unsynced records that did not survive a power failure. */
   loseUnsynced(isPresent: (offset: number) => boolean, nowMs: number): void {
     const later = new Set<string>();
     for (let at = this.endOffset - 1; at >= Math.max(this.syncedEnd, this.startOffset); at--) {
       const record = this.records[at];
       if (record === null) continue;
       const { key } = record;
-      const isOpen = at < this.openedUpTo;
-      const isReplaced = isOpen && (key === null || later.has(key));
+      const isCleanable = at < this.openedUpTo;
+      const isReplaced = isCleanable && (key === null || later.has(key));
       if (!isPresent(at) && !isReplaced) {
-        // A tombstone may be compacted away or lost: nobody knows what of its key is left.
-        if (isOpen && this.isExpiredTombstone(record, nowMs)) record.isForgiven = true;
+        // The tombstone was either compacted or lost, so the state of its key is unknown.
+        if (isCleanable && this.isExpiredTombstone(record, nowMs)) record.isForgiven = true;
         if (!record.isForgiven) {
           record.batch.isLost = true;
           this.records[at] = null;
           continue;
         }
       }
-      if (isOpen && key !== null) later.add(key);
+      if (isCleanable && key !== null) later.add(key);
     }
   }
 }

@@ -1,4 +1,4 @@
-/** One log of a node beside its model: what cuts and shortens it, and what a crash may leave of it. */
+/** Pairs a log with its model, and applies truncation, deletion and crash recovery to both. */
 import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import type { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
@@ -12,25 +12,24 @@ import { type LogView, retainedFrom, viewLog } from "./log_view.ts";
 import { ModelLog } from "./model_log.ts";
 import type { LogStep } from "./steps.ts";
 
-/** How many batches are cut where only the last ones are, and how far back where the log is cut before its start. */
+/** How far a truncation reaches: in batches from the end, or in offsets below the log start. */
 const LAST_BATCHES = 4;
 const DELETED_OFFSETS = 20;
 
-/** What a log is on: a node that may be killed in the midst of a step. */
+/** The node that hosts a log. It may be killed in the middle of a step. */
 export interface World {
   readonly clock: ManualClock;
   readonly files: MemoryFiles;
   readonly manager: LogManager;
-  /** Whether the node is dead already: nothing that it does counts. */
+  /** Whether the node has been killed, in which case its operations have no effect. */
   readonly isDead: boolean;
-  /** Whether syncs do not end before the device is told to be fast. */
+  /** Whether fsyncs are stalled until the disk is sped up. */
   readonly isSlow: boolean;
   endTurn(): void;
-  /** Lets all syncs end that are under way, and waits for what they are for. */
+  /** Unblocks stalled fsyncs and waits for `done`. */
   settled<T>(done: Promise<T>): Promise<T>;
 }
 
-/** How a node came to its end. */
 export type Ending = "clean" | "killed" | "power lost";
 
 export class ModelledLog {
@@ -38,18 +37,18 @@ export class ModelledLog {
   model = new ModelLog();
   config: LogConfig;
   leaderEpoch = 0;
-  /** The last one that the log was told of before it had records of it. */
+  /** The last leader epoch that was assigned before it had any records. */
   private announcedEpoch = -1;
-  /** What the log showed of itself after the last step. */
+  /** The log's contents after the last step. */
   view: LogView = { batches: [], segments: [], records: [] };
-  /** Counts what makes syncs that are under way worth nothing: cuts and restarts. */
+  /** Incremented by truncations and restarts, which invalidate fsyncs in progress. */
   private generation = 0;
   private isBeingCut = false;
-  /** Where the log begins if it is cut fully, and that ends well. */
+  /** The target offset of a full truncation in progress. */
   private restartingAt: number | null = null;
-  /** Whether retention may delete something in the step that is under way. */
+  /** Whether retention may delete segments during the current step. */
   private mayBeShortened = false;
-  /** What was wrong where nobody would have heard it. */
+  /** Violations found in callbacks, where an exception would go unnoticed. */
   private readonly complaints: string[] = [];
   private turn = 0;
   private incarnation = 0;
@@ -58,23 +57,25 @@ export class ModelledLog {
     this.config = { ...DEFAULT_LOG_CONFIG, ...config };
   }
 
-  /** The node that has the log now. */
+  /** Attaches the log after it has been opened or reopened. */
   attach(log: PartitionLog): void {
     this.log = log;
-    // As with other replicas: what is cut may be known without reading.
+    // Sometimes enable the journal, as for a replicated log, to cover both truncation paths.
     if (this.generation++ % 2 === 0) log.producerState.keepJournal();
   }
 
-  /** The node is dead: whatever comes of what it has begun is nothing any more. */
+  /** Ignores the results of operations in flight, because the node was killed. */
   detach(): void {
     this.generation++;
   }
 
-  /** Notes how far the log is safe, unless the node is dead. */
+  /** Records an acknowledged end offset, unless the node is dead. */
   noteFlushed(endOffset: number): void {
     if (this.world.isDead) return;
     const { log, model } = this;
-    if (endOffset > log.logEndOffset) this.complaints.push(`${endOffset} is no safe end`);
+    if (endOffset > log.logEndOffset) {
+      this.complaints.push(`acknowledged offset ${endOffset} is beyond the log end offset`);
+    }
     model.flushedEnd = Math.max(model.flushedEnd, endOffset);
     if (log.config.flushMessages === 1) this.noteSynced(endOffset);
   }
@@ -86,7 +87,7 @@ export class ModelledLog {
     model.syncedEnd = Math.max(model.syncedEnd, endOffset);
   }
 
-  /** Something is on the device once `done` fulfils, if the log is not cut meanwhile. */
+  /** Records an fsync once `done` resolves, unless the log was truncated in the meantime. */
   noteSyncedWhen(done: Promise<unknown>, endOffset: number): Promise<void> {
     const { generation } = this;
     return done.then(() => {
@@ -98,7 +99,7 @@ export class ModelledLog {
     this.world.endTurn();
     const done = this.noteSyncedWhen(this.log.sync(), this.model.endOffset);
     if (!this.world.isSlow) await done;
-    else done.catch(() => {}); // The node may be dead before the device is fast.
+    else done.catch(() => {}); // The node may be killed before the fsync completes.
   }
 
   raiseHighWatermark(to: number): void {
@@ -138,32 +139,35 @@ export class ModelledLog {
   }
 
   async truncate(step: LogStep & { do: "truncate" }): Promise<void> {
-    const { log, model, world } = this;
+    const { log, model, world: environment } = this;
     const offset = this.truncationPoint(step);
-    const isCut = offset < model.endOffset;
-    const isRestart = isCut && offset < log.segments.first.baseOffset;
+    const isTruncated = offset < model.endOffset;
+    const isRestart = isTruncated && offset < log.segments.first.baseOffset;
     if (isRestart) this.expectRestart(offset);
-    else if (isCut) {
-      const held = model.batches.find(({ lastOffset }) => lastOffset >= offset);
-      this.expectEnd(Math.min(offset, held?.baseOffset ?? offset));
+    else if (isTruncated) {
+      const containing = model.batches.find(({ lastOffset }) => lastOffset >= offset);
+      this.expectEnd(Math.min(offset, containing?.baseOffset ?? offset));
     }
-    assertEquals(await world.settled(world.manager.truncateTo(log, offset)), isCut);
-    if (world.isDead) return;
+    assertEquals(
+      await environment.settled(environment.manager.truncateTo(log, offset)),
+      isTruncated,
+    );
+    if (environment.isDead) return;
     this.isBeingCut = false;
     if (isRestart) this.endRestart(offset);
-    else if (isCut) model.cutAt(offset, world.clock.now());
+    else if (isTruncated) model.cutAt(offset, environment.clock.now());
     model.checkpointedStart = Math.min(model.checkpointedStart, model.startOffset);
   }
 
   async truncateFully(ahead: number): Promise<void> {
-    const { log, model, world } = this;
+    const { log, model, world: environment } = this;
     const offset = Math.max(0, model.endOffset + ahead);
     this.expectRestart(offset);
-    await world.settled(world.manager.truncateFullyAndStartAt(log, offset));
-    if (!world.isDead) this.endRestart(offset);
+    await environment.settled(environment.manager.truncateFullyAndStartAt(log, offset));
+    if (!environment.isDead) this.endRestart(offset);
   }
 
-  /** From now on what lies at or behind `offset` may be gone. */
+  /** Allows records at or after `offset` to be missing from now on. */
   private expectEnd(offset: number): void {
     const { model } = this;
     this.generation++;
@@ -198,17 +202,17 @@ export class ModelledLog {
     assert(log.segments.count === 1 || log.segments.closed[0].baseOffset <= offset);
   }
 
-  /** Where retention lets the log begin, by what is seen of it. */
+  /** The log start offset that retention should produce, based on the current view. */
   private get retainedFrom(): number {
-    const { config, model, world } = this;
+    const { config, model, world: environment } = this;
     return retainedFrom(this.view, model.startOffset, {
       ...config,
       highWatermark: model.highWatermark,
-      nowMs: world.clock.now(),
+      nowMs: environment.clock.now(),
     });
   }
 
-  /** The same where something may be compacted meanwhile. */
+  /** An upper bound on `retainedFrom` that allows for concurrent compaction. */
   private get retainedFromAtMost(): number {
     const { compact, delete: deletes } = this.config;
     return compact && deletes ? this.model.highWatermark : this.retainedFrom;
@@ -219,31 +223,34 @@ export class ModelledLog {
     const expected = this.retainedFrom;
     model.startMax = Math.max(model.startMax, expected);
     while (log.enforceRetention().length > 0);
-    // What compaction leaves, what is hidden, and what is empty may be younger than what is seen.
+    // The view lacks the exact age of compacted, partially hidden and empty segments.
     const isExact = model.openedUpTo === 0 &&
       this.view.segments.every(({ isPartlyHidden, batches, size }) =>
         !isPartlyHidden && (batches.length > 0 || (size === 0 && this.view.segments.length === 1))
       );
-    if (isExact) assertEquals(log.logStartOffset, expected, "what retention leaves");
+    if (isExact) assertEquals(log.logStartOffset, expected, "log start offset after retention");
     this.noteRetention();
   }
 
-  /** Takes over where retention has let the log begin. */
+  /** Updates the model after retention has advanced the log start offset. */
   private noteRetention(): void {
     const { log, model } = this;
     if (log.logStartOffset <= model.startOffset) return;
     const allowed = this.retainedFromAtMost;
-    assert(log.logStartOffset <= allowed, `${log.logStartOffset} are deleted, not ${allowed}`);
+    assert(
+      log.logStartOffset <= allowed,
+      `retention deleted up to offset ${log.logStartOffset}, but the limit is ${allowed}`,
+    );
     model.startOffset = log.logStartOffset;
     model.startMax = Math.max(model.startMax, log.logStartOffset);
   }
 
-  /** Notes what is open to compaction, and to retention, while `ms` milliseconds pass. */
+  /** Records which offsets become eligible for compaction and retention in the next `ms` ms. */
   noteOpen(ms: number): void {
-    const { log, model, config, world } = this;
+    const { log, model, config, world: environment } = this;
     this.mayBeShortened = true;
     if (!config.compact) return;
-    const youngest = world.clock.now() + ms - config.minCompactionLagMs;
+    const youngest = environment.clock.now() + ms - config.minCompactionLagMs;
     const tooYoung = this.view.segments.slice(0, -1).find(({ endOffset, batches }) =>
       endOffset > model.openedUpTo && config.minCompactionLagMs > 0 &&
       batches.some(({ maxTimestamp }) => maxTimestamp > youngest)
@@ -253,7 +260,7 @@ export class ModelledLog {
       log.activeSegmentOffset,
       tooYoung?.baseOffset ?? Infinity,
     );
-    model.openUpTo(end, world.clock.now(), world.clock.now() + ms);
+    model.openUpTo(end, environment.clock.now(), environment.clock.now() + ms);
   }
 
   /** Changes each time the topic is re-created. */
@@ -265,7 +272,7 @@ export class ModelledLog {
     return this.world.manager.open({ topic: this.topic, partition: 0 }, this.topicId, this.config);
   }
 
-  /** The topic is deleted and created again. The controller has decided that before the node acts. */
+  /** Deletes and re-creates the topic. The controller assigns the new ID before the node acts. */
   recreate(): void {
     this.incarnation++;
     this.model = new ModelLog();
@@ -277,15 +284,15 @@ export class ModelledLog {
     this.view = viewLog(this.log, null);
   }
 
-  /** An orderly stop brings everything to the device, checkpoints included. */
+  /** A clean shutdown fsyncs all records and checkpoints. */
   noteStopped(): void {
     const { model } = this;
     this.noteSynced(model.endOffset);
     model.checkpointedStart = model.startOffset;
   }
 
-  /** Takes over what is left after the node was started again. */
-  noteRestarted(ending: Ending): void {
+  /** Checks the recovered log after a restart and updates the model to match. */
+  noteRestarted(shutdown: Ending): void {
     const { log, model } = this;
     const { logStartOffset: start, logEndOffset: end } = log;
     const at = this.restartingAt;
@@ -296,20 +303,23 @@ export class ModelledLog {
     this.restartingAt = null;
     if (this.isBeingCut) model.forgiveCompacted(this.world.clock.now());
     this.isBeingCut = false;
-    const safeEnd = ending === "power lost" ? model.syncedEnd : model.flushedEnd;
-    assert(end >= model.lastRecordEnd(safeEnd), `the log ends at ${end}, safe is ${safeEnd}`);
-    assert(end <= model.endOffset, `the log ends at ${end}, not beyond ${model.endOffset}`);
-    assert(start >= model.checkpointedStart, `${start} is where the log begins`);
-    assert(start <= startMax, `the log begins at ${start}, not beyond ${startMax}`);
-    if (ending === "clean") assertEquals(start, model.startOffset, "the log's start");
+    const durableEnd = shutdown === "power lost" ? model.syncedEnd : model.flushedEnd;
+    assert(
+      end >= model.lastRecordEnd(durableEnd),
+      `log end offset ${end} is below the durable offset ${durableEnd}`,
+    );
+    assert(end <= model.endOffset, `log end offset ${end} is above the model's ${model.endOffset}`);
+    assert(start >= model.checkpointedStart, `log start offset ${start} is below the checkpoint`);
+    assert(start <= startMax, `log start offset ${start} is above the limit ${startMax}`);
+    if (shutdown === "clean") assertEquals(start, model.startOffset, "log start offset");
     model.startOffset = start;
-    if (ending === "power lost") {
+    if (shutdown === "power lost") {
       const present = new Set(this.view.records.map(({ offset }) => offset));
       model.loseUnsynced((offset) => present.has(offset), this.world.clock.now());
     }
     model.loseEnd(end);
     const hwMax = Math.max(model.highWatermark, start);
-    assert(log.highWatermark <= hwMax, `the high watermark is at ${log.highWatermark}`);
+    assert(log.highWatermark <= hwMax, `high watermark ${log.highWatermark} is too high`);
     model.highWatermark = log.highWatermark;
     model.flushedEnd = end;
     model.checkpointedStart = start;
@@ -317,21 +327,21 @@ export class ModelledLog {
     this.leaderEpoch++;
   }
 
-  /** Holds the log against the model. */
+  /** Checks the log against the model. */
   check(): void {
     this.noteRetention();
     this.mayBeShortened = false;
     assertEquals(this.complaints, []);
-    const { log, model, world } = this;
+    const { log, model, world: environment } = this;
     this.view = viewLog(log, this.view);
     checkLog({
       log,
       model,
       view: this.view,
-      files: world.files,
-      nowMs: world.clock.now(),
+      files: environment.files,
+      nowMs: environment.clock.now(),
       announcedEpoch: this.announcedEpoch,
-      cleanedOffset: world.manager.directories[0].cleanedOffset(log) ?? 0,
+      cleanedOffset: environment.manager.directories[0].cleanedOffset(log) ?? 0,
       turn: this.turn++,
     });
   }

@@ -1,6 +1,6 @@
 /**
- * A node with some logs beside their models. Steps are done to both, and compared; the node is
- * restarted, killed, or loses its power, between steps and in the midst of them.
+ * A node whose logs are paired with models. Each step is applied to both, and the results are
+ * compared. The node can restart, crash or lose power between steps or in the middle of one.
  */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { inLaterTurn } from "../../../lib/async/clock.ts";
@@ -23,11 +23,11 @@ import { Trap } from "./trap.ts";
 
 const BACKOFF_MS = 100;
 
-/** So few that files are closed and opened again all the time. */
+/** Low enough that files are constantly closed and reopened. */
 const OPEN_FILES_MAX = 3;
 
-/** Steps in which something is cut: by a truncation, or by recovery. */
-const CUTTING: ReadonlySet<string> = new Set<SimpleStep["do"]>([
+/** The steps that can truncate a log, either directly or during recovery. */
+const TRUNCATING_STEPS: ReadonlySet<string> = new Set<SimpleStep["do"]>([
   "truncate",
   "truncate fully",
   "restart",
@@ -41,15 +41,15 @@ const CHECKPOINT_KINDS = {
   "log starts": "logStartOffsets",
 } as const;
 
-/** How often each thing was done. */
+/** How often each step or event occurred. */
 export type Counts = Map<string, number>;
 
-/** What a test makes go wrong. */
+/** A bug that a test injects. */
 export interface Fault {
   readonly runner?: (runner: CleaningRunner, files: MemoryFiles) => CleaningRunner;
-  /** What is done to a disk before a node is started on it. */
+  /** Modifies the disk before a node starts on it. */
   readonly disk?: (files: MemoryFiles) => void;
-  /** Changes the product's classes. Returns what changes them back. */
+  /** Patches production classes and returns a function that undoes the patch. */
   readonly patch?: Patch;
 }
 
@@ -64,13 +64,13 @@ export class ModelledNode implements World {
   readonly clock = new ManualClock(TEST_TIME_MS);
   files = new MemoryFiles(() => this.clock.now());
   private node!: TestManager;
-  /** Whose logs count; null while a node that was killed is given up. */
+  /** The manager whose notifications apply, or null while a killed node is being discarded. */
   private told: TestManager["manager"] | null = null;
   private cleaning!: SlowCleaning;
   private readonly logs: readonly ModelledLog[];
   private readonly writes: readonly ModelledWrites[];
   private trap: Trap | null = null;
-  /** What lets a slow device be fast again. */
+  /** Unblocks stalled fsyncs. */
   private speedUp: (() => void) | null = null;
   private keysMax = 100;
 
@@ -79,7 +79,7 @@ export class ModelledNode implements World {
     this.writes = this.logs.map((log) => new ModelledWrites(log));
   }
 
-  /** A node that begins on an empty disk. */
+  /** Starts a node on an empty disk. */
   static async start(options: NodeOptions): Promise<ModelledNode> {
     const node = new ModelledNode(options);
     await node.begin(node.files, "clean");
@@ -98,9 +98,9 @@ export class ModelledNode implements World {
     return this.speedUp !== null;
   }
 
-  private count(what: string): void {
+  private count(event: string): void {
     const { counts } = this.options;
-    counts?.set(what, (counts.get(what) ?? 0) + 1);
+    counts?.set(event, (counts.get(event) ?? 0) + 1);
   }
 
   endTurn(): void {
@@ -120,14 +120,14 @@ export class ModelledNode implements World {
   }
 
   private makeFast(): void {
-    // Cleaning may have waited for the device.
+    // Compaction may have been waiting for an fsync.
     if (this.isSlow) { for (const log of this.logs) log.noteOpen(0); }
     this.files.slowness = null;
     this.speedUp?.();
     this.speedUp = null;
   }
 
-  /** Does a step and holds the logs against their models. */
+  /** Runs a step and checks the logs against their models. */
   async run(step: Step): Promise<void> {
     this.count("steps");
     this.count(step.do);
@@ -138,7 +138,7 @@ export class ModelledNode implements World {
     assertEquals(this.node.lines.filter(({ level }) => level === "error"), []);
   }
 
-  /** Lets everything come to its end that waits for no time to pass. */
+  /** Waits for all work that does not depend on the clock. */
   private async settle(): Promise<void> {
     await new Promise<void>((resolve) => inLaterTurn(resolve));
   }
@@ -168,9 +168,9 @@ export class ModelledNode implements World {
         return log.sync();
       case "read":
         return readFrom(log, step);
-      case "find by time":
+      case "find by timestamp":
         return findByTime(log, step.at, step.more);
-      case "find the largest time":
+      case "find the max timestamp":
         return findLargestTime(log);
       case "truncate":
         return log.truncate(step);
@@ -182,7 +182,7 @@ export class ModelledNode implements World {
         return log.enforceRetention();
       case "expire producers":
         return log.log.expireProducers();
-      case "begin a leader epoch":
+      case "start a leader epoch":
         return log.beginLeaderEpoch(step.announce);
       case "configure":
         return log.configure(step.change);
@@ -193,7 +193,7 @@ export class ModelledNode implements World {
 
   private performOnNode(step: NodeStep): void | Promise<void> {
     switch (step.do) {
-      case "end the turn":
+      case "end the iteration":
         return this.endTurn();
       case "pass time":
         return this.passTime(step.ms);
@@ -203,9 +203,9 @@ export class ModelledNode implements World {
         return this.endCleaning();
       case "checkpoint":
         return this.checkpoint(step.which);
-      case "slow down the device":
+      case "slow down the disk":
         return this.makeSlow();
-      case "speed up the device":
+      case "speed up the disk":
         return this.makeFast();
       case "restart":
         return this.restart();
@@ -216,7 +216,7 @@ export class ModelledNode implements World {
     }
   }
 
-  /** Lets time pass, in which the node's periodic work has its turn. */
+  /** Advances the clock, which runs the node's periodic tasks. */
   private async passTime(ms: number): Promise<void> {
     this.endTurn();
     for (const log of this.logs) log.noteOpen(ms);
@@ -244,7 +244,7 @@ export class ModelledNode implements World {
     this.cleaning.isSlow = false;
   }
 
-  /** What was cleaned is heard of; the node may go on with other logs at once. */
+  /** Delivers the delayed compaction result. The cleaner may immediately start on another log. */
   private endCleaning(): void {
     this.endTurn();
     for (const log of this.logs) log.noteOpen(0);
@@ -280,23 +280,23 @@ export class ModelledNode implements World {
     await this.begin(this.files, "clean");
   }
 
-  /** The node is no more; another one begins on what it has left. */
-  private async end(files: MemoryFiles, ending: Ending): Promise<void> {
+  /** Discards the node and starts a new one on the files that it left. */
+  private async end(files: MemoryFiles, shutdown: Ending): Promise<void> {
     this.told = null;
     for (const log of this.logs) log.detach();
     this.manager.abandon();
     this.files.slowness = null;
     this.speedUp = null;
     this.noteCompacted();
-    await this.begin(files, ending);
+    await this.begin(files, shutdown);
   }
 
   private noteCompacted(): void {
     for (const { message } of this.node.lines) if (message === "log compacted") this.count(message);
   }
 
-  /** Starts a node on a disk, and takes over what it finds of the logs. */
-  private async begin(files: MemoryFiles, ending: Ending): Promise<void> {
+  /** Starts a node on a disk and updates the models from the recovered logs. */
+  private async begin(files: MemoryFiles, shutdown: Ending): Promise<void> {
     const { clock, options } = this;
     const { fault, tailBytesMax } = options;
     this.files = files;
@@ -318,10 +318,10 @@ export class ModelledNode implements World {
     manager.reconfigureCleaner();
     manager.removeDeletedFolders(0);
     const [directory] = manager.directories;
-    for (const folder of manager.folders.current()) {
-      const { topicId } = this.logs.find(({ topic }) => folder.name === `${topic}-0`)!;
-      if (manager.folders.belongsTo(folder, topicId)) continue;
-      manager.folders.putAside(folder);
+    for (const partitionDirectory of manager.folders.current()) {
+      const { topicId } = this.logs.find(({ topic }) => partitionDirectory.name === `${topic}-0`)!;
+      if (manager.folders.belongsTo(partitionDirectory, topicId)) continue;
+      manager.folders.putAside(partitionDirectory);
       this.count("stray after a crash");
     }
     const existing = this.logs.filter(({ topic }) => files.exists(`/data/${topic}-0`));
@@ -334,10 +334,10 @@ export class ModelledNode implements World {
     for (const log of this.logs) log.attach(log.open());
     await manager.start();
     if (this.isDead) return;
-    for (const log of this.logs) log.noteRestarted(ending);
+    for (const log of this.logs) log.noteRestarted(shutdown);
   }
 
-  /** Does a step, in the midst of which the node comes to its end. */
+  /** Runs a step and crashes the node in the middle of it. */
   private async interrupt({ step, at, renaming, powerSeed }: Interruption): Promise<void> {
     const take = (files: MemoryFiles) =>
       powerSeed === null ? files.copy() : afterPowerLoss(files, powerSeed);
@@ -348,20 +348,24 @@ export class ModelledNode implements World {
       await this.perform(step);
       await this.settle();
     } catch (error) {
-      // Whatever a dead node says is heard by nobody.
+      // Errors thrown after the crash are expected.
       if (trap.disk === null) throw error;
     }
     this.trap = null;
     this.files.failure = () => null;
-    this.count(trap.disk === null ? "ended after a step" : `ended during: ${step.do}`);
+    this.count(trap.disk === null ? "crashed after a step" : `crashed during: ${step.do}`);
     const hasPower = powerSeed === null && step.do !== "lose power";
-    const ending = hasPower ? "killed" : "power lost";
-    await this.end(trap.disk ?? take(this.files), ending);
-    // What was being cut when the node was killed may come back with a power loss, until it is synced.
-    if (hasPower && CUTTING.has(step.do)) { for (const log of this.logs) await log.sync(); }
+    const shutdown = hasPower ? "killed" : "power lost";
+    await this.end(trap.disk ?? take(this.files), shutdown);
+    // Until the next fsync, a power failure could undo a truncation that the crash interrupted.
+    if (hasPower && TRUNCATING_STEPS.has(step.do)) {
+      for (const log of this.logs) {
+        await log.sync();
+      }
+    }
   }
 
-  /** Ends the run in order: everything must be there then. */
+  /** Ends the run with a clean restart, after which all records must be present. */
   async finish(): Promise<void> {
     await this.run({ do: "restart" });
     this.noteCompacted();

@@ -1,11 +1,11 @@
-/** What readers get of a log of the model. */
+/** Checks reads and timestamp lookups on a modeled log. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { bytesOf } from "../test_log.ts";
 import { checkFindByTime } from "./log_checks.ts";
 import type { ModelledLog } from "./modelled_log.ts";
 import type { LogStep } from "./steps.ts";
 
-/** A read returns whole bytes from the batch that holds the offset on, as many as may be. */
+/** A read starts at the batch that contains the offset and returns as many bytes as allowed. */
 export function readFrom({ log, view }: ModelledLog, step: LogStep & { do: "read" }): void {
   const { logStartOffset, logEndOffset } = log;
   const at = (fraction: number) =>
@@ -27,7 +27,7 @@ export function readFrom({ log, view }: ModelledLog, step: LogStep & { do: "read
   const isTooLarge = !minOneBatch && bytesMax < first.bytes.length;
   if (length === 0 || isTooLarge) return assertEquals(slice, null);
   assertEquals(bytesOf(slice), bytes.subarray(0, length), `${length} bytes from ${from}`);
-  assertEquals(slice?.continues, upper > segment.endOffset, "whether more follows");
+  assertEquals(slice?.continues, upper > segment.endOffset, "whether the slice continues");
 }
 
 export function findByTime({ log, view }: ModelledLog, at: number, more: number): void {
@@ -36,15 +36,15 @@ export function findByTime({ log, view }: ModelledLog, at: number, more: number)
   checkFindByTime(log, records, (record?.timestamp ?? 0) + more);
 }
 
-/** The largest time is found where it comes first. Records before the log's start count as well. */
+/** The lookup returns the first record with the max timestamp, even below the log start offset. */
 export function findLargestTime({ log, view, model }: ModelledLog): void {
   const largest = Math.max(-1, ...view.records.map(({ timestamp }) => timestamp));
   const found = log.findMaxTimestamp();
-  if (found === null) return assertEquals(largest, -1, "the largest time");
+  if (found === null) return assertEquals(largest, -1, "max timestamp");
   if (found.offset < model.startOffset) {
-    assert(found.timestamp >= largest, `${found.timestamp} is the largest time`);
+    assert(found.timestamp >= largest, `${found.timestamp} is the max timestamp`);
     return assertEquals(found.timestamp, model.records[found.offset]?.timestamp);
   }
   const first = view.records.find(({ timestamp }) => timestamp === largest);
-  assertEquals([found.offset, found.timestamp], [first?.offset, largest], "the largest time");
+  assertEquals([found.offset, found.timestamp], [first?.offset, largest], "max timestamp");
 }

@@ -1,4 +1,4 @@
-/** What clients write to a log of the model, idempotent producers among them. */
+/** Applies client writes, including those of idempotent producers, to a modeled log. */
 import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
@@ -8,10 +8,10 @@ import type { ModelledLog } from "./modelled_log.ts";
 import type { ModelBatch, ModelProducer } from "./model_log.ts";
 import type { LogStep, Write } from "./steps.ts";
 
-/** How many of a producer's last batches have to be there as written, for a retry to be tried. */
+/** A retry is tested only if this many of the producer's last batches are intact. */
 const INTACT_BATCHES = 8;
 
-/** Fewer batches than these never fill an index. */
+/** A segment with fewer batches cannot have a full index. */
 const FEW_BATCHES = 5;
 
 interface Shape {
@@ -27,7 +27,7 @@ const PLAIN = { spreadMs: 0, size: 4, codec: 0 } as const;
 const encoder = new TextEncoder();
 const encode = (text: string | null) => text === null ? null : encoder.encode(text);
 
-/** What a batch is longer if it is encrypted with the key of tests. */
+/** The size overhead of encrypting a batch with the test key. */
 const ENCRYPTION_BYTES = 40;
 
 export class ModelledWrites {
@@ -36,15 +36,15 @@ export class ModelledWrites {
 
   constructor(private readonly target: ModelledLog) {}
 
-  append({ endTurn, ...shape }: LogStep & { do: "append" }): void {
-    this.write({ ...shape, producer: null }, endTurn);
+  append({ endTurn: endIteration, ...shape }: LogStep & { do: "append" }): void {
+    this.write({ ...shape, producer: null }, endIteration);
   }
 
   /** Appends a batch to the log and to the model. */
-  private write(shape: Shape, endTurn: boolean): void {
-    const { log, model, config, leaderEpoch, world } = this.target;
+  private write(shape: Shape, endIteration: boolean): void {
+    const { log, model, config, leaderEpoch, world: environment } = this.target;
     const { producer } = shape;
-    const nowMs = world.clock.now();
+    const nowMs = environment.clock.now();
     const baseOffset = model.endOffset;
     const records = shape.writes.map(([key, isTombstone], i) => ({
       key: key === null ? null : `key ${key}`,
@@ -96,29 +96,31 @@ export class ModelledWrites {
     });
     const isRolled = log.activeSegmentOffset !== activeBefore;
     this.checkRolled(isRolled, maxTimestamp, bytes.length);
-    if (endTurn) world.endTurn();
+    if (endIteration) environment.endTurn();
   }
 
   /**
-   * A segment is followed by the next one when it would be too large, too old, or an index is full, and where
-   * encryption begins or ends.
+   * A segment must roll if it would become too large or too old, if an index is full, or if
+   * encryption is turned on or off.
    */
   private checkRolled(isRolled: boolean, maxTimestamp: number, sentBytes: number): void {
     const { view, config } = this.target;
     const active = view.segments.at(-1);
     if (active === undefined || active.isPartlyHidden) return;
     const [first] = active.batches;
-    if (first === undefined) return assertEquals(isRolled, false, "an empty segment is used");
-    // A log that was cut may go on in a segment whose first batch compaction has emptied: it has no time.
+    if (first === undefined) return assertEquals(isRolled, false, "an empty segment does not roll");
+    // After a truncation, the first batch may be one that compaction emptied, which has no
+    // timestamp.
     if (first.records.length === 0) return;
     const isOld = maxTimestamp - first.maxTimestamp > config.segmentMs;
     const isStoredAsSent = config.compressionType === "producer";
     const storedBytes = sentBytes + (config.encrypted ? ENCRYPTION_BYTES : 0);
     const isFull = isStoredAsSent && active.size > config.segmentBytes - storedBytes;
-    const isOther = new BatchView(first.bytes).isSealed !== config.encrypted;
-    if (isOld || isFull || isOther) assertEquals(isRolled, true, "a segment ends in time");
-    else if (isStoredAsSent && active.batches.length < FEW_BATCHES) {
-      assertEquals(isRolled, false, "a segment does not end early");
+    const isEncryptionChanged = new BatchView(first.bytes).isSealed !== config.encrypted;
+    if (isOld || isFull || isEncryptionChanged) {
+      assertEquals(isRolled, true, "the segment rolls when required");
+    } else if (isStoredAsSent && active.batches.length < FEW_BATCHES) {
+      assertEquals(isRolled, false, "the segment does not roll early");
     }
   }
 
@@ -132,7 +134,7 @@ export class ModelledWrites {
     return this.epochs.get(producer) ?? 0;
   }
 
-  /** What the log takes for the next sequence number of a producer. */
+  /** Returns the sequence number that the log expects next from a producer. */
   private nextSequence(producer: number): number {
     const { log, model } = this.target;
     const epoch = this.epochOf(producer);
@@ -142,7 +144,7 @@ export class ModelledWrites {
     return entry === undefined && last?.epoch === epoch ? last.lastSequence + 1 : 0;
   }
 
-  produce({ producer, writes, endTurn }: LogStep & { do: "produce" }): void {
+  produce({ producer, writes, endTurn: endIteration }: LogStep & { do: "produce" }): void {
     const firstSequence = this.nextSequence(producer);
     this.write({
       ...PLAIN,
@@ -153,7 +155,7 @@ export class ModelledWrites {
         firstSequence,
         lastSequence: firstSequence + writes.length - 1,
       },
-    }, endTurn);
+    }, endIteration);
   }
 
   bumpEpoch(producer: number): void {
@@ -184,7 +186,9 @@ export class ModelledWrites {
     this.refused(this.bytesOf(producer, entry.epoch - 1, 0), "INVALID_PRODUCER_EPOCH");
   }
 
-  /** A batch that is sent again is told where it is, if it is remembered, and refused if not. */
+  /**
+   * A retry returns the original offsets if the log has retained the batch, and is rejected if not.
+   */
   retry(producer: number, back: number): void {
     const { log, model, leaderEpoch } = this.target;
     const entry = log.producerState.entries.get(producer);
@@ -202,7 +206,7 @@ export class ModelledWrites {
       const mustBeKnown = back < (model.batchesKnown.get(producer) ?? 0);
       assert(
         !mustBeKnown && !this.isRemembered(batch),
-        `the batch at ${batch.baseOffset} is remembered`,
+        `the batch at ${batch.baseOffset} should be detected as a duplicate`,
       );
       const isFenced = batch.producer!.epoch < entry.epoch;
       const expected = isFenced ? "INVALID_PRODUCER_EPOCH" : "OUT_OF_ORDER_SEQUENCE_NUMBER";
@@ -211,7 +215,7 @@ export class ModelledWrites {
     assertEquals(
       [info.duplicate, info.firstOffset, info.lastOffset],
       [true, batch.baseOffset, batch.lastOffset],
-      "a batch that is sent again",
+      "result of a retried batch",
     );
   }
 

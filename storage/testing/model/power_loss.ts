@@ -1,28 +1,28 @@
-/** What a power loss leaves of the logs on a disk, holes between what was written included. */
+/** Simulates a power failure, which can also leave holes in the unsynced part of a log file. */
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 
 const PAGE_BYTES = 4096;
 
-/** How many of the pages that were not synced are missing, where any are. */
-const MISSING_SHARE = 0.3;
+/** The fraction of unsynced pages that are lost in a file that has holes. */
+const LOST_PAGE_FRACTION = 0.3;
 
-/** Another disk: what this one may hold afterwards. */
+/** Returns a copy of the disk as it might be after a power failure. */
 export function afterPowerLoss(files: MemoryFiles, seed: number): MemoryFiles {
   const random = new SeededRandom(seed);
   const synced = files.copy();
   synced.crash();
-  const left = files.afterPowerLoss(random);
-  for (const path of left.paths) {
+  const surviving = files.afterPowerLoss(random);
+  for (const path of surviving.paths) {
     if (!path.endsWith(".log") || random.fraction() < 0.5) continue;
-    const bytes = left.readFile(path);
-    const safe = synced.status(path)?.size ?? 0;
-    for (let at = safe; at < bytes.length;) {
+    const bytes = surviving.readFile(path);
+    const syncedBytes = synced.status(path)?.size ?? 0;
+    for (let at = syncedBytes; at < bytes.length;) {
       const end = (Math.floor(at / PAGE_BYTES) + 1) * PAGE_BYTES;
-      if (random.fraction() < MISSING_SHARE) bytes.fill(0, at, end);
+      if (random.fraction() < LOST_PAGE_FRACTION) bytes.fill(0, at, end);
       at = end;
     }
-    left.put(path, bytes);
+    surviving.put(path, bytes);
   }
-  return left;
+  return surviving;
 }

@@ -1,24 +1,24 @@
-/** What a log knows of its producers: what the batches say that they wrote. */
+/** Checks that a log's producer state matches the batches in the model. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import type { ProducerEntry } from "../../producer/producer_entry.ts";
 import type { CheckedLog } from "./log_checks.ts";
 import { type ModelBatch, PRODUCER_EXPIRATION_MS } from "./model_log.ts";
 
 export function checkProducers({ log, model, nowMs }: CheckedLog): void {
-  const known = log.producerState.entries;
+  const entries = log.producerState.entries;
   const ids = new Set([
-    ...known.keys(),
+    ...entries.keys(),
     ...model.batches.flatMap(({ producer }) => producer?.id ?? []),
   ]);
   for (const id of ids) {
     const written = model.batchesOf(id);
     const last = written.findLast((batch) => !batch.isLost && !batch.isForgiven);
-    const entry = known.get(id);
+    const entry = entries.get(id);
     if (entry !== undefined) checkEntry(id, entry, written, last);
     else if (last !== undefined) {
-      const mayBeForgotten = last.baseOffset < log.logStartOffset ||
+      const mayBeEvicted = last.baseOffset < log.logStartOffset ||
         nowMs - last.maxTimestamp >= PRODUCER_EXPIRATION_MS;
-      assert(mayBeForgotten, `producer ${id} is known by its batch at ${last.baseOffset}`);
+      assert(mayBeEvicted, `producer ${id} is missing despite its batch at ${last.baseOffset}`);
     }
   }
 }
@@ -48,5 +48,5 @@ function checkEntry(
     previous = firstOffset;
   }
   const isLast = last === undefined || previous >= last.baseOffset;
-  assert(isLast, `the last batch of producer ${id} is known, at ${last?.baseOffset}`);
+  assert(isLast, `producer ${id} retains its last batch, at ${last?.baseOffset}`);
 }

@@ -1,6 +1,6 @@
 /**
- * Cleaning that is done at once and heard of later: as with a worker, much may happen to the log before
- * what was written is taken over.
+ * Runs compaction immediately but delays its result. As with a worker, the log can change before
+ * the cleaned segments are swapped in.
  */
 import type {
   Cleaning,
@@ -10,7 +10,7 @@ import type {
 } from "../../cleaner/cleaning.ts";
 
 export class SlowCleaning implements CleaningRunner {
-  /** Whether what is begun from now on is heard of only when it is told to end. */
+  /** Whether the results of new compactions are delayed until `end`. */
   isSlow = false;
   private release: () => void = () => {};
 
@@ -18,19 +18,19 @@ export class SlowCleaning implements CleaningRunner {
 
   run(job: CleaningJob, onCleaned: (replaced: readonly number[]) => void): Cleaning {
     if (!this.isSlow) return this.runner.run(job, onCleaned);
-    const handedOver: (readonly number[])[] = [];
-    const cleaning = this.runner.run(job, (replaced) => void handedOver.push(replaced));
-    const { promise: heard, resolve } = Promise.withResolvers<void>();
+    const pendingSwaps: (readonly number[])[] = [];
+    const cleaning = this.runner.run(job, (replaced) => void pendingSwaps.push(replaced));
+    const { promise: released, resolve } = Promise.withResolvers<void>();
     this.release = resolve;
-    const hear = async (): Promise<CleaningResult> => {
-      const result = await cleaning.done.finally(() => heard);
-      for (const replaced of handedOver) onCleaned(replaced);
+    const deliver = async (): Promise<CleaningResult> => {
+      const result = await cleaning.done.finally(() => released);
+      for (const replaced of pendingSwaps) onCleaned(replaced);
       return result;
     };
-    return { done: hear(), abort: resolve };
+    return { done: deliver(), abort: resolve };
   }
 
-  /** What is under way is heard of now. */
+  /** Delivers the delayed result. */
   end(): void {
     this.release();
   }

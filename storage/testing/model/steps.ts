@@ -1,24 +1,24 @@
-/** What is done to a node and its logs at random, and how often each thing. */
+/** The random steps that are applied to a node and its logs, and their weights. */
 import { fc } from "../../../lib/testing/fast_check.ts";
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
 import type { LogConfig } from "../../log/log_config.ts";
 import { DELETE_RETENTION_MS, PRODUCER_EXPIRATION_MS } from "./model_log.ts";
 
-/** How much of a choice is asked for, as a fraction of what there is when it is made. */
+/** A position from 0 to 1 within a range that is known only when the step runs. */
 type Fraction = number;
 
-/** A key to be written, null for none, and whether it is deleted. */
+/** A record to write: its key, or null for none, and whether it is a tombstone. */
 export type Write = readonly [key: number | null, isTombstone: boolean];
 
-/** Where a log is cut: behind its high watermark, anywhere, by a few batches, in a batch, before its start. */
+/** The range from which a truncation offset is chosen. "deleted" is below the log start offset. */
 export type CutPlace = "uncommitted" | "anywhere" | "the last batches" | "in a batch" | "deleted";
 
-/** What is done to one log. */
+/** A step that applies to one log. */
 export type LogStep =
   | {
     do: "append";
     writes: readonly Write[];
-    /** How much later each record is than the one before, in milliseconds; maybe negative. */
+    /** The timestamp difference between consecutive records. May be negative. */
     spreadMs: number;
     size: number;
     codec: CompressionId;
@@ -32,44 +32,44 @@ export type LogStep =
   | { do: "raise the high watermark"; to: Fraction }
   | { do: "sync" }
   | { do: "read"; from: Fraction; bytesMax: number; upper: Fraction; minOneBatch: boolean }
-  | { do: "find by time"; at: Fraction; more: number }
-  | { do: "find the largest time" }
+  | { do: "find by timestamp"; at: Fraction; more: number }
+  | { do: "find the max timestamp" }
   | { do: "truncate"; to: Fraction; where: CutPlace }
   | { do: "truncate fully"; ahead: number }
   | { do: "delete records"; before: Fraction }
   | { do: "enforce retention" }
   | { do: "expire producers" }
-  | { do: "begin a leader epoch"; announce: boolean }
+  | { do: "start a leader epoch"; announce: boolean }
   | { do: "configure"; change: Partial<LogConfig> }
   | { do: "recreate" };
 
-/** What is done to the node. */
+/** A step that applies to the whole node. */
 export type NodeStep =
-  | { do: "end the turn" }
+  | { do: "end the iteration" }
   | { do: "pass time"; ms: number }
   | {
     do: "clean";
     keysMax: number;
     isSlow: boolean;
-    /** Whether all that is on file is committed first. */
+    /** Whether to first advance the high watermark past all flushed records. */
     commit: boolean;
   }
   | { do: "end cleaning" }
   | { do: "checkpoint"; which: "recovery points" | "log starts" | "high watermarks" }
-  | { do: "slow down the device" }
-  | { do: "speed up the device" }
+  | { do: "slow down the disk" }
+  | { do: "speed up the disk" }
   | { do: "restart" }
   | { do: "kill" }
   | { do: "lose power"; seed: number };
 
-/** A step in which the node is killed, or loses its power, before the n-th operation on its files. */
+/** A step during which the node crashes or loses power, just before file operation number `at`. */
 export interface Interruption {
   readonly do: "interrupt";
   readonly step: SimpleStep;
   readonly at: number;
-  /** Whether only renaming counts as an operation. */
+  /** Whether `at` counts only renames. */
   readonly renaming: boolean;
-  /** Null for a kill. */
+  /** Null for a process crash without a power failure. */
   readonly powerSeed: number | null;
 }
 
@@ -112,7 +112,7 @@ const configChange: fc.Arbitrary<Partial<LogConfig>> = fc.oneof(
   fc.record({ minCompactionLagMs: fc.constantFrom(0, 8000) }),
 );
 
-/** What the logs of a run are configured with. */
+/** The initial config of each log. */
 export const startConfig: fc.Arbitrary<Partial<LogConfig>> = fc.record({
   policy: fc.constantFrom("delete", "compact", "both"),
   segmentBytes: fc.constantFrom(600, 900, 2000),
@@ -133,7 +133,7 @@ export const startConfig: fc.Arbitrary<Partial<LogConfig>> = fc.record({
   fileDeleteDelayMs: 3000,
 }));
 
-/** Arbitraries of steps with these fields, by what they do, and how often. */
+/** The weight and field arbitraries of each kind of step. */
 type Weights<S extends { do: string }> = {
   readonly [D in S["do"]]: readonly [
     weight: number,
@@ -162,8 +162,8 @@ const logSteps: Weights<LogStep> = {
     upper: fraction,
     minOneBatch: fc.boolean(),
   }],
-  "find by time": [4, { at: fraction, more: fc.integer({ min: -1, max: 1 }) }],
-  "find the largest time": [2, {}],
+  "find by timestamp": [4, { at: fraction, more: fc.integer({ min: -1, max: 1 }) }],
+  "find the max timestamp": [2, {}],
   truncate: [4, {
     to: fraction,
     where: fc.oneof(
@@ -176,7 +176,7 @@ const logSteps: Weights<LogStep> = {
   "delete records": [2, { before: fraction }],
   "enforce retention": [3, {}],
   "expire producers": [1, {}],
-  "begin a leader epoch": [3, { announce: fc.boolean() }],
+  "start a leader epoch": [3, { announce: fc.boolean() }],
   configure: [4, { change: configChange }],
   recreate: [1, {}],
 };
@@ -184,13 +184,13 @@ const logSteps: Weights<LogStep> = {
 const cleanFields = { keysMax: fc.constantFrom(1, 3, 100, 100), isSlow: seldom, commit: mostly };
 
 const nodeSteps: Weights<NodeStep> = {
-  "end the turn": [2, {}],
+  "end the iteration": [2, {}],
   "pass time": [8, { ms: fc.constantFrom(1, 1000, 1000, 4000, 4000, 12_000, 62_000, 310_000) }],
   clean: [16, cleanFields],
   "end cleaning": [3, {}],
   checkpoint: [4, { which: fc.constantFrom("recovery points", "log starts", "high watermarks") }],
-  "slow down the device": [2, {}],
-  "speed up the device": [2, {}],
+  "slow down the disk": [2, {}],
+  "speed up the disk": [2, {}],
   restart: [2, {}],
   kill: [2, {}],
   "lose power": [2, { seed: fc.nat() }],
@@ -209,7 +209,7 @@ function arbitrariesOf<S extends { do: string }>(
   }));
 }
 
-/** How many logs the node has. */
+/** The number of logs on the node. */
 export const LOGS = 2;
 
 const clean: fc.Arbitrary<SimpleStep> = fc.record({
@@ -225,7 +225,9 @@ const simple: fc.WeightedArbitrary<SimpleStep>[] = [
   ...arbitrariesOf(nodeSteps, {}),
 ];
 
-/** What touches files so little that nothing is to be seen in its midst, or is made anew anyway. */
+/**
+ * Steps that do too little file I/O to be worth interrupting, or whose output is rebuilt anyway.
+ */
 const UNINTERRUPTED: ReadonlySet<string> = new Set<SimpleStep["do"]>([
   "retry",
   "skip a sequence number",
@@ -233,12 +235,12 @@ const UNINTERRUPTED: ReadonlySet<string> = new Set<SimpleStep["do"]>([
   "fence a producer",
   "raise the high watermark",
   "read",
-  "find by time",
-  "find the largest time",
+  "find by timestamp",
+  "find the max timestamp",
   "expire producers",
-  "begin a leader epoch",
+  "start a leader epoch",
   "configure",
-  "slow down the device",
+  "slow down the disk",
 ]);
 
 const interruption: fc.Arbitrary<Interruption> = fc.record({

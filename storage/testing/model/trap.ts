@@ -1,11 +1,11 @@
-/** Kills a node before the n-th operation on its files: nothing that it does then reaches the disk. */
+/** Kills a node just before its Nth file operation. Nothing reaches the disk after that. */
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 
 export class Trap {
   private left: number;
   private caught: MemoryFiles | null = null;
 
-  /** @param take What the next node finds of the disk. */
+  /** @param take Captures the disk that the next node starts on. */
   constructor(
     operations: number,
     private readonly renaming: boolean,
@@ -14,12 +14,12 @@ export class Trap {
     this.left = operations;
   }
 
-  /** The disk as the node has left it; null as long as it lives. */
+  /** The disk at the time of the crash, or null if the node is still alive. */
   get disk(): MemoryFiles | null {
     return this.caught;
   }
 
-  /** Lies in wait on a disk from now on. */
+  /** Starts counting the operations on a disk. */
   arm(files: MemoryFiles): void {
     files.failure = (operation) => {
       const counts = !this.renaming || operation === "rename";
