@@ -1,6 +1,6 @@
 /**
- * What of a batch stays when its log is compacted (KIP-534 for the delete horizon,
- * `MemoryRecords.filterTo` in Kafka): bytes in, bytes out, nothing else.
+ * Filters a batch during compaction (`MemoryRecords.filterTo` in Kafka; KIP-534 for the delete
+ * horizon). Performs no I/O.
  */
 import {
   BATCH_HEADER_BYTES,
@@ -23,13 +23,14 @@ import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import type { CleanedTransactions } from "./cleaned_transactions.ts";
 import type { OffsetMap } from "./offset_map.ts";
 
-/** What a log knows of a producer, and must find again in its batches. */
+/** Producer state that must remain recoverable from the log's batches after compaction. */
 export interface KnownProducer {
   readonly producerId: number;
   readonly producerEpoch: number;
   /**
-   * Where the last batches end that it may repeat; none where the log only has a marker of it. Kafka
-   * keeps the very last one, and after a crash takes a repeated one before it for out of order.
+   * The last offsets of the batches that the producer can retry; empty if the log has only a marker
+   * from it. Kafka retains only the latest batch, so after a crash it rejects a retry of an earlier
+   * one as out of order.
    */
   readonly lastOffsets: readonly number[];
   /** Set if the producer can also retry earlier batches, which a producer snapshot does not list. */
@@ -40,47 +41,54 @@ export interface FilterRules {
   readonly map: OffsetMap;
   readonly transactions: CleanedTransactions;
   readonly producers: ReadonlyMap<number, KnownProducer>;
-  /** The offset before which all is cleaned; the batch that ends there stays, if only empty. */
+  /**
+   * The end of the cleaned range (exclusive). The batch that ends there is retained, even if empty.
+   */
   readonly endOffset: number;
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
   readonly compressionLevels: CompressionLevels;
 }
 
-/** A buffer of output larger than this is not kept for the next batch, in bytes. */
-const OUTPUT_BYTES_KEPT = 1024 * 1024;
+/** An output buffer larger than this is not reused for the next batch. */
+const REUSED_BUFFER_BYTES_MAX = 1024 * 1024;
 
-/** What stands where the header of a batch will. */
-const HEADER_ROOM = new Uint8Array(BATCH_HEADER_BYTES);
+/** Reserves space for the batch header. */
+const HEADER_PLACEHOLDER = new Uint8Array(BATCH_HEADER_BYTES);
 
 export class BatchFilter {
   recordsRead = 0;
   recordsKept = 0;
-  /** Records without a key, which no compacted log may hold; they are dropped. */
+  /** Records without a key, which are invalid in a compacted log and are dropped. */
   recordsWithoutKey = 0;
   private readonly cursor = new RecordCursor();
   private readonly writer = new Writer(64 * 1024);
-  /** Begin and end of the runs of records that stay, in the records part. */
+  /** Start and end positions of each run of retained records, within the records section. */
   private readonly runs: number[] = [];
   private kept = 0;
   private keptMaxTimestamp = NO_TIMESTAMP;
   private keepsTombstones = false;
-  /** Whether all their times are such that a number holds them exactly. */
+  /** Whether all retained timestamps are safe integers. */
   private hasExactTimes = true;
 
   constructor(private readonly rules: FilterRules) {}
 
-  /** The batch as it shall be, valid until the next call or as long as the batch; null: it goes. */
+  /**
+   * Returns the filtered batch, or null to discard it. The bytes are valid until the next call, and
+   * only as long as `batch` is.
+   */
   filter(batch: BatchView): Uint8Array | null {
     const { transactions, nowMs, endOffset } = this.rules;
-    const isNeedless = batch.isControl ? transactions.onControl(batch) : transactions.onData(batch);
-    // Markers without data outlive their transaction as tombstones outlive their key.
-    const dropsAll = isNeedless &&
+    const isDiscardable = batch.isControl
+      ? transactions.onControl(batch)
+      : transactions.onData(batch);
+    // Like a tombstone, a marker whose data was removed is retained until its delete horizon.
+    const dropsAll = isDiscardable &&
       (!batch.isControl || (batch.hasDeleteHorizon && batch.baseTimestamp <= nowMs));
-    const mustStay = this.isKnownBatch(batch) || batch.nextOffset === endOffset;
+    const mustRetain = this.isKnownBatch(batch) || batch.nextOffset === endOffset;
     if (dropsAll) {
       this.recordsRead += batch.recordCount;
-      return mustStay ? emptyBatch(batch) : null;
+      return mustRetain ? emptyBatch(batch) : null;
     }
     const stored = batch.bytes.subarray(batch.recordsStart, batch.end);
     const codec = batch.compression as CompressionId;
@@ -88,20 +96,20 @@ export class BatchFilter {
     this.choose(batch, data);
     this.recordsRead += batch.recordCount;
     this.recordsKept += this.kept;
-    if (this.kept === 0) return mustStay ? emptyBatch(batch) : null;
+    if (this.kept === 0) return mustRetain ? emptyBatch(batch) : null;
     const setsHorizon = !batch.hasDeleteHorizon && this.hasExactTimes &&
-      (this.keepsTombstones || (batch.isControl && isNeedless));
-    const isWhole = this.kept === batch.recordCount && !setsHorizon;
-    if (isWhole) return batch.bytes.subarray(batch.at, batch.end);
+      (this.keepsTombstones || (batch.isControl && isDiscardable));
+    const isUnchanged = this.kept === batch.recordCount && !setsHorizon;
+    if (isUnchanged) return batch.bytes.subarray(batch.at, batch.end);
     return this.rewrite(batch, codec, data, setsHorizon);
   }
 
-  /** Aborted transactions whose markers stayed since the last call. */
+  /** Returns the aborted transactions whose markers were retained since the last call. */
   takeAbortedTransactions(): AbortedTransaction[] {
     return this.rules.transactions.takeRetained();
   }
 
-  /** Whether the batch is what its producer's sequence numbers or epoch are known by. */
+  /** Whether the batch is needed to recover its producer's sequence numbers or epoch. */
   private isKnownBatch(batch: BatchView): boolean {
     if (!batch.hasProducerId) return false;
     const known = this.rules.producers.get(batch.producerId);
@@ -111,7 +119,7 @@ export class BatchFilter {
       : batch.isControl && batch.producerEpoch === known.producerEpoch;
   }
 
-  /** Finds the records that stay. */
+  /** Selects the records to retain. */
   private choose(batch: BatchView, data: Uint8Array): void {
     const { cursor, runs } = this;
     const { baseOffset, baseTimestamp, isLogAppendTime, maxTimestamp, isControl } = batch;
@@ -158,8 +166,8 @@ export class BatchFilter {
     const { nowMs, deleteRetentionMs, compressionLevels } = this.rules;
     const deleteHorizonMs = setsHorizon ? nowMs + deleteRetentionMs : null;
     const { writer } = this;
-    writer.reset(OUTPUT_BYTES_KEPT);
-    if (codec === Compression.NONE) writer.raw(HEADER_ROOM);
+    writer.reset(REUSED_BUFFER_BYTES_MAX);
+    if (codec === Compression.NONE) writer.raw(HEADER_PLACEHOLDER);
     if (deleteHorizonMs === null) this.copyRuns(data);
     else this.rebase(batch, data, deleteHorizonMs);
     let bytes = writer.finish();
@@ -178,13 +186,13 @@ export class BatchFilter {
     return bytes;
   }
 
-  /** The records that stay, byte for byte: offsets and times count from what they counted from. */
+  /** Copies the retained records verbatim. Their offset and timestamp deltas keep the same base. */
   private copyRuns(data: Uint8Array): void {
     const { runs, writer } = this;
     for (let i = 0; i < runs.length; i += 2) writer.raw(data.subarray(runs[i], runs[i + 1]));
   }
 
-  /** The records that stay, with times that count from the delete horizon. */
+  /** Rewrites the retained records with timestamp deltas relative to the delete horizon. */
   private rebase(batch: BatchView, data: Uint8Array, deleteHorizonMs: number): void {
     const { runs, cursor, writer } = this;
     const { baseTimestamp, isLogAppendTime, maxTimestamp } = batch;
@@ -204,7 +212,7 @@ export class BatchFilter {
   }
 }
 
-/** How many bytes a number takes as a zigzag varint. */
+/** Returns the size of `value` as a zigzag varint, in bytes. */
 function varlongBytes(value: number): number {
   const magnitude = value < 0 ? -value * 2 - 1 : value * 2;
   let bytes = 1;

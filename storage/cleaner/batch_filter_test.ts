@@ -28,7 +28,7 @@ function filterBy(
   });
 }
 
-/** The batch that a filter makes of another, its checksum right; null where nothing stays. */
+/** Filters a batch and verifies its size and CRC. Returns null if the batch is discarded. */
 function filtered(filter: BatchFilter, batch: BatchView): BatchView | null {
   const bytes = filter.filter(batch)?.slice();
   if (bytes === undefined) return null;
@@ -44,7 +44,7 @@ function textsOf(batch: BatchView | null): string[] | null {
 
 const CODECS = [0, 1, 2, 3, 4] as const;
 
-Deno.test("filter: of each key only the last record stays, at its offset", () => {
+Deno.test("BatchFilter: retains only the latest record per key, at its original offset", () => {
   for (const compression of CODECS) {
     const filter = filterBy({ a: 12, b: 11, c: 50 });
     const batch = keyedBatch(["a=1", "b=2", "a=3", "c=4", "d=5"], { baseOffset: 10, compression });
@@ -56,7 +56,7 @@ Deno.test("filter: of each key only the last record stays, at its offset", () =>
   }
 });
 
-Deno.test("filter: a batch of which all stays is not touched", () => {
+Deno.test("BatchFilter: returns a batch unchanged if all records are retained", () => {
   for (const compression of CODECS) {
     const batch = keyedBatch(["a=1", "b=2"], { baseOffset: 10, compression });
     const result = filterBy({ a: 10 }).filter(batch);
@@ -65,26 +65,26 @@ Deno.test("filter: a batch of which all stays is not touched", () => {
   }
 });
 
-Deno.test("filter: a batch of which nothing stays is gone", () => {
+Deno.test("BatchFilter: discards a batch if no record is retained", () => {
   const filter = filterBy({ a: 50 });
   assertEquals(filter.filter(keyedBatch(["a=1", "a=2"], { baseOffset: 10 })), null);
   assertEquals([filter.recordsRead, filter.recordsKept], [2, 0]);
 });
 
-Deno.test("filter: what lies beyond the map's end stays, whatever the map says", () => {
+Deno.test("BatchFilter: retains all records beyond the offset map's latest offset", () => {
   const filter = filterBy({ a: 50 }, {}, 10);
   const batch = keyedBatch(["a=1", "a=2", "=3"], { baseOffset: 10 });
   assertEquals(textsOf(filtered(filter, batch)), ["11 a=2", "12 =3"]);
 });
 
-Deno.test("filter: records without a key go, and are counted", () => {
+Deno.test("BatchFilter: drops and counts records without a key", () => {
   const filter = filterBy({});
   const batch = keyedBatch(["=1", "a=2"], { baseOffset: 10 });
   assertEquals(textsOf(filtered(filter, batch)), ["11 a=2"]);
   assertEquals(filter.recordsWithoutKey, 1);
 });
 
-Deno.test("filter: an empty key is a key", () => {
+Deno.test("BatchFilter: treats an empty key as a valid key", () => {
   const batch = new View(
     buildBatch([1, 2].map((value) => ({
       timestamp: TEST_TIME_MS,
@@ -96,7 +96,7 @@ Deno.test("filter: an empty key is a key", () => {
   assertEquals(readRecords(result).map(({ offset }) => offset), [1]);
 });
 
-Deno.test("filter: the header says what stayed, and keeps the rest", () => {
+Deno.test("BatchFilter: updates the max timestamp and preserves the other header fields", () => {
   const records = [5, 9, 7].map((time, i) => ({
     timestamp: TEST_TIME_MS + time,
     key: new Uint8Array([i]),
@@ -116,7 +116,7 @@ Deno.test("filter: the header says what stayed, and keeps the rest", () => {
   assertEquals([result.baseSequence, result.lastSequence], [20, 22]);
 });
 
-Deno.test("filter: with log append time the batch's time stays all records' time", () => {
+Deno.test("BatchFilter: with LogAppendTime, all records keep the batch timestamp", () => {
   const options = { logAppendTime: TEST_TIME_MS + 50, baseOffset: 10 };
   const batch = keyedBatch(["a=1", "b!", "a=2"], options);
   const result = filtered(filterBy({ a: 12 }), batch)!;
@@ -128,7 +128,7 @@ Deno.test("filter: with log append time the batch's time stays all records' time
   ]);
 });
 
-Deno.test("filter: the first time, tombstones stay, and the batch says until when", () => {
+Deno.test("BatchFilter: the first pass retains tombstones and sets the delete horizon", () => {
   for (const compression of CODECS) {
     const batch = keyedBatch(["a=1", "b!", "c=3"], { baseOffset: 10, compression });
     const result = filtered(filterBy({ a: 50, b: 11 }), batch)!;
@@ -143,14 +143,14 @@ Deno.test("filter: the first time, tombstones stay, and the batch says until whe
   }
 });
 
-Deno.test("filter: a batch with tombstones of which all stays gets its horizon, too", () => {
+Deno.test("BatchFilter: sets the delete horizon even if all records are retained", () => {
   const batch = keyedBatch(["a!", "c=3"], { baseOffset: 10 });
   const result = filtered(filterBy({}), batch)!;
   assertEquals(textsOf(result), ["10 a!", "11 c=3"]);
   assertEquals(result.baseTimestamp, NOW_MS + RETENTION_MS);
 });
 
-Deno.test("filter: tombstones stay until their horizon has passed, which does not move", () => {
+Deno.test("BatchFilter: retains tombstones until the delete horizon, which never changes", () => {
   const first = filtered(filterBy({}), keyedBatch(["a!", "b=1"], { baseOffset: 10 }))!;
   const horizonMs = NOW_MS + RETENTION_MS;
   const before = filterBy({}, { nowMs: horizonMs - 1 });
@@ -161,17 +161,17 @@ Deno.test("filter: tombstones stay until their horizon has passed, which does no
   assertEquals(readRecords(after)[0].timestamp, TEST_TIME_MS);
 });
 
-Deno.test("filter: a tombstone that a later record has replaced goes at once", () => {
+Deno.test("BatchFilter: drops a superseded tombstone immediately", () => {
   const batch = keyedBatch(["a!", "b=1"], { baseOffset: 10 });
   const result = filtered(filterBy({ a: 50 }), batch)!;
   assertEquals(textsOf(result), ["11 b=1"]);
   assertEquals(result.hasDeleteHorizon, false);
 });
 
-Deno.test("filter: a time that no number holds exactly is never written anew", () => {
+Deno.test("BatchFilter: never rewrites a timestamp that is not a safe integer", () => {
   const batch = keyedBatch(["a!", "b=1", "c=2"], { baseOffset: 10 });
   setInt64(batch.view, 27, Infinity); // The base timestamp.
-  setInt64(batch.view, 35, Infinity); // The largest timestamp.
+  setInt64(batch.view, 35, Infinity); // The max timestamp.
   batch.updateCrc();
   const result = filtered(filterBy({ b: 50 }), batch)!;
   assertEquals(textsOf(result), ["10 a!", "12 c=2"]);
@@ -180,7 +180,7 @@ Deno.test("filter: a time that no number holds exactly is never written anew", (
   assertEquals(result.view.getBigInt64(35), 2n ** 63n - 1n);
 });
 
-Deno.test("filter: a batch that its producer may repeat stays, if only empty", () => {
+Deno.test("BatchFilter: retains a batch that its producer can retry, even if empty", () => {
   const options = { producerId: 9, producerEpoch: 2, baseSequence: 5, baseOffset: 10 };
   const producers = new Map([[9, { producerId: 9, producerEpoch: 2, lastOffsets: [4, 11] }]]);
   const batch = keyedBatch(["a=1", "a=2"], { ...options, leaderEpoch: 3, compression: 3 });
@@ -190,19 +190,19 @@ Deno.test("filter: a batch that its producer may repeat stays, if only empty", (
   assertEquals([empty.producerId, empty.producerEpoch, empty.lastSequence], [9, 2, 6]);
   assertEquals([empty.baseTimestamp, empty.maxTimestamp], [-1, TEST_TIME_MS]);
   assertEquals(empty.leaderEpoch, 3);
-  const again = filtered(filterBy({ a: 50 }, { producers }), empty)!;
-  assertEquals(again.bytes, empty.bytes);
+  const refiltered = filtered(filterBy({ a: 50 }, { producers }), empty)!;
+  assertEquals(refiltered.bytes, empty.bytes);
   assertEquals(filtered(filterBy({ a: 50 }), empty), null);
 });
 
-Deno.test("filter: an earlier batch of a producer may go", () => {
+Deno.test("BatchFilter: discards a batch that its producer can no longer retry", () => {
   const options = { producerId: 9, producerEpoch: 2, baseSequence: 5, baseOffset: 10 };
   const producers = new Map([[9, { producerId: 9, producerEpoch: 2, lastOffsets: [20, 30] }]]);
   const filter = filterBy({ a: 50 }, { producers });
   assertEquals(filtered(filter, keyedBatch(["a=1", "a=2"], options)), null);
 });
 
-Deno.test("filter: the batch that ends where cleaning ends stays, if only empty", () => {
+Deno.test("BatchFilter: retains the last batch of the cleaned range, even if empty", () => {
   const batch = keyedBatch(["a=1", "a=2"], { baseOffset: 10 });
   const empty = filtered(filterBy({ a: 50 }, { endOffset: 12 }), batch)!;
   assertEquals([empty.recordCount, empty.nextOffset], [0, 12]);

@@ -1,10 +1,9 @@
 /**
- * Compacting one log (`Cleaner` in Kafka): the last offset of each key in its dirty part goes into a
- * map, then all segments up to the end of what the map knows are written anew, without the records
- * that a later one has taken the place of. Where the map is full before the dirty part ends, the rest
- * is for the next time.
+ * Compacts one log (`Cleaner` in Kafka). Builds a map of the latest offset of each key in the dirty
+ * section, then rewrites all segments up to the end of the mapped range without the superseded
+ * records. If the map fills up, the rest of the dirty section is left for the next run.
  *
- * It blocks, reads and writes: it belongs into a thread of its own. Memory is bounded by the settings.
+ * All I/O is blocking, so this must run in a dedicated thread. The settings bound its memory use.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
@@ -29,32 +28,34 @@ import { Throttle } from "./throttle.ts";
 
 type GroupedSource = SourceSegment & GroupedSegment & { readonly modifiedMs: number };
 
-/** What cleaning needs of the world. */
+/** The cleaner's external dependencies. */
 export interface CleaningWorld {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
-  /** Waits for so many milliseconds, or until cleaning is aborted. */
+  /** Blocks for `ms` milliseconds, or until cleaning is aborted. */
   readonly pause: (ms: number) => void;
   readonly isAborted: () => boolean;
 }
 
 /**
- * Compacts a log. `onCleaned` gets the base offsets of segments whose replacement is on the device.
- * Throws `JobAbortedError`, what the disk says, `MissingKeyError`, or `CorruptBatchError`, `DecompressError`,
- * `InvalidRecordError` and `MalformedFileError` for damage; what is written and not handed over is
- * removed then.
+ * Compacts a log. Calls `onCleaned` with the base offsets of each segment group once its
+ * replacement is fsynced.
+ *
+ * Throws `JobAbortedError`, `MissingKeyError` or an I/O error. For corrupt data, throws
+ * `CorruptBatchError`, `DecompressError`, `InvalidRecordError` or `MalformedFileError`. On any
+ * error, output that was not passed to `onCleaned` is removed.
  */
 export function cleanLog(
-  world: CleaningWorld,
+  environment: CleaningWorld,
   job: CleaningJob,
   onCleaned: (replaced: readonly number[]) => void,
 ): CleaningResult {
   const { dedupeBufferSize, ioBufferLoadFactor } = job.settings;
-  const keyHash = KeyHash.withRandomSecret(world.random);
+  const keyHash = KeyHash.withRandomSecret(environment.random);
   const map = new OffsetMap(dedupeBufferSize, ioBufferLoadFactor, keyHash);
   try {
-    return new LogCleaning(world, job, map).run(onCleaned);
+    return new LogCleaning(environment, job, map).run(onCleaned);
   } finally {
     map.release();
   }
@@ -74,10 +75,10 @@ class LogCleaning {
     private readonly job: CleaningJob,
     private readonly map: OffsetMap,
   ) {
-    const { files, clock, random, pause, isAborted } = world;
+    const { files, clock, random, pause: sleep, isAborted } = world;
     const { directory, settings, keys } = job;
     this.bufferBytes = Math.max(BATCH_HEADER_BYTES, Math.floor(settings.ioBufferSize / 2));
-    this.throttle = new Throttle(clock, pause, settings.ioMaxBytesPerSecond);
+    this.throttle = new Throttle(clock, sleep, settings.ioMaxBytesPerSecond);
     this.cipher = keys === null ? null : new BatchCipher(random).use(keys);
     const { bufferBytes, throttle, cipher } = this;
     this.reader = new SourceReader(files, directory, bufferBytes, throttle, isAborted, cipher);
@@ -156,7 +157,7 @@ class LogCleaning {
     return producers;
   }
 
-  /** Maps the keys of the dirty part, as far as the map has room. */
+  /** Maps the keys of the dirty section until the map is full. */
   private buildMap(): void {
     const { segments, firstDirtyOffset, firstUncleanableOffset } = this.job;
     const transactions = new CleanedTransactions(
@@ -166,12 +167,12 @@ class LogCleaning {
       const end = segments[i + 1]?.baseOffset ?? firstUncleanableOffset;
       if (end <= firstDirtyOffset) continue;
       if (!this.mapSegment(segments[i], transactions)) return;
-      // Offsets may be missing at the end; they belong to what was looked at.
+      // The mapped range includes any offset gap at the end of the segment.
       this.map.latestOffset = end - 1;
     }
   }
 
-  /** Returns false where the map was full before the segment's end. */
+  /** Returns false if the map filled up before the end of the segment. */
   private mapSegment(segment: SourceSegment, transactions: CleanedTransactions): boolean {
     const { map } = this;
     const { firstDirtyOffset, firstDirtyPosition } = this.job;
@@ -201,7 +202,7 @@ class LogCleaning {
     return true;
   }
 
-  /** The segments to be written anew, in groups that become one each. */
+  /** Returns the segments to rewrite, in groups that each become one segment. */
   private groups(endOffset: number): GroupedSource[][] {
     const { files } = this.world;
     const { directory, segments, segmentBytes, segmentIndexBytes } = this.job;

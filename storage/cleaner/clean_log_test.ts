@@ -10,7 +10,7 @@ import { bytesOf } from "../testing/test_log.ts";
 import { cleanLog } from "./clean_log.ts";
 import { ENTRY_BYTES } from "./offset_map.ts";
 
-Deno.test("cleaning: closed segments keep the last record of each key, the active one all", () => {
+Deno.test("cleanLog: keeps the latest record per key in closed segments, and skips the active one", () => {
   const log = new CompactedLog().segment("a=1 b=1", "a=2").segment("c=1 a=3").segment("c=2 c=3");
   const result = log.clean();
   assertEquals(log.texts, ["1 b=1", "3 c=1", "4 a=3", "5 c=2", "6 c=3"]);
@@ -19,7 +19,7 @@ Deno.test("cleaning: closed segments keep the last record of each key, the activ
   assertEquals(log.log.logEndOffset, 7);
 });
 
-Deno.test("cleaning: what is clean already is compared with what came since", () => {
+Deno.test("cleanLog: newer records supersede records in the clean section", () => {
   const log = new CompactedLog().segment("a=1 b=1").segment("c=1").segment("x=1");
   log.clean();
   log.segment("b=2").segment("y=1");
@@ -27,21 +27,21 @@ Deno.test("cleaning: what is clean already is compared with what came since", ()
   assertEquals(log.texts, ["0 a=1", "2 c=1", "3 x=1", "4 b=2", "5 y=1"]);
 });
 
-Deno.test("cleaning: small segments become one, the old files go after file.delete.delay.ms", () => {
+Deno.test("cleanLog: merges small segments, and removes the old files after file.delete.delay.ms", () => {
   const log = new CompactedLog({ fileDeleteDelayMs: 500 });
   log.segment("a=1").segment("b=1").segment("c=1").segment("-=1");
   log.clean();
-  const kept = ["0.index", "0.log", "0.timeindex", "3.index", "3.log", "3.timeindex"];
-  const doomed = [0, 1, 2].flatMap((base) =>
+  const live = ["0.index", "0.log", "0.timeindex", "3.index", "3.log", "3.timeindex"];
+  const deleted = [0, 1, 2].flatMap((base) =>
     ["index", "log", "timeindex"].map((end) => `${base}.${end}.deleted`)
   );
-  assertEquals(log.segmentNames.toSorted(), [...kept, ...doomed].toSorted());
+  assertEquals(log.segmentNames.toSorted(), [...live, ...deleted].toSorted());
   log.test.clock.advance(500);
-  assertEquals(log.segmentNames, kept);
+  assertEquals(log.segmentNames, live);
   assertEquals(log.texts, ["0 a=1", "1 b=1", "2 c=1", "3 -=1"]);
 });
 
-Deno.test("cleaning: segments of full size stay apart", () => {
+Deno.test("cleanLog: does not merge segments beyond segment.bytes", () => {
   const log = new CompactedLog({ segmentBytes: 150 });
   log.segment("a=1").segment("b=1").segment("c=1").segment("-=1");
   log.clean();
@@ -52,7 +52,7 @@ Deno.test("cleaning: segments of full size stay apart", () => {
   ]);
 });
 
-Deno.test("cleaning: the map may be too small for all keys; the rest comes the next time", () => {
+Deno.test("cleanLog: leaves keys that do not fit in the offset map for the next run", () => {
   const log = new CompactedLog();
   log.settings = { ...log.settings, dedupeBufferSize: 3 * ENTRY_BYTES };
   log.segment("a=1 b=1 a=2", "c=1 d=1").segment("a=3 b=2 c=2 d=2").segment("-=1");
@@ -64,7 +64,7 @@ Deno.test("cleaning: the map may be too small for all keys; the rest comes the n
   assertEquals(log.texts, ["5 a=3", "6 b=2", "7 c=2", "8 d=2", "9 -=1"]);
 });
 
-Deno.test("cleaning: every offset is found by the new indexes, and every time", () => {
+Deno.test("cleanLog: the new indexes resolve every offset and timestamp", () => {
   const log = new CompactedLog({ indexIntervalBytes: 1 });
   for (let i = 0; i < 40; i++) log.segment(`a=${i} k${i}=${i}`, `a=${i} b=${i}`);
   log.segment("-=1");
@@ -81,7 +81,7 @@ Deno.test("cleaning: every offset is found by the new indexes, and every time", 
   assert(segment.indexes.offsets.count > 30 && segment.indexes.times.count > 30);
 });
 
-Deno.test("cleaning: the new indexes are those that recovery would build", () => {
+Deno.test("cleanLog: the new indexes match those that recovery builds", () => {
   const log = new CompactedLog({ indexIntervalBytes: 100 });
   for (let i = 0; i < 20; i++) log.segment(`k${i}=${i} a=1`, `a=${i}`);
   log.segment("-=1");
@@ -96,7 +96,7 @@ Deno.test("cleaning: the new indexes are those that recovery would build", () =>
   assertEquals(indexes(), before);
 });
 
-Deno.test("cleaning: the new segment is as old as the last one that it was made from", () => {
+Deno.test("cleanLog: the new segment keeps the modification time of its last source segment", () => {
   let now = 1000;
   const log = new CompactedLog({}, new MemoryFiles(() => now));
   for (const text of ["a=1", "b=1", "-=1"]) {
@@ -108,7 +108,7 @@ Deno.test("cleaning: the new segment is as old as the last one that it was made 
   assertEquals(log.test.files.status(name)!.modifiedMs, 2000);
 });
 
-Deno.test("cleaning: the last batch of the range stays, if only empty, and with it the range's end", () => {
+Deno.test("cleanLog: retains the last batch of the range, even if empty, to preserve the end offset", () => {
   const log = new CompactedLog().segment("a=1").segment("b=1", "a=2").segment("a=3").segment("-=1");
   log.clean();
   assertEquals(log.texts, ["1 b=1", "3 a=3", "4 -=1"]);
@@ -123,7 +123,7 @@ Deno.test("cleaning: the last batch of the range stays, if only empty, and with 
   ]);
 });
 
-Deno.test("cleaning: the time of a batch that is only left for its producer is in no index", () => {
+Deno.test("cleanLog: an empty batch retained for its producer gets no time index entry", () => {
   const log = new CompactedLog({ indexIntervalBytes: 1 }).segment("b=1");
   const producer = { producerId: 7, producerEpoch: 0 };
   const timestamp = log.now.timestamp + 500;
@@ -133,12 +133,12 @@ Deno.test("cleaning: the time of a batch that is only left for its producer is i
   const batches = [...batchesOf(bytesOf(log.test.read(0)))];
   assertEquals(batches.map(({ recordCount }) => recordCount), [1, 0, 1, 1]);
   assertEquals(batches[1].maxTimestamp, timestamp);
-  // Kafka's DumpLogSegments looks for a record with the time of each entry.
+  // Kafka's DumpLogSegments expects a record with the timestamp of each entry.
   const [segment] = log.log.segments.closed;
   assertEquals(segment.indexes.lookupTime(timestamp).offset, 0);
 });
 
-Deno.test("cleaning: batches may be larger than the buffers", () => {
+Deno.test("cleanLog: handles batches larger than the I/O buffers", () => {
   const log = new CompactedLog();
   log.settings = { ...log.settings, ioBufferSize: 0 };
   log.segment(`a=${"x".repeat(5000)} b=1`, "a=2").segment(`c=${"y".repeat(9000)}`).segment("-=1");
@@ -146,7 +146,7 @@ Deno.test("cleaning: batches may be larger than the buffers", () => {
   assertEquals(log.texts.map((text) => text.slice(0, 6)), ["1 b=1", "2 a=2", "3 c=yy", "4 -=1"]);
 });
 
-Deno.test("cleaning: reading and writing keep to log.cleaner.io.max.bytes.per.second", () => {
+Deno.test("cleanLog: throttles reads and writes to log.cleaner.io.max.bytes.per.second", () => {
   const log = new CompactedLog().segment("a=1", "b=1").segment("-=1");
   log.settings = { ...log.settings, ioMaxBytesPerSecond: 100 };
   const { clock } = log.test;
@@ -156,28 +156,28 @@ Deno.test("cleaning: reading and writing keep to log.cleaner.io.max.bytes.per.se
     reads++;
     return false;
   };
-  const pauses: number[] = [];
-  cleanLog(log.world({ isAborted, pause: (ms) => void pauses.push(ms) }), log.job(), () => {});
+  const sleeps: number[] = [];
+  cleanLog(log.world({ isAborted, pause: (ms) => void sleeps.push(ms) }), log.job(), () => {});
   const bytes = log.log.segments.closed[0].size;
-  assertEquals(reads, 4); // Two batches, for the map and for the new segment.
-  assertEquals(Math.round(pauses.reduce((sum, ms) => sum + ms, 0) + reads * 400), bytes / 2 * 50);
+  assertEquals(reads, 4); // Two batches, each read once for the map and once for the rewrite.
+  assertEquals(Math.round(sleeps.reduce((sum, ms) => sum + ms, 0) + reads * 400), bytes / 2 * 50);
 });
 
-Deno.test("cleaning: a damaged batch ends it, and nothing is left behind", () => {
+Deno.test("cleanLog: fails on a corrupt batch and leaves no files behind", () => {
   const log = new CompactedLog().segment("a=1").segment("b=1", "c=1").segment("-=1");
   const path = log.test.path("00000000000000000001.log");
   const bytes = log.test.files.readFile(path);
   const clean = () => cleanLog(log.world(), log.job(), () => {});
-  const damage = (at: number, value: number) => {
-    const damaged = bytes.slice();
-    damaged[at] = value;
-    log.test.files.put(path, damaged);
+  const corrupt = (at: number, value: number) => {
+    const corrupted = bytes.slice();
+    corrupted[at] = value;
+    log.test.files.put(path, corrupted);
   };
-  damage(65, 0xff);
+  corrupt(65, 0xff);
   assertThrows(clean, CorruptBatchError, `The batch at 0 of ${path} has a wrong checksum`);
-  damage(16, 1);
+  corrupt(16, 1);
   assertThrows(clean, CorruptBatchError, "is of the old format 1");
-  damage(9, 0x7f);
+  corrupt(9, 0x7f);
   assertThrows(clean, CorruptBatchError, `There is no whole batch at`);
   log.test.files.put(path, bytes.subarray(0, bytes.length - 1));
   assertThrows(clean, CorruptBatchError, "There is no whole batch at 70");
@@ -186,19 +186,19 @@ Deno.test("cleaning: a damaged batch ends it, and nothing is left behind", () =>
   clean();
 });
 
-Deno.test("cleaning: it ends when it is asked to, and leaves nothing behind", () => {
+Deno.test("cleanLog: stops when aborted and leaves no files behind", () => {
   const log = new CompactedLog().segment("a=1", "b=1").segment("c=1").segment("-=1");
   const { openHandles } = log.test.files;
   for (let after = 0; after < 6; after++) {
-    let left = after;
-    const world = log.world({ isAborted: () => left-- === 0 });
-    assertThrows(() => cleanLog(world, log.job(), () => {}), JobAbortedError);
+    let remaining = after;
+    const environment = log.world({ isAborted: () => remaining-- === 0 });
+    assertThrows(() => cleanLog(environment, log.job(), () => {}), JobAbortedError);
     assertEquals(log.segmentNames.filter((name) => name.includes("cleaned")), []);
     assertEquals(log.test.files.openHandles, openHandles);
   }
 });
 
-Deno.test("cleaning: a disk that fails is told of, and no file stays open", () => {
+Deno.test("cleanLog: propagates I/O errors and closes all files", () => {
   for (const operation of ["open", "read", "write", "sync"] as const) {
     const log = new CompactedLog().segment("a=1", "b=1").segment("c=1").segment("-=1");
     const { openHandles } = log.test.files;
@@ -213,11 +213,11 @@ Deno.test("cleaning: a disk that fails is told of, and no file stays open", () =
   }
 });
 
-Deno.test("cleaning: everything is on the device before it is handed over", () => {
+Deno.test("cleanLog: fsyncs the new segment before calling onCleaned", () => {
   const log = new CompactedLog().segment("a=1 b=1").segment("a=2").segment("-=1");
-  const handedOver: number[] = [];
+  const cleaned: number[] = [];
   cleanLog(log.world(), log.job(), (replaced) => {
-    handedOver.push(...replaced);
+    cleaned.push(...replaced);
     const files = log.test.files.copy();
     files.crash();
     const sizes = ["log", "index", "timeindex"].map((end) =>
@@ -225,10 +225,10 @@ Deno.test("cleaning: everything is on the device before it is handed over", () =
     );
     assertEquals(sizes, [true, false, true]);
   });
-  assertEquals(handedOver, [0, 2]);
+  assertEquals(cleaned, [0, 2]);
 });
 
-Deno.test("cleaning: aborted transactions are read from all indexes, and noted in the new one", () => {
+Deno.test("cleanLog: reads aborted transactions from all indexes and writes them to the new one", () => {
   const log = new CompactedLog().segment("a=0").segment("b=0");
   const data = (text: string) =>
     keyedBatch([text], {
@@ -242,7 +242,7 @@ Deno.test("cleaning: aborted transactions are read from all indexes, and noted i
   log.append(markerBatch("abort", 7, 0));
   log.segment("c=0");
   log.append(data("b=1"));
-  log.segment("-=0"); // The marker of the second one is in the active segment.
+  log.segment("-=0"); // The second transaction's marker is in the active segment.
   log.append(markerBatch("abort", 7, 0));
   const transactions = [
     { producerId: 7, firstOffset: 2, lastOffset: 3, lastStableOffset: 4 },
@@ -252,11 +252,11 @@ Deno.test("cleaning: aborted transactions are read from all indexes, and noted i
   log.clean();
   assertEquals(readTransactionIndex(log.test.files, indexPath(0)), transactions.slice(0, 1));
   assertEquals(readTransactionIndex(log.test.files, indexPath(6)), transactions.slice(1));
-  const texts = log.texts.filter((text) => !text.includes("\0")); // Without markers.
+  const texts = log.texts.filter((text) => !text.includes("\0")); // Ignore markers.
   assertEquals(texts, ["0 a=0", "1 b=0", "4 c=0", "6 -=0"]);
 });
 
-Deno.test("cleaning: records of a batch that ends a full map's range stay for the next time", () => {
+Deno.test("cleanLog: if the map fills up within a batch, the rest is left for the next run", () => {
   const log = new CompactedLog();
   log.settings = { ...log.settings, dedupeBufferSize: 2 * ENTRY_BYTES };
   log.segment("a=1 b=1 c=1 a=2").segment("-=1");
@@ -266,7 +266,7 @@ Deno.test("cleaning: records of a batch that ends a full map's range stay for th
   assertEquals(log.texts, ["1 b=1", "2 c=1", "3 a=2", "4 -=1"]);
 });
 
-Deno.test("cleaning: the time of day decides about tombstones", () => {
+Deno.test("cleanLog: removes tombstones based on wall-clock time", () => {
   const log = new CompactedLog({ deleteRetentionMs: 1000 }).segment("a=1 b=1", "a!").segment("-=1");
   log.clean({ nowMs: TEST_TIME_MS });
   assertEquals(log.texts, ["1 b=1", "2 a!", "3 -=1"]);

@@ -1,44 +1,44 @@
 /**
- * Which logs can be compacted, how far, and which is the dirtiest (`LogCleanerManager` and
- * `LogToClean` in Kafka).
+ * Computes the cleanable range and dirty ratio of a log (`LogCleanerManager` and `LogToClean` in
+ * Kafka).
  */
 import type { LogConfig } from "../log/log_config.ts";
 
-/** What is looked at in a segment that is not written any more. */
+/** The properties of a closed segment that the cleaner needs. */
 export interface ClosedSegment {
   readonly baseOffset: number;
   readonly size: number;
-  /** The largest timestamp of its records; without any, when its file was last written. */
+  /** The largest record timestamp, or the file's modification time if no record has one. */
   readonly retentionTimeMs: number;
-  /** The largest timestamp of its first batch; -1 for none. */
+  /** The max timestamp of the first batch, or -1. */
   readonly firstBatchTimestamp: number;
 }
 
-/** What is looked at in a log. */
+/** The properties of a log that the cleaner needs. */
 export interface CleanableLog<S extends ClosedSegment = ClosedSegment> {
   readonly config: LogConfig;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
   readonly lastStableOffset: number;
   readonly activeSegmentOffset: number;
-  /** All but the active one, ascending. */
+  /** All segments except the active one, in offset order. */
   readonly segments: { readonly closed: readonly S[] };
 }
 
-/** The part of a log that is dirty and can be cleaned. */
+/** The dirty section of a log that can be cleaned. */
 export interface CleanableRange {
   readonly firstDirtyOffset: number;
   readonly firstUncleanableOffset: number;
   readonly cleanableBytes: number;
-  /** The dirty share of what would be read, from 0 to 1. */
+  /** Cleanable bytes as a fraction of clean plus cleanable bytes, from 0 to 1. */
   readonly dirtyRatio: number;
-  /** Whether `max.compaction.lag.ms` has passed for something dirty. */
+  /** Whether a dirty segment has exceeded `max.compaction.lag.ms`. */
   readonly isOverdue: boolean;
-  /** What was wrong with the offset from the checkpoint, or null. */
+  /** Why the checkpointed offset is invalid, or null if it is valid. */
   readonly checkpointProblem: string | null;
 }
 
-/** The segments from the one that holds `offset` on. */
+/** Returns the closed segments, starting with the one that contains `offset`. */
 function segmentsFrom<S extends ClosedSegment>(log: CleanableLog<S>, offset: number): readonly S[] {
   const { activeSegmentOffset } = log;
   const { closed } = log.segments;
@@ -49,23 +49,27 @@ function sizeOf(segments: readonly ClosedSegment[]): number {
   return segments.reduce((sum, { size }) => sum + size, 0);
 }
 
-/** Where cleaning begins: what the checkpoint says, if that can be. */
+/** Returns the checkpointed offset, or the log start offset if the checkpoint is out of range. */
 function firstDirtyOffset(
   { logStartOffset, logEndOffset }: CleanableLog,
   cleanedOffset: number,
 ): { offset: number; problem: string | null } {
   if (cleanedOffset < logStartOffset) {
-    const problem = `compacted up to ${cleanedOffset}, before the log's start ${logStartOffset}`;
+    const problem =
+      `checkpointed offset ${cleanedOffset} is below the log start offset ${logStartOffset}`;
     return { offset: logStartOffset, problem };
   }
   if (cleanedOffset > logEndOffset) {
-    const problem = `compacted up to ${cleanedOffset}, beyond the log's end ${logEndOffset}`;
+    const problem =
+      `checkpointed offset ${cleanedOffset} is above the log end offset ${logEndOffset}`;
     return { offset: logStartOffset, problem };
   }
   return { offset: cleanedOffset, problem: null };
 }
 
-/** The part of a log to be cleaned; `cleanedOffset` is what the checkpoint says, if anything. */
+/**
+ * Returns the range to clean. `cleanedOffset` is the log's entry in the cleaner checkpoint, if any.
+ */
 export function cleanableRange(
   log: CleanableLog,
   cleanedOffset: number | undefined,
@@ -100,11 +104,11 @@ export function cleanableRange(
   };
 }
 
-/** Whether a segment begins with records from before `untilMs`. */
-function isOverdue(segments: readonly ClosedSegment[], untilMs: number): boolean {
-  if (untilMs === -Infinity) return false; // Spares reading the segments.
+/** Whether any segment's first batch is older than `cutoffMs`. */
+function isOverdue(segments: readonly ClosedSegment[], cutoffMs: number): boolean {
+  if (cutoffMs === -Infinity) return false; // Avoids reading the segments.
   return segments.some(({ firstBatchTimestamp }) =>
-    firstBatchTimestamp > 0 && firstBatchTimestamp < untilMs
+    firstBatchTimestamp > 0 && firstBatchTimestamp < cutoffMs
   );
 }
 

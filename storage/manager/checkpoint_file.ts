@@ -18,7 +18,7 @@ export interface CheckpointFileOptions {
   readonly clock: Clock;
   readonly pacer: Pacer;
   readonly path: string;
-  /** What the file contained at startup. */
+  /** The file's offsets at startup. */
   readonly loaded: Offsets;
   /** Adds the current offsets to the map. */
   readonly collect: (offsets: Offsets) => Steps<void>;
@@ -69,12 +69,12 @@ export class CheckpointFile {
       this.next = null;
       return this.start();
     };
-    return this.next = reported(this.current.then(startNext, startNext));
+    return this.next = markHandled(this.current.then(startNext, startNext));
   }
 
   private start(): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    this.current = reported(promise);
+    this.current = markHandled(promise);
     this.writeWithRetries().then(resolve, reject);
     return promise;
   }
@@ -133,7 +133,7 @@ export class CheckpointFile {
 }
 
 /** Marks a promise as handled without changing what its callers see. */
-function reported(promise: Promise<void>): Promise<void> {
+function markHandled(promise: Promise<void>): Promise<void> {
   promise.catch(() => {});
   return promise;
 }

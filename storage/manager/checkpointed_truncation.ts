@@ -10,25 +10,26 @@ import type { LogDirectory } from "./log_directory.ts";
 export interface CheckpointedCutsOptions {
   readonly directoryOf: (log: PartitionLog) => LogDirectory | undefined;
   readonly checkpointsOf: (directory: LogDirectory) => DirectoryCheckpoints;
-  /** Ends whatever compacts a log. */
+  /** Aborts any compaction of the log. */
   readonly stopCleaning: (log: PartitionLog) => void;
 }
 
 export class CheckpointedCuts {
   constructor(private readonly options: CheckpointedCutsOptions) {}
 
-  /** Cuts a log as `PartitionLog.truncateTo` does. Returns whether there was anything to cut. */
+  /** Truncates a log like `PartitionLog.truncateTo`. Returns whether anything was removed. */
   async truncateTo(log: PartitionLog, offset: number): Promise<boolean> {
     if (offset >= log.logEndOffset) return await log.truncateTo(offset);
     this.beginCut(log, offset);
-    const isCut = await log.truncateTo(offset);
+    const isTruncated = await log.truncateTo(offset);
     await this.waitFor(log, this.checkpointsOf(log)?.lower(log));
-    return isCut;
+    return isTruncated;
   }
 
   /**
-   * The same for a replica that others wait for. What is not committed is cut without waiting for the device:
-   * after a power loss, what has come since may be missing, or damaged, and is copied from its leader again.
+   * Truncates a follower's log, which producers may be waiting for. Uncommitted records are
+   * truncated without waiting for an fsync. After a power failure, later records may be missing or
+   * corrupt, and are fetched from the leader again.
    */
   async truncateReplica(log: PartitionLog, offset: number): Promise<boolean> {
     if (offset < log.highWatermark) return await this.truncateTo(log, offset);
@@ -44,7 +45,7 @@ export class CheckpointedCuts {
     return true;
   }
 
-  /** The same for `PartitionLog.truncateFullyAndStartAt`. */
+  /** Calls `PartitionLog.truncateFullyAndStartAt` and lowers the checkpoints. */
   async truncateFullyAndStartAt(log: PartitionLog, offset: number): Promise<void> {
     this.options.stopCleaning(log);
     this.options.directoryOf(log)?.forgetCleaned(log.name);
@@ -56,7 +57,8 @@ export class CheckpointedCuts {
 
   /** If the node crashes before the cleaner offset is on disk, opening the log lowers it again. */
   private beginCut(log: PartitionLog, offset: number): void {
-    // The end may fall back to what is left of the segment, if only with the next start.
+    // The log end offset may drop below `offset` within this segment, possibly only after a
+    // restart.
     const bases = [...log.segments.closed, { baseOffset: log.activeSegmentOffset }];
     const base = bases.findLast(({ baseOffset }) => baseOffset <= offset)?.baseOffset ?? 0;
     this.options.stopCleaning(log);

@@ -1,41 +1,41 @@
 /**
- * Logs that were given up: their folders have another name at once, and are removed a little later
- * (`file.delete.delay.ms`), so that whoever reads from them comes to an end.
+ * Logs that are pending deletion. Their directories are renamed immediately and removed after
+ * `file.delete.delay.ms`, so that reads in progress can finish.
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { type FileSystem, isOutOfDescriptors } from "../../lib/fs/files.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogDirectory } from "./log_directory.ts";
 
-/** After how long a folder is tried again at the earliest, where descriptors were short, in milliseconds. */
+/** Minimum delay before a removal is retried after running out of file descriptors. */
 const RETRY_MS = 1000;
 
 export interface DeletedLogsOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
-  /** Told where a folder cannot be removed. */
+  /** Called if a partition directory cannot be removed. */
   readonly onFailure: (directory: LogDirectory, error: unknown) => void;
 }
 
-interface Waiting {
+interface PendingRemoval {
   readonly directory: LogDirectory;
   readonly timer: Timer;
-  /** Null for what an earlier run had given up. */
+  /** Null for a directory left over from an earlier run. */
   readonly log: PartitionLog | null;
 }
 
 export class DeletedLogs {
-  private readonly waiting = new Set<Waiting>();
+  private readonly waiting = new Set<PendingRemoval>();
 
   constructor(private readonly options: DeletedLogsOptions) {}
 
-  /** Removes a log's folder, which has its last name already, a little later. */
+  /** Schedules the removal of a log's directory, which has already been renamed to `path`. */
   add(log: PartitionLog, directory: LogDirectory, path: string): void {
     if (directory.isOffline) log.abandon();
     else this.schedule(log, directory, path, log.config.fileDeleteDelayMs);
   }
 
-  /** Removes a folder that an earlier run had given up but not removed. */
+  /** Schedules the removal of a directory that an earlier run renamed but did not remove. */
   addFolder(directory: LogDirectory, path: string, delayMs: number): void {
     this.schedule(null, directory, path, delayMs);
   }
@@ -48,7 +48,7 @@ export class DeletedLogs {
   ): void {
     const { files, clock, onFailure } = this.options;
     const timer = clock.schedule(delayMs, () => {
-      this.waiting.delete(waiting);
+      this.waiting.delete(pending);
       log?.abandon();
       files.removeInBackground(path).catch((error) => {
         if (isOutOfDescriptors(error)) {
@@ -56,18 +56,21 @@ export class DeletedLogs {
         } else onFailure(directory, error);
       });
     });
-    const waiting = { directory, timer, log };
-    this.waiting.add(waiting);
+    const pending = { directory, timer, log };
+    this.waiting.add(pending);
   }
 
-  /** Lets go of logs whose folders a later start removes: all, or those of a directory. */
+  /**
+   * Cancels the pending removals, optionally in one log directory only. The next startup completes
+   * them.
+   */
   abandon(only?: LogDirectory): void {
-    for (const waiting of this.waiting) {
-      const { directory, timer, log } = waiting;
+    for (const pending of this.waiting) {
+      const { directory, timer, log } = pending;
       if (only !== undefined && directory !== only) continue;
       timer.cancel();
       log?.abandon();
-      this.waiting.delete(waiting);
+      this.waiting.delete(pending);
     }
   }
 }

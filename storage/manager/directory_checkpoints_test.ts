@@ -59,9 +59,9 @@ async function nodeWithLogs(count: number): Promise<{ node: TestManager; logs: P
 }
 
 function afterPowerLoss({ files }: TestManager): TestManager {
-  const left = files.copy();
-  left.crash();
-  return new TestManager(left);
+  const disk = files.copy();
+  disk.crash();
+  return new TestManager(disk);
 }
 
 function belongsTo({ manager: { folders } }: TestManager, topicId: string): boolean {

@@ -18,8 +18,7 @@ import {
   TestManager,
 } from "../testing/test_manager.ts";
 
-const OFFLINE =
-  "log directory is offline, the others go on; mend the disk or make room, and restart";
+const OFFLINE = "log directory is offline; repair the disk or free up space, then restart the node";
 
 const at = (topic: string, partition = 0) => ({ topic, partition });
 
@@ -52,7 +51,7 @@ class Node {
     return this.test.files;
   }
 
-  /** Lets what was begun in the background end. */
+  /** Lets background work finish. */
   async settle(): Promise<void> {
     await new Promise<void>((resolve) => inLaterTurn(resolve));
     this.test.endTurn();
@@ -67,7 +66,7 @@ const lastOf = (log: PartitionLog) =>
 
 const errorOf = (run: () => unknown) => assertThrows(run, KafkaError).errorName;
 
-/** Segments are closed after each batch, and nothing stays in memory. */
+/** Rolls a segment after every batch, so nothing stays in memory. */
 const SMALL: Partial<LogConfig> = { segmentBytes: 100 };
 
 interface Failure {
@@ -78,28 +77,28 @@ interface Failure {
   readonly work: (node: Node) => unknown;
 }
 
-/** Each class of work that touches the disk, and how it fails. */
+/** Every kind of disk operation, and the failure to inject into it. */
 const FAILURES: Record<string, Failure> = {
-  "writing at the end of a turn": {
+  "flushing at the end of an event loop iteration": {
     operation: "write",
     part: "/a-0/",
     code: "ENOSPC",
     work: (node) => node.append(node.a),
   },
-  "bringing records to the device": {
+  "fsyncing records": {
     operation: "sync",
     part: "/a-0/",
     code: "EIO",
     work: (node) => node.a.sync().catch(() => {}),
   },
-  "making a segment": {
+  "creating a segment": {
     operation: "open",
     part: "/a-0/00000000000000000003.log",
     code: "EROFS",
     config: SMALL,
     work: (node) => errorOf(() => node.append(node.a)),
   },
-  "noting a leader's epoch": {
+  "recording a leader epoch": {
     operation: "write",
     part: "/a-0/leader-epoch",
     code: "EDQUOT",
@@ -109,7 +108,7 @@ const FAILURES: Record<string, Failure> = {
       await node.settle();
     },
   },
-  "bringing a segment to the device that was closed": {
+  "fsyncing a rolled segment": {
     operation: "sync",
     part: "/a-0/",
     code: "EIO",
@@ -123,7 +122,7 @@ const FAILURES: Record<string, Failure> = {
     config: SMALL,
     work: (node) => errorOf(() => node.a.raiseLogStart(2)),
   },
-  "removing what was deleted": {
+  "removing deleted segment files": {
     operation: "remove",
     part: ".deleted",
     code: "EIO",
@@ -139,7 +138,7 @@ const FAILURES: Record<string, Failure> = {
     code: "ENOENT",
     work: (node) => node.test.manager.delete(at("a")),
   },
-  "removing a partition": {
+  "removing a partition directory": {
     operation: "remove",
     part: "-delete",
     code: "EIO",
@@ -167,7 +166,7 @@ const FAILURES: Record<string, Failure> = {
     code: "ENOSPC",
     work: (node) => node.test.clock.advance(CHECKPOINT_MS),
   },
-  "checkpointing log starts": {
+  "checkpointing log start offsets": {
     operation: "write",
     part: "/one/log-start-offset-checkpoint",
     code: "ENOSPC",
@@ -185,7 +184,7 @@ const FAILURES: Record<string, Failure> = {
       manager.io.checkpoint("cleanedOffsets");
     },
   },
-  "making a partition": {
+  "creating a partition": {
     operation: "open",
     part: "/one/d-0/",
     code: "ENOSPC",
@@ -201,10 +200,10 @@ const FAILURES: Record<string, Failure> = {
   },
 };
 
-for (const [what, { operation, part, code, config, work }] of Object.entries(FAILURES)) {
-  Deno.test(`directory failure: ${what}`, async () => {
+for (const [name, { operation, part: pathPart, code, config, work }] of Object.entries(FAILURES)) {
+  Deno.test(`directory failure: ${name}`, async () => {
     const node = new Node(config);
-    node.test.failOn(operation, part, code);
+    node.test.failOn(operation, pathPart, code);
     await work(node);
     node.test.endTurn();
     await node.settle();
@@ -216,7 +215,7 @@ for (const [what, { operation, part, code, config, work }] of Object.entries(FAI
     ]);
     assertMatch(String(errors[0].fields?.error), new RegExp(`^${code}: /one/`));
     assertEquals(node.told.at(-1), "/one");
-    assert(node.told.includes("c-0"), "who waits for another log there is told");
+    assert(node.told.includes("c-0"), "listeners are notified of the directory's other logs");
     assertEquals(released, ["/one"]);
     assertEquals(errorOf(() => node.append(node.c)), "KAFKA_STORAGE_ERROR");
     assertEquals(errorOf(() => valuesOf(node.c)), "KAFKA_STORAGE_ERROR");
@@ -226,7 +225,7 @@ for (const [what, { operation, part, code, config, work }] of Object.entries(FAI
   });
 }
 
-Deno.test("directory failure: nothing touches the directory any more, and its files are closed", async () => {
+Deno.test("directory failure: the directory is no longer accessed, and its files are closed", async () => {
   const node = new Node(SMALL);
   node.a.raiseLogStart(1);
   node.test.manager.delete(at("c"));
@@ -249,7 +248,7 @@ Deno.test("directory failure: nothing touches the directory any more, and its fi
   assertEquals(node.files.exists("/two/.kafka_cleanshutdown"), true);
 });
 
-Deno.test("directory failure: whoever waits is told once the turn ends, not in the middle of it", () => {
+Deno.test("directory failure: listeners are notified at the end of the event loop iteration", () => {
   const node = new Node(SMALL);
   node.test.failOn("open", "/a-0/00000000000000000003.log");
   errorOf(() => node.append(node.a));
@@ -258,10 +257,10 @@ Deno.test("directory failure: whoever waits is told once the turn ends, not in t
   assertEquals(node.told, ["a-0", "c-0", "/one"]);
   errorOf(() => node.append(node.a));
   node.test.endTurn();
-  assertEquals(node.told.length, 3, "they are told once");
+  assertEquals(node.told.length, 3, "listeners are notified once");
 });
 
-Deno.test("directory failure: what is being brought to the device meanwhile is not acknowledged", async () => {
+Deno.test("directory failure: records with an fsync in flight are not acknowledged", async () => {
   const node = new Node({ flushMessages: 1 });
   await node.settle();
   const flushed: string[] = [];
@@ -275,7 +274,7 @@ Deno.test("directory failure: what is being brought to the device meanwhile is n
   assertEquals(flushed, ["b-0"]);
 });
 
-Deno.test("directory failure: a reader that is in the middle of it gets no more", async () => {
+Deno.test("directory failure: a read in progress returns no more data", async () => {
   const node = new Node(SMALL);
   const slice = node.a.read(0, 1 << 20, Infinity, true)!;
   node.test.failOn("write", "/one/replication", "EIO");
@@ -284,26 +283,26 @@ Deno.test("directory failure: a reader that is in the middle of it gets no more"
   assertEquals(slice.copyTo(new Uint8Array(slice.byteLength), 0), 0);
 });
 
-Deno.test("directory failure: reading", () => {
+Deno.test("directory failure: a failed read takes the directory offline", () => {
   for (const read of [valuesOf, (log: PartitionLog) => log.findByTimestamp(1)]) {
-    const again = new TestManager(new Node().files.copy(), ["/one", "/two"]);
-    const log = again.open("a");
-    again.failOn("read", "/a-0/");
+    const restarted = new TestManager(new Node().files.copy(), ["/one", "/two"]);
+    const log = restarted.open("a");
+    restarted.failOn("read", "/a-0/");
     assertEquals(errorOf(() => read(log)), "KAFKA_STORAGE_ERROR");
-    assertEquals(again.manager.directories.map(({ isOffline }) => isOffline), [true, false]);
+    assertEquals(restarted.manager.directories.map(({ isOffline }) => isOffline), [true, false]);
   }
 });
 
-Deno.test("directory failure: a read that fails as an answer is sent takes the directory offline", () => {
+Deno.test("directory failure: a failed read while sending a response takes the directory offline", () => {
   const node = new Node(SMALL);
-  const again = new TestManager(node.files.copy(), ["/one", "/two"]);
-  const slice = again.open("a").read(0, 1 << 20, Infinity, true)!;
-  again.failOn("read", "/a-0/");
+  const restarted = new TestManager(node.files.copy(), ["/one", "/two"]);
+  const slice = restarted.open("a").read(0, 1 << 20, Infinity, true)!;
+  restarted.failOn("read", "/a-0/");
   assertThrows(() => slice.copyTo(new Uint8Array(10), 0), FileSystemError);
-  assertEquals(again.manager.directories[0].isOffline, true);
+  assertEquals(restarted.manager.directories[0].isOffline, true);
 });
 
-Deno.test("directory failure: a new log goes to the next directory where the first fails", () => {
+Deno.test("directory failure: a new log goes to the next directory if the first one fails", () => {
   const node = new Node();
   node.test.open("d");
   node.test.failOn("open", "/one/e-0/", "ENOSPC");
@@ -315,7 +314,7 @@ Deno.test("directory failure: a new log goes to the next directory where the fir
   assertEquals(node.test.manager.directories[1].isOffline, true);
 });
 
-Deno.test("directory failure: a partition is given up without its folder being touched", async () => {
+Deno.test("directory failure: deleting a partition leaves its offline directory untouched", async () => {
   const node = new Node();
   node.test.failOn("write", "/one/replication", "EIO");
   node.test.clock.advance(HIGH_WATERMARK_MS);
@@ -326,11 +325,11 @@ Deno.test("directory failure: a partition is given up without its folder being t
   assertEquals(
     node.test.open("a").directory,
     "/two/a-0",
-    "a topic of the same name goes on elsewhere",
+    "a topic with the same name is created in another directory",
   );
 });
 
-Deno.test("directory failure: a mistake takes one log offline, and no directory", () => {
+Deno.test("directory failure: an error other than a disk failure takes only one log offline", () => {
   const node = new Node();
   node.append(node.a);
   node.test.failOn("write", "/a-0/", "");
@@ -341,20 +340,20 @@ Deno.test("directory failure: a mistake takes one log offline, and no directory"
   assertEquals(node.told, ["a-0"]);
 });
 
-Deno.test("directory failure: too few descriptors are not the disk's failure", async () => {
+Deno.test("directory failure: running out of file descriptors is not a disk failure", async () => {
   const node = new Node();
   node.test.failOn("write", "/one/replication", "EMFILE");
   node.test.clock.advance(HIGH_WATERMARK_MS);
   await node.settle();
   assertEquals(node.test.manager.directories[0].isOffline, false);
-  assertEquals(node.test.lines.at(-1)?.message, "work in a log directory failed");
+  assertEquals(node.test.lines.at(-1)?.message, "log directory operation failed");
   node.files.failure = () => null;
   node.test.clock.advance(HIGH_WATERMARK_MS);
   await node.settle();
   assertMatch(node.files.readText("/one/replication-offset-checkpoint"), /a 0 3/);
 });
 
-Deno.test("directory failure: mended, it has what was acknowledged, and is recovered; the other is not", async () => {
+Deno.test("directory failure: after a repair, only the failed directory is recovered, with all acknowledged records", async () => {
   const node = new Node();
   node.append(node.a);
   node.test.failOn("write", "/a-0/", "ENOSPC");
@@ -363,8 +362,8 @@ Deno.test("directory failure: mended, it has what was acknowledged, and is recov
   node.test.endTurn();
   const { manager } = node.test;
   await manager.close(7);
-  const again = new TestManager(node.files.copy(), ["/one", "/two"]);
-  assertEquals(again.manager.directories.map(({ state }) => state.clean), [false, true]);
-  const values = ["a", "b", "c"].map((topic) => valuesOf(again.open(topic)));
+  const restarted = new TestManager(node.files.copy(), ["/one", "/two"]);
+  assertEquals(restarted.manager.directories.map(({ state }) => state.clean), [false, true]);
+  const values = ["a", "b", "c"].map((topic) => valuesOf(restarted.open(topic)));
   assertEquals(values, [["x", "y", "z"], ["x", "y", "z", "more"], ["x", "y", "z"]]);
 });

@@ -1,6 +1,6 @@
 /**
- * What fails on the disks of a node's log directories: a disk that fails takes its directory out of use,
- * with all logs in it (KIP-112); anything else concerns only what was being done.
+ * Handles errors in a node's log directories. A disk failure takes the directory and all its logs
+ * offline (KIP-112). Any other error affects only the operation that failed.
  */
 import { isDiskFailure, joinPath } from "../../lib/fs/files.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
@@ -11,21 +11,21 @@ import type { LogDirectory } from "./log_directory.ts";
 export interface DirectoryFailuresOptions {
   readonly directories: readonly LogDirectory[];
   readonly logger: LogOutput;
-  /** Runs something at the end of the present turn of the event loop. */
+  /** Runs a callback at the end of the current event loop iteration. */
   readonly defer: (run: () => void) => void;
-  /** Called at once when a directory goes offline, with the logs that were in it. */
+  /** Called synchronously when a directory goes offline, with the logs that it contained. */
   readonly onLost: (directory: LogDirectory, logs: readonly PartitionLog[]) => void;
 }
 
 export class DirectoryFailures {
-  /** Told at the end of the turn in which a log became unusable. */
+  /** Notified at the end of the event loop iteration in which a log went offline. */
   readonly logOffline = new Listeners<[log: PartitionLog]>();
-  /** The same for a directory, after its logs. */
+  /** Notified when a directory goes offline, after `logOffline` for each of its logs. */
   readonly directoryOffline = new Listeners<[directory: LogDirectory]>();
 
   constructor(private readonly options: DirectoryFailuresOptions) {}
 
-  /** Runs what touches a directory that is online; one whose disk fails meanwhile goes offline. */
+  /** Runs an operation on a directory unless it is offline. A disk failure takes it offline. */
   readonly within = (directory: LogDirectory, run: () => void): void => {
     if (directory.isOffline) return;
     try {
@@ -35,19 +35,22 @@ export class DirectoryFailures {
     }
   };
 
-  /** Something could not be done in a directory: its disk is to blame, or nothing but that is lost. */
+  /**
+   * Handles a failed operation: takes the directory offline on a disk failure, and otherwise logs
+   * the error.
+   */
   readonly failedIn = (directory: LogDirectory, error: unknown): void => {
     if (isDiskFailure(error)) return this.takeOffline(directory, error as Error);
     const { path } = directory;
-    this.options.logger.error("work in a log directory failed", { path, error: String(error) });
+    this.options.logger.error("log directory operation failed", { path, error: String(error) });
   };
 
-  /** A log whose disk fails takes its directory along; what else goes wrong is its own matter. */
+  /** A disk failure takes the log's whole directory offline. Other errors affect only this log. */
   logFailed(log: PartitionLog, error: Error): void {
     const { directories, logger, defer } = this.options;
     const directory = directories.find(({ path }) => log.directory.startsWith(joinPath(path, "")));
     if (directory !== undefined && isDiskFailure(error)) return this.takeOffline(directory, error);
-    logger.error("log is offline until the node is started anew", {
+    logger.error("log is offline until the node restarts", {
       log: log.name,
       directory: log.directory,
       error: error.message,
@@ -56,15 +59,15 @@ export class DirectoryFailures {
   }
 
   /**
-   * Takes a directory offline as a whole: its logs answer KAFKA_STORAGE_ERROR from now on, their files are
-   * closed, and nothing is written there until the node is started anew.
+   * Takes a directory offline. Its logs close their files and return KAFKA_STORAGE_ERROR, and
+   * nothing is written there until the node restarts.
    */
   readonly takeOffline = (directory: LogDirectory, error: Error): void => {
     if (directory.isOffline) return;
     const lost = directory.fail(error);
     this.options.onLost(directory, lost);
     this.announce(directory, lost.length);
-    // Whoever is in the middle of something, with this log or another, is to end it first.
+    // Defer the notifications so that the caller can finish its current operation.
     this.options.defer(() => {
       for (const log of lost) this.logOffline.tell(log);
       this.directoryOffline.tell(directory);
@@ -73,12 +76,12 @@ export class DirectoryFailures {
 
   private announce({ path, failureCause }: LogDirectory, partitions?: number): void {
     this.options.logger.error(
-      "log directory is offline, the others go on; mend the disk or make room, and restart",
+      "log directory is offline; repair the disk or free up space, then restart the node",
       { directory: path, partitions, error: failureCause!.message },
     );
   }
 
-  /** Says which directories could not be opened. */
+  /** Logs an error for each directory that could not be opened. */
   announceOffline(): void {
     for (const directory of this.options.directories) {
       if (directory.isOffline) this.announce(directory);

@@ -85,7 +85,7 @@ export class DirectoryIo {
     await this.inEach((directory) => directory.markInUse());
   }
 
-  /** The same, and writes all checkpoints. */
+  /** Removes the clean-shutdown markers and writes all checkpoints. */
   async start(): Promise<void> {
     await Promise.all([
       this.markInUse(),

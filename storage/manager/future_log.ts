@@ -1,7 +1,7 @@
 /**
- * A future log: a copy of a partition's log that is made in another directory while the log goes on,
- * and then takes its place (KIP-113). It gets whole batches with their offsets and epochs, in order,
- * so that at any time it is the beginning of what it is made from.
+ * Copies a partition's log to its future log, a replica in another log directory that replaces the
+ * current log once it has caught up (KIP-113). Complete batches are copied in order with their
+ * offsets and leader epochs, so the future log is always a prefix of the current one.
  */
 import { KafkaError } from "../../protocol/errors.ts";
 import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
@@ -9,25 +9,28 @@ import { UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET } from "../log/leader_epochs.ts
 import type { PartitionLog } from "../log/log.ts";
 import type { LogSlice } from "../log/log_slice.ts";
 
-/** How much is copied in one piece, in bytes; a larger batch is copied whole. */
+/** Maximum chunk size. A larger batch is still copied in one chunk. */
 export const COPY_BYTES_MAX = 256 * 1024;
 
-/** What of a log comes next for a reader that has everything before `offset`. */
-function next(log: PartitionLog, offset: number, bytesMax: number): LogSlice | null {
+/** Reads from `offset`, or from the log start offset if that is higher. */
+function readFrom(log: PartitionLog, offset: number, bytesMax: number): LogSlice | null {
   const { logStartOffset, logEndOffset } = log;
   return log.read(Math.max(offset, logStartOffset), bytesMax, logEndOffset, true);
 }
 
-/** Where a copy of a log begins: with the batch that holds the log's first record. */
+/**
+ * Returns the offset at which a copy starts: the base offset of the batch with the log's first
+ * record.
+ */
 export function copyStart(log: PartitionLog): number {
-  const slice = next(log, log.logStartOffset, 1);
+  const slice = readFrom(log, log.logStartOffset, 1);
   if (slice === null) return log.logEndOffset;
   const header = new Uint8Array(BATCH_HEADER_BYTES);
   slice.copyTo(header, 0);
   return new BatchView(header).baseOffset;
 }
 
-/** Whether all that the copy has is what the log has, too: neither was cut apart from the other. */
+/** Whether the copy is still a prefix of the log, which a truncation of either may have changed. */
 export function isPrefixOf(copy: PartitionLog, log: PartitionLog): boolean {
   if (copy.logEndOffset > log.logEndOffset) return false;
   const { latestEpoch } = copy.leaderEpochs;
@@ -38,8 +41,8 @@ export function isPrefixOf(copy: PartitionLog, log: PartitionLog): boolean {
 }
 
 /**
- * Copies one piece of what the copy does not have yet to its file, and lets it begin where the log
- * begins. Returns how many bytes that were. Throws CORRUPT_MESSAGE for damaged batches.
+ * Copies the next chunk to the copy's segment file, and advances the copy's log start offset to
+ * that of the log. Returns the number of bytes copied. Throws CORRUPT_MESSAGE for a corrupt batch.
  */
 export function copyPiece(log: PartitionLog, copy: PartitionLog): number {
   let copied = 0;
@@ -47,11 +50,11 @@ export function copyPiece(log: PartitionLog, copy: PartitionLog): number {
   const start = copy.logEndOffset < log.logStartOffset ? copyStart(log) : 0;
   if (copy.logEndOffset < start) copy.skipTo(start);
   if (copy.logEndOffset < log.logEndOffset) {
-    const slice = next(log, copy.logEndOffset, COPY_BYTES_MAX);
+    const slice = readFrom(log, copy.logEndOffset, COPY_BYTES_MAX);
     // Compaction may have removed the last records.
     if (slice === null) copy.skipTo(log.logEndOffset);
     else {
-      const batches = wholeBatches(slice, log.name);
+      const batches = validBatches(slice, log.name);
       copy.appendAssigned(batches);
       copied = batches.length;
     }
@@ -62,8 +65,11 @@ export function copyPiece(log: PartitionLog, copy: PartitionLog): number {
   return copied;
 }
 
-/** The batches that a slice has whole, checked. Throws CORRUPT_MESSAGE. */
-function wholeBatches(slice: LogSlice, name: string): Uint8Array {
+/**
+ * Returns the complete, valid batches at the start of a slice. Throws CORRUPT_MESSAGE if there are
+ * none.
+ */
+function validBatches(slice: LogSlice, name: string): Uint8Array {
   const bytes = new Uint8Array(slice.byteLength);
   const length = slice.copyTo(bytes, 0);
   const batch = new BatchView(bytes);
@@ -73,5 +79,5 @@ function wholeBatches(slice: LogSlice, name: string): Uint8Array {
     end = batch.end;
   }
   if (end > 0) return bytes.subarray(0, end);
-  throw new KafkaError("CORRUPT_MESSAGE", `${name} has a damaged batch; it cannot be copied`);
+  throw new KafkaError("CORRUPT_MESSAGE", `Cannot copy ${name}: it contains a corrupt batch`);
 }

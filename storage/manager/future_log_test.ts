@@ -4,7 +4,7 @@ import { COPY_BYTES_MAX, copyPiece, copyStart, isPrefixOf } from "./future_log.t
 import { batchOfSize, textBatch } from "../testing/batches.ts";
 import { TestLog } from "../testing/test_log.ts";
 
-/** A log with one record in each epoch given, and a copy of what it has so far. */
+/** Creates a log with one record per given epoch, and an empty copy. */
 function logAndCopy(...epochs: number[]): { log: TestLog; copy: TestLog } {
   const [log, copy] = [new TestLog(), new TestLog()];
   for (const epoch of epochs) {
@@ -19,7 +19,7 @@ function copyAll(log: TestLog, copy: TestLog): void {
   while (copy.log.logEndOffset < log.log.logEndOffset) copyPiece(log.log, copy.log);
 }
 
-Deno.test("copying: batches keep offsets, epochs and bytes", () => {
+Deno.test("future log: copied batches keep their offsets, epochs and bytes", () => {
   const { log, copy } = logAndCopy(1, 1, 3);
   copyAll(log, copy);
   assertEquals(
@@ -30,7 +30,7 @@ Deno.test("copying: batches keep offsets, epochs and bytes", () => {
   assertEquals(copy.log.highWatermark, 3);
 });
 
-Deno.test("copying: a piece is bounded, but has one batch at least", () => {
+Deno.test("future log: a chunk is bounded, but contains at least one batch", () => {
   const { log, copy } = logAndCopy();
   const sizes = [COPY_BYTES_MAX / 2, COPY_BYTES_MAX / 2 - 100, COPY_BYTES_MAX + 1, 100];
   for (const size of sizes) log.log.appendAsLeader(batchOfSize(size), 0, "client");
@@ -40,7 +40,7 @@ Deno.test("copying: a piece is bounded, but has one batch at least", () => {
   assertEquals(copyPiece(log.log, copy.log), 0);
 });
 
-Deno.test("copying: it begins with the batch that holds the first record of the log", () => {
+Deno.test("future log: the copy starts at the batch that contains the log's first record", () => {
   const log = new TestLog();
   assertEquals(copyStart(log.log), 0);
   log.log.appendAsLeader(textBatch(["a", "b"]), 0, "client");
@@ -52,7 +52,7 @@ Deno.test("copying: it begins with the batch that holds the first record of the 
   }
 });
 
-Deno.test("copying: a log that has lost its last records to compaction is copied up to its end", () => {
+Deno.test("future log: the copy reaches the log end offset if compaction removed the last records", () => {
   const { log, copy } = logAndCopy(1, 1);
   log.log.skipTo(10);
   copyAll(log, copy);
@@ -64,7 +64,7 @@ Deno.test("copying: a log that has lost its last records to compaction is copied
   assertEquals(copy.records().map(({ offset }) => offset), [0, 1, 10]);
 });
 
-Deno.test("copying: a damaged batch ends it before anything of it is written", () => {
+Deno.test("future log: copying stops before a corrupt batch", () => {
   const { log, copy } = logAndCopy(1, 1);
   const file = log.files.openWrite("/data/topic-0/00000000000000000000.log");
   const { size } = log.log;
@@ -78,20 +78,20 @@ Deno.test("copying: a damaged batch ends it before anything of it is written", (
   assertEquals(copy.log.isOffline, false);
 });
 
-Deno.test("a copy that the log was cut under, or that went another way, is none", () => {
+Deno.test("isPrefixOf: returns false if the log was truncated or has diverged from the copy", () => {
   const { log, copy } = logAndCopy(1, 1, 3);
-  assert(isPrefixOf(copy.log, log.log), "an empty one is the beginning of everything");
+  assert(isPrefixOf(copy.log, log.log), "an empty copy is a prefix of every log");
   copyPiece(log.log, copy.log);
   assert(isPrefixOf(copy.log, log.log));
   const shorter = logAndCopy(1, 1).log;
   assert(!isPrefixOf(copy.log, shorter.log), "longer");
   const other = logAndCopy(1, 1, 2, 2).log;
-  assert(!isPrefixOf(copy.log, other.log), "an epoch that the log does not know");
+  assert(!isPrefixOf(copy.log, other.log), "the copy has an epoch that the log lacks");
   const branched = logAndCopy(1, 1, 3, 3).log;
   assert(isPrefixOf(copy.log, branched.log));
   const early = logAndCopy(1, 3, 3, 4).log;
   copyPiece(early.log, new TestLog().log);
   const longer = new TestLog();
   longer.log.appendAsLeader(textBatch(["x", "y"]), 1, "client");
-  assert(!isPrefixOf(longer.log, early.log), "more of an epoch than the log has");
+  assert(!isPrefixOf(longer.log, early.log), "the copy has more records in an epoch than the log");
 });

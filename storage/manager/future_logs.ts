@@ -1,11 +1,11 @@
 /**
- * The future logs of a node, and the moment in which one takes the place of the log that it is a copy
- * of: within one turn of the event loop, and so that a kill between any two steps leaves a whole log
- * that the next start finds.
+ * A node's future logs, and the swap in which one replaces the current log. The swap happens within
+ * one event loop iteration, and a crash between any two steps leaves a complete log for the next
+ * startup.
  *
- * The folder of the old log is renamed first. Between the two renames only the future log is there;
- * the controller knows by then that the replica lies in its directory (KIP-858), so that the next
- * start, Apache Kafka's too, gives it the partition's name.
+ * The current log's directory is renamed first, so only the future log exists between the two
+ * renames. By then the controller has assigned the replica to the new log directory (KIP-858), so
+ * the next startup, of Takhin or of Apache Kafka, promotes the future log.
  */
 import { type FileSystem, isDiskFailure, joinPath } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
@@ -21,7 +21,7 @@ import {
   type TopicPartition,
 } from "../topic_partition.ts";
 
-/** A log and the directory that it lies in. */
+/** A log and the log directory that contains it. */
 export interface PlacedLog {
   readonly log: PartitionLog;
   readonly directory: LogDirectory;
@@ -32,15 +32,18 @@ export interface FutureLogsOptions {
   readonly random: Random;
   readonly io: DirectoryIo;
   readonly open: (log: LogToOpen) => PartitionLog;
-  /** Where a log lies that is in use. */
+  /** Returns the log directory of an open log. */
   readonly directoryOf: (log: PartitionLog) => LogDirectory | undefined;
   /** Called before a log is copied. */
   readonly onBegin: (log: PartitionLog) => void;
-  /** Called when a copy has taken a log's place, and the log's folder has its last name. */
-  readonly onReplaced: (old: PlacedLog, oldFolder: string, now: PlacedLog) => void;
-  /** Removes a future log that nobody wants any more. */
+  /**
+   * Called after a future log has replaced the current log, whose directory was renamed to
+   * `oldPath`.
+   */
+  readonly onReplaced: (old: PlacedLog, oldPath: string, now: PlacedLog) => void;
+  /** Deletes a future log that is no longer needed. */
   readonly giveUp: (future: PlacedLog) => void;
-  /** Told where the disk of a directory fails. */
+  /** Called when a directory's disk fails. */
   readonly onDiskFailure: (directory: LogDirectory, error: Error) => void;
 }
 
@@ -52,7 +55,7 @@ export class FutureLogs {
 
   /** The future log of a partition, if it has one. */
   of(partition: TopicPartition): PlacedLog | undefined {
-    if (this.logs.size === 0) return undefined; // It is asked of every log, again and again.
+    if (this.logs.size === 0) return undefined; // Fast path: this is called often, for every log.
     return this.logs.get(partitionDirectoryName(partition));
   }
 
@@ -60,17 +63,14 @@ export class FutureLogs {
     return this.logs.values();
   }
 
-  /**
-   * Begins a copy of a log in another directory, where its records begin at `baseOffset`. Throws what
-   * the disk throws.
-   */
+  /** Creates a future log in another directory, starting at `baseOffset`. Propagates I/O errors. */
   create(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
     const name = futureDirectoryName(log.partition, this.options.random);
     this.options.onBegin(log);
     return this.openIn(directory, name, log, baseOffset);
   }
 
-  /** Goes on with a copy that an earlier run began. Throws what `loadLog` does. */
+  /** Opens a future log from an earlier run. Throws the same errors as `loadLog`. */
   open(log: PartitionLog, { directory, name }: LogFolder): PartitionLog {
     return this.openIn(directory, name, log, 0);
   }
@@ -82,14 +82,17 @@ export class FutureLogs {
     baseOffset: number,
   ): PartitionLog {
     const path = joinPath(directory.path, name);
-    const wanted = { partition, topicId, config, directory, path, baseOffset };
-    const log = this.within(directory, () => this.options.open(wanted));
+    const request = { partition, topicId, config, directory, path, baseOffset };
+    const log = this.within(directory, () => this.options.open(request));
     this.logs.set(log.name, { log, directory });
     this.options.io.add(log, directory);
     return log;
   }
 
-  /** Runs what touches a directory; what fails takes it offline, and is thrown. */
+  /**
+   * Runs an operation on a directory and rethrows any error. A disk failure takes the directory
+   * offline.
+   */
   private within<T>(directory: LogDirectory, run: () => T): T {
     try {
       return run();
@@ -99,13 +102,13 @@ export class FutureLogs {
     }
   }
 
-  /** Gives up the future log of a partition, if there is one. */
+  /** Deletes the partition's future log, if any. */
   drop(partition: TopicPartition): void {
     const future = this.of(partition);
     if (future !== undefined) this.options.giveUp(future);
   }
 
-  /** A log is not in use any more: if it is a future log, it is none now. */
+  /** Unregisters the log if it is a future log. */
   forget(log: PartitionLog): void {
     if (this.logs.get(log.name)?.log === log) this.logs.delete(log.name);
   }
@@ -137,38 +140,41 @@ export class FutureLogs {
   }
 
   /**
-   * Puts a future log that has caught up, and is replaceable, in the log's place. Returns the new log.
-   * Throws what the disk throws; then nothing has changed.
+   * Replaces the current log with its future log, which must be caught up and replaceable. Returns
+   * the new log. On an I/O error, it throws and nothing has changed.
    */
   replace(log: PartitionLog): PartitionLog {
     const current = { log, directory: this.options.directoryOf(log)! };
     const future = this.of(log.partition)!;
     future.log.takeOver(log);
-    const oldFolder = this.rename(current, future);
+    const oldPath = this.rename(current, future);
     // If a power failure undid both renames, the old log would return without later records.
     const renamed = [current, future].map(({ directory }) => this.options.io.sync(directory));
     future.log.syncs.delayUntil(Promise.all(renamed));
     this.logs.delete(log.name);
-    this.options.onReplaced(current, oldFolder, future);
+    this.options.onReplaced(current, oldPath, future);
     return future.log;
   }
 
-  /** Gives both folders their new names. Returns that of the current log. */
+  /** Renames both directories. Returns the new path of the replaced log. */
   private rename(current: PlacedLog, future: PlacedLog): string {
     const { files, random } = this.options;
     const { name, partition } = current.log;
     const from = current.log.directory;
-    const aside = joinPath(current.directory.path, asideDirectoryName(name, "delete", random));
+    const deletedPath = joinPath(
+      current.directory.path,
+      asideDirectoryName(name, "delete", random),
+    );
     const to = partitionPath(future.directory, partition);
-    this.within(current.directory, () => files.rename(from, aside));
+    this.within(current.directory, () => files.rename(from, deletedPath));
     try {
       this.within(future.directory, () => files.rename(future.log.directory, to));
     } catch (error) {
-      this.within(current.directory, () => files.rename(aside, from));
+      this.within(current.directory, () => files.rename(deletedPath, from));
       throw error;
     }
-    current.log.movedTo(aside);
+    current.log.movedTo(deletedPath);
     future.log.movedTo(to);
-    return aside;
+    return deletedPath;
   }
 }

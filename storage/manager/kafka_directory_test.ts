@@ -1,4 +1,4 @@
-/** Our formats held against the data folder of a stopped Apache Kafka 4.3.1 node. */
+/** Checks our file formats against the log directory of a stopped Apache Kafka 4.3.1 node. */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { joinPath } from "../../lib/fs/files.ts";
@@ -34,28 +34,28 @@ import { parsePartitionDirectoryName } from "../topic_partition.ts";
 const ROOT = "/kafka";
 const ARCHIVE = await readTestArchive("kafka_4_3_1/logs.tar.gz");
 
-/** Kafka's folder on a disk of its own. */
-function kafkaFolder(): MemoryFiles {
+/** Returns a fresh in-memory copy of Kafka's log directory. */
+function kafkaFiles(): MemoryFiles {
   const files = new MemoryFiles();
   for (const [path, bytes] of ARCHIVE) files.put(`/${path}`, bytes);
   return files;
 }
 
-const FOLDER = kafkaFolder();
-const PARTITIONS = FOLDER.list(ROOT).filter(({ isDirectory }) => isDirectory)
+const ORIGINAL = kafkaFiles();
+const PARTITIONS = ORIGINAL.list(ROOT).filter(({ isDirectory }) => isDirectory)
   .map(({ name }) => name);
-const END_OFFSETS = readOffsetCheckpoint(FOLDER, `${ROOT}/replication-offset-checkpoint`);
-const START_OFFSETS = readOffsetCheckpoint(FOLDER, `${ROOT}/log-start-offset-checkpoint`);
+const END_OFFSETS = readOffsetCheckpoint(ORIGINAL, `${ROOT}/replication-offset-checkpoint`);
+const START_OFFSETS = readOffsetCheckpoint(ORIGINAL, `${ROOT}/log-start-offset-checkpoint`);
 
-/** The paths of the folder's files whose name ends so. */
-const pathsOf = (suffix: string, files = FOLDER) =>
+/** Returns the paths that end with `suffix`. */
+const pathsOf = (suffix: string, files = ORIGINAL) =>
   files.paths.filter((path) => path.endsWith(suffix));
 
-/** Loads a partition's log as it lies there. */
+/** Loads a partition's log from the existing files. */
 function load(files: MemoryFiles, name: string, clean: boolean): PartitionLog {
   const directory = joinPath(ROOT, name);
-  const fail = (what: unknown) => {
-    throw new Error(`${name}: ${what}`);
+  const fail = (reason: unknown) => {
+    throw new Error(`${name}: ${reason}`);
   };
   return loadLog({
     files,
@@ -78,7 +78,7 @@ function load(files: MemoryFiles, name: string, clean: boolean): PartitionLog {
   });
 }
 
-/** All bytes of a partition's segments from `offset` on, as the log gives them. */
+/** Reads all batches from `offset` to the log end offset. */
 function readAll(log: PartitionLog, offset = log.logStartOffset): Uint8Array {
   const parts: Uint8Array[] = [];
   for (let at = offset; at < log.logEndOffset;) {
@@ -90,21 +90,21 @@ function readAll(log: PartitionLog, offset = log.logStartOffset): Uint8Array {
   return Uint8Array.from(parts.flatMap((part) => [...part]));
 }
 
-Deno.test("Kafka's checkpoints are read, and written as they were", () => {
+Deno.test("Kafka log directory: checkpoints round-trip unchanged", () => {
   for (const path of pathsOf("-offset-checkpoint")) {
-    const files = kafkaFolder();
+    const files = kafkaFiles();
     writeOffsetCheckpoint(files, path, readOffsetCheckpoint(files, path).values());
-    assertEquals(files.readText(path), FOLDER.readText(path), path);
+    assertEquals(files.readText(path), ORIGINAL.readText(path), path);
   }
   for (const path of pathsOf("leader-epoch-checkpoint")) {
-    const files = kafkaFolder();
+    const files = kafkaFiles();
     writeLeaderEpochs(files, path, readLeaderEpochs(files, path));
-    assertEquals(files.readText(path), FOLDER.readText(path), path);
+    assertEquals(files.readText(path), ORIGINAL.readText(path), path);
   }
 });
 
-Deno.test("Kafka's marks of folders are read, and written as they were", () => {
-  const files = kafkaFolder();
+Deno.test("Kafka log directory: metadata files and the clean-shutdown marker round-trip unchanged", () => {
+  const files = kafkaFiles();
   for (const name of PARTITIONS) {
     const directory = joinPath(ROOT, name);
     writePartitionMetadata(files, directory, readPartitionMetadata(files, directory)!);
@@ -115,36 +115,38 @@ Deno.test("Kafka's marks of folders are read, and written as they were", () => {
   const path = `${ROOT}/meta.properties`;
   writeMetaProperties(files, ROOT, readMetaProperties(files, ROOT)!, 0);
   const withoutDate = (text: string) => text.split("\n").toSpliced(1, 1);
-  assertEquals(withoutDate(files.readText(path)), withoutDate(FOLDER.readText(path)));
-  files.put(path, FOLDER.readFile(path));
-  for (const each of FOLDER.paths) assertEquals(files.readFile(each), FOLDER.readFile(each), each);
-});
-
-Deno.test("Kafka's snapshots of producers are read, and written as they were", () => {
-  const paths = pathsOf(".snapshot");
-  assert(paths.length > 10);
-  for (const path of paths) {
-    const files = kafkaFolder();
-    writeProducerSnapshot(files, path, readProducerSnapshot(files, path));
-    assertEquals(files.readFile(path), FOLDER.readFile(path), path);
+  assertEquals(withoutDate(files.readText(path)), withoutDate(ORIGINAL.readText(path)));
+  files.put(path, ORIGINAL.readFile(path));
+  for (const each of ORIGINAL.paths) {
+    assertEquals(files.readFile(each), ORIGINAL.readFile(each), each);
   }
 });
 
-Deno.test("indexes built anew over Kafka's segments are Kafka's, byte for byte", () => {
-  const files = kafkaFolder();
+Deno.test("Kafka log directory: producer snapshots round-trip unchanged", () => {
+  const paths = pathsOf(".snapshot");
+  assert(paths.length > 10);
+  for (const path of paths) {
+    const files = kafkaFiles();
+    writeProducerSnapshot(files, path, readProducerSnapshot(files, path));
+    assertEquals(files.readFile(path), ORIGINAL.readFile(path), path);
+  }
+});
+
+Deno.test("Kafka log directory: rebuilt indexes match Kafka's byte for byte", () => {
+  const files = kafkaFiles();
   const paths = [...pathsOf(".index"), ...pathsOf(".timeindex")];
-  for (const path of paths) files.put(path, FOLDER.readFile(path).fill(0x7f));
+  for (const path of paths) files.put(path, ORIGINAL.readFile(path).fill(0x7f));
   for (const name of PARTITIONS) load(files, name, false);
   let entries = 0;
   for (const path of paths) {
-    assertEquals(files.readFile(path).toHex(), FOLDER.readFile(path).toHex(), path);
+    assertEquals(files.readFile(path).toHex(), ORIGINAL.readFile(path).toHex(), path);
     entries += files.readFile(path).length / 12;
   }
   assert(entries > 200);
 });
 
-Deno.test("the producers' state replayed from Kafka's segments is what Kafka's snapshots say", () => {
-  const files = kafkaFolder();
+Deno.test("Kafka log directory: producer state rebuilt from segments matches Kafka's snapshots", () => {
+  const files = kafkaFiles();
   for (const path of pathsOf(".snapshot")) files.remove(path);
   const sorted = (entries: ProducerSnapshotEntry[]) =>
     entries.toSorted((a, b) => a.producerId - b.producerId);
@@ -153,27 +155,27 @@ Deno.test("the producers' state replayed from Kafka's segments is what Kafka's s
     const log = load(files, name, false);
     const path = pathsOf(`/${name}/${String(log.logEndOffset).padStart(20, "0")}.snapshot`)[0];
     if (path === undefined) continue;
-    const expected = readProducerSnapshot(FOLDER, path);
+    const expected = readProducerSnapshot(ORIGINAL, path);
     assertEquals(sorted(readProducerSnapshot(files, path)), sorted(expected), name);
     producers += expected.length;
   }
   assert(producers >= 10);
 });
 
-Deno.test("Kafka's transactions are all decided", () => {
-  const log = load(kafkaFolder(), "txn-0", true);
+Deno.test("Kafka log directory: no transaction is open after loading", () => {
+  const log = load(kafkaFiles(), "txn-0", true);
   assertEquals(log.producerState.firstOpenOffset, undefined);
   assertEquals(log.lastStableOffset, log.logEndOffset);
 });
 
-Deno.test("Kafka's logs are read as they lie in their files, from the checkpointed start to end", () => {
-  const files = kafkaFolder();
+Deno.test("Kafka log directory: reads return the stored batches between the checkpointed offsets", () => {
+  const files = kafkaFiles();
   for (const [name, { offset: end }] of END_OFFSETS) {
     const log = load(files, name, true);
     assertEquals([log.logEndOffset, log.highWatermark], [end, end], name);
     assertEquals(log.logStartOffset, START_OFFSETS.get(name)?.offset ?? 0, name);
     const stored = pathsOf(".log").filter((path) => path.startsWith(`${ROOT}/${name}/`))
-      .flatMap((path) => [...batchesOf(FOLDER.readFile(path))])
+      .flatMap((path) => [...batchesOf(ORIGINAL.readFile(path))])
       .filter((batch) => batch.nextOffset > log.logStartOffset);
     const expected = stored.flatMap(({ bytes, at, end: to }) => [...bytes.subarray(at, to)]);
     assertEquals(readAll(log), Uint8Array.from(expected), name);
@@ -181,15 +183,15 @@ Deno.test("Kafka's logs are read as they lie in their files, from the checkpoint
   }
 });
 
-Deno.test("records of Kafka's logs are found by their time", () => {
-  const files = kafkaFolder();
+Deno.test("Kafka log directory: records are found by timestamp", () => {
+  const files = kafkaFiles();
   for (const name of ["none-0", "gzip-0", "zstd-0", "logappend-0", "txn-0", "compacted-0"]) {
     const log = load(files, name, true);
     const records = [...batchesOf(readAll(log))].flatMap((batch) => readRecords(batch))
       .filter(({ offset }) => offset >= log.logStartOffset);
     const times = records.map(({ timestamp }) => timestamp);
-    const wanted = [0, ...times.filter((_, i) => i % 97 === 0).flatMap((t) => [t, t + 1])];
-    for (const time of wanted) {
+    const targets = [0, ...times.filter((_, i) => i % 97 === 0).flatMap((t) => [t, t + 1])];
+    for (const time of targets) {
       const expected = records.find(({ timestamp }) => timestamp >= time) ?? null;
       assertEquals(log.findByTimestamp(time)?.offset ?? null, expected?.offset ?? null, name);
     }
@@ -200,16 +202,16 @@ Deno.test("records of Kafka's logs are found by their time", () => {
 });
 
 for (const clean of [true, false]) {
-  Deno.test(`${clean ? "opening" : "recovering"} and closing Kafka's logs changes no file of theirs`, async () => {
-    const files = kafkaFolder();
+  Deno.test(`Kafka log directory: ${clean ? "opening" : "recovering"} and closing logs changes no file`, async () => {
+    const files = kafkaFiles();
     for (const name of PARTITIONS) await load(files, name, clean).close();
-    // Loading forgets an epoch that has no records, as Kafka does; its leader notes it again.
+    // As in Kafka, loading drops an epoch that has no records. The leader adds it again.
     const epochs = `${ROOT}/__consumer_offsets-0/leader-epoch-checkpoint`;
-    assertEquals([FOLDER.readText(epochs), files.readText(epochs)], ["0\n1\n0 0\n", "0\n0\n"]);
-    files.put(epochs, FOLDER.readFile(epochs));
-    assertEquals(files.paths, FOLDER.paths);
-    for (const path of FOLDER.paths) {
-      assertEquals(files.readFile(path), FOLDER.readFile(path), path);
+    assertEquals([ORIGINAL.readText(epochs), files.readText(epochs)], ["0\n1\n0 0\n", "0\n0\n"]);
+    files.put(epochs, ORIGINAL.readFile(epochs));
+    assertEquals(files.paths, ORIGINAL.paths);
+    for (const path of ORIGINAL.paths) {
+      assertEquals(files.readFile(path), ORIGINAL.readFile(path), path);
     }
     assertEquals(files.openHandles, 0);
   });

@@ -1,15 +1,20 @@
-/** Closing the logs of a directory in order, thousands of them within seconds. */
+/**
+ * Closes the logs of a directory during a graceful shutdown. Thousands of logs take only seconds.
+ */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogDirectory } from "./log_directory.ts";
 
-/** How many logs are forced to the device at one time, each by itself. */
-const LOGS_AT_ONCE = 32;
+/** How many logs are closed and fsynced concurrently. */
+const CONCURRENT_CLOSES_MAX = 32;
 
-/** From so many logs on that were written, it costs less to force the whole disk to the device once. */
-const TOGETHER_MIN = 100;
+/**
+ * With at least this many modified logs, syncing the whole file system is cheaper than fsyncing
+ * each log.
+ */
+const DISK_SYNC_LOGS_MIN = 100;
 
 function isModified(log: PartitionLog): boolean {
   return !log.isUntouched || !log.leaderEpochs.isWritten;
@@ -22,7 +27,9 @@ export class LogClosing {
     private readonly pacer: Pacer,
   ) {}
 
-  /** Closes the logs of a directory. Returns whether all of them are whole, on the device too. */
+  /**
+   * Closes the logs of a directory. Returns whether all of them were closed cleanly and fsynced.
+   */
   async close(directory: LogDirectory): Promise<boolean> {
     const logs = new Set(directory.logs);
     const open = [...logs].filter((log) => !log.isOffline);
@@ -31,17 +38,19 @@ export class LogClosing {
     );
     // A log that still waits for its topic ID or a checkpoint is closed individually, after that.
     const written = open.filter((log) => isModified(log) && !log.syncs.blocksAcks);
-    let isWhole = true;
-    if (this.files.canSyncDisk && written.length >= TOGETHER_MIN) {
-      const records = this.syncDisk(directory); // The device has work while the small files are written.
+    let isClean = true;
+    if (this.files.canSyncDisk && written.length >= DISK_SYNC_LOGS_MIN) {
+      // Keeps the disk busy while the small files are written.
+      const records = this.syncDisk(directory);
       const finished = await this.pacer.run(this.forEach(written, (log) => log.finish()));
-      if (await records && await this.syncDisk(directory)) { // Else each log says for itself whether it can.
+      // If this fails, each log is fsynced individually.
+      if (await records && await this.syncDisk(directory)) {
         await this.pacer.run(this.forEach(finished, (log) => {
           if (!log.leaderEpochs.canEndClosing) return;
           log.closeFinished();
           logs.delete(log);
         }));
-        isWhole = await this.syncDisk(directory); // Files have taken the place of others.
+        isClean = await this.syncDisk(directory); // Makes the renames durable.
       }
     }
     // An untouched log closes without waiting for the disk, and so would never yield the event loop.
@@ -51,9 +60,9 @@ export class LogClosing {
       log.closeFinished();
       logs.delete(log);
     }));
-    const left = logs.values();
-    const closings = Array.from({ length: LOGS_AT_ONCE }, () => this.closeEach(left));
-    return (await Promise.all(closings)).every((each) => each) && isWhole;
+    const remaining = logs.values();
+    const closings = Array.from({ length: CONCURRENT_CLOSES_MAX }, () => this.closeEach(remaining));
+    return (await Promise.all(closings)).every((each) => each) && isClean;
   }
 
   private async syncDisk({ path }: LogDirectory): Promise<boolean> {
@@ -61,7 +70,7 @@ export class LogClosing {
       await this.files.syncDisk(path);
       return true;
     } catch (error) {
-      this.logger.error("log directory cannot be synced", { path, error: String(error) });
+      this.logger.error("failed to sync log directory", { path, error: String(error) });
       return false;
     }
   }
@@ -89,25 +98,28 @@ export class LogClosing {
     }
   }
 
-  /** Closes one log after the other; several of these share `logs`. Returns whether all went well. */
+  /**
+   * Closes logs one at a time; concurrent calls share the iterator. Returns whether all closed
+   * cleanly.
+   */
   private async closeEach(logs: Iterator<PartitionLog>): Promise<boolean> {
-    let isWhole = true;
+    let isClean = true;
     for (let next = logs.next(); !next.done; next = logs.next()) {
       const log = next.value;
-      isWhole &&= !log.isOffline;
+      isClean &&= !log.isOffline;
       try {
         await log.close();
       } catch (error) {
-        isWhole = false;
+        isClean = false;
         this.noteFailure(log, error);
       }
     }
-    return isWhole;
+    return isClean;
   }
 
-  /** A log that is offline has said why. */
+  /** An offline log has already reported its error. */
   private noteFailure(log: PartitionLog, error: unknown): void {
     if (log.isOffline) return;
-    this.logger.error("log could not be closed", { log: log.name, error: String(error) });
+    this.logger.error("failed to close log", { log: log.name, error: String(error) });
   }
 }

@@ -1,4 +1,4 @@
-/** Closing many logs in order: everything on the device, in a folder that is said to be clean. */
+/** A graceful shutdown with many logs must fsync everything before it marks the directory clean. */
 import { assertEquals, assertGreater, assertLess } from "../../lib/testing/assert.ts";
 import {
   type DiskOperation,
@@ -13,7 +13,7 @@ import { TestManager } from "../testing/test_manager.ts";
 
 const LOGS = 300;
 
-/** A node with a record in each of many logs. */
+/** Creates a node with many logs, each with one record. */
 function filledNode(): TestManager {
   const test = new TestManager();
   const logs = Array.from({ length: LOGS }, (_, i) => test.open("t", i));
@@ -22,7 +22,9 @@ function filledNode(): TestManager {
   return test;
 }
 
-/** The operations of a kind from now on, by path; `fail` says which of them fail, and with what. */
+/**
+ * Records the paths of all `watched` operations. `fail` returns the error code to inject, or null.
+ */
 function watch(
   files: MemoryFiles,
   watched: DiskOperation,
@@ -38,51 +40,51 @@ function watch(
   return seen;
 }
 
-/** How many logs another start finds, their records included, and whether it finds them closed in order. */
-function foundIn(files: MemoryFiles): { records: number; clean: boolean } {
-  const again = new TestManager(files);
-  const ends = Array.from({ length: LOGS }, (_, i) => again.open("t", i).logEndOffset);
+/** Restarts on `files`, and returns the total record count and whether the shutdown was clean. */
+function stateAfterRestart(files: MemoryFiles): { records: number; clean: boolean } {
+  const restarted = new TestManager(files);
+  const ends = Array.from({ length: LOGS }, (_, i) => restarted.open("t", i).logEndOffset);
   return {
     records: ends.reduce((sum, end) => sum + end, 0),
-    clean: again.manager.directories[0].state.clean,
+    clean: restarted.manager.directories[0].state.clean,
   };
 }
 
-Deno.test("closing: many logs go to the device together, and a power loss takes nothing of them", async () => {
+Deno.test("LogClosing: many logs are synced together and survive a power failure", async () => {
   const { manager, files } = filledNode();
   const synced = watch(files, "sync", (path) => path.includes(".log") ? "EIO" : null);
   await manager.close(7);
   assertEquals(synced.filter((path) => path.endsWith(".log")), []);
   assertLess(synced.filter((path) => path === "/data").length, 10);
   files.failure = () => null;
-  assertEquals(foundIn(files.withSyncedNames()), { records: LOGS, clean: true });
+  assertEquals(stateAfterRestart(files.withSyncedNames()), { records: LOGS, clean: true });
 });
 
-Deno.test("closing: where the disk cannot be synced as a whole, each log is by itself", async () => {
+Deno.test("LogClosing: each log is fsynced individually if the file system cannot be synced", async () => {
   const { manager, files } = filledNode();
   files.canSyncDisk = false;
   await manager.close(7);
-  assertEquals(foundIn(files.withSyncedNames()), { records: LOGS, clean: true });
+  assertEquals(stateAfterRestart(files.withSyncedNames()), { records: LOGS, clean: true });
 });
 
-Deno.test("closing: where the disk as a whole has an error, the logs say whether it is theirs", async () => {
+Deno.test("LogClosing: each log is fsynced individually if the file system sync fails", async () => {
   const { manager, files } = filledNode();
   let failures = 1;
   watch(files, "sync", (path) => path === "/data" && failures-- > 0 ? "EIO" : null);
   await manager.close(7);
-  assertEquals(foundIn(files.withSyncedNames()), { records: LOGS, clean: true });
+  assertEquals(stateAfterRestart(files.withSyncedNames()), { records: LOGS, clean: true });
 });
 
-Deno.test("closing: a folder whose names cannot be brought to the device is not clean", async () => {
+Deno.test("LogClosing: a directory whose entries cannot be fsynced is not marked clean", async () => {
   const { manager, files } = filledNode();
   let syncs = 0;
   watch(files, "sync", (path) => path === "/data" && ++syncs > 1 ? "EIO" : null);
   await manager.close(7);
   files.failure = () => null;
-  assertEquals(foundIn(files), { records: LOGS, clean: false });
+  assertEquals(stateAfterRestart(files), { records: LOGS, clean: false });
 });
 
-Deno.test("closing: a power loss at any time leaves what a log knew of its leaders' epochs", async () => {
+Deno.test("LogClosing: leader epochs survive a power failure at any point", async () => {
   const { manager, files } = await filledNode().restarted();
   const logs = Array.from({ length: LOGS }, (_, i) =>
     manager.open(
@@ -92,25 +94,25 @@ Deno.test("closing: a power loss at any time leaves what a log knew of its leade
     ));
   manager.start();
   for (const log of logs) log.appendAsLeader(textBatch(["b"]), 3, "client");
-  const left: MemoryFiles[] = [];
+  const disks: MemoryFiles[] = [];
   files.failure = (operation, path) => {
     if (operation === "rename" || (operation === "sync" && path === "/data")) {
-      if (left.length < 20) left.push(files.afterPowerLoss(new SeededRandom(left.length)));
+      if (disks.length < 20) disks.push(files.afterPowerLoss(new SeededRandom(disks.length)));
     }
     return null;
   };
   await manager.close(7);
-  assertGreater(left.length, 10);
-  for (const disk of left) {
+  assertGreater(disks.length, 10);
+  for (const disk of disks) {
     const { all } = new TestManager(disk).open("t", 0).leaderEpochs;
     assertEquals(all[0], { epoch: 0, startOffset: 0 });
   }
 });
 
-Deno.test("closing: a folder with a log that could not be written is not clean", async () => {
+Deno.test("LogClosing: a directory is not marked clean if a log could not be written", async () => {
   const { manager, files } = filledNode();
   watch(files, "open", (path) => path.startsWith("/data/t-5/") ? "EMFILE" : null);
   await manager.close(7);
   files.failure = () => null;
-  assertEquals(foundIn(files), { records: LOGS, clean: false });
+  assertEquals(stateAfterRestart(files), { records: LOGS, clean: false });
 });

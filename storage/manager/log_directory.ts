@@ -1,6 +1,4 @@
-/**
- * One of the folders in `log.dirs`: locked while it is in use, with its own id and its checkpoints.
- */
+/** One directory of `log.dirs`, with its lock, directory ID and checkpoints. */
 import { type DiskSpace, type FileSystem, joinPath, parentPath } from "../../lib/fs/files.ts";
 import type { FileLock } from "../../lib/fs/file_lock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -22,17 +20,17 @@ import type { PartitionLog } from "../log/log.ts";
 import type { MetaProperties } from "./meta_properties.ts";
 import { CLUSTER_METADATA_TOPIC, partitionDirectoryName } from "../topic_partition.ts";
 
-/** The file whose lock says that a process uses the folder. */
+/** A process locks this file while it uses the directory. */
 export const LOCK_FILE = ".lock";
 
-/** A folder cannot be used: in use by another process, or another node's or cluster's. */
+/** The directory is locked by another process, or belongs to another node or cluster. */
 export class DirectoryUnusableError extends Error {
   override name = "DirectoryUnusableError";
 }
 
 /**
- * Locks a folder, which is made where there is none. Throws `DirectoryUnusableError` where another
- * process holds it, and what the disk says where it fails.
+ * Locks a directory, creating it if necessary. Throws `DirectoryUnusableError` if another process
+ * holds the lock, and propagates I/O errors.
  */
 export function lockDirectory(
   files: FileSystem,
@@ -44,35 +42,43 @@ export function lockDirectory(
     files.syncDirectory(parentPath(path));
   }
   const lockPath = joinPath(path, LOCK_FILE);
-  const held = orCause(() => lock(lockPath), () => files.openWrite(lockPath).close());
+  const held = runWithProbe(() => lock(lockPath), () => files.openWrite(lockPath).close());
   if (held !== null) return held;
   throw new DirectoryUnusableError(
-    `log.dirs: ${path} is in use by another process; stop it, or choose another folder`,
+    `log.dirs: ${path} is in use by another process; stop that process or choose another ` +
+      "directory",
   );
 }
 
-/** What `run` gives; where it fails without saying why, `ask` is to throw the cause. */
-function orCause<T>(run: () => T, ask: () => void): T {
+/**
+ * Returns the result of `run`. If that fails, `probe` gets the chance to throw a more specific
+ * error.
+ */
+function runWithProbe<T>(run: () => T, probe: () => void): T {
   try {
     return run();
   } catch (error) {
-    ask();
+    probe();
     throw error;
   }
 }
 
-/** Partition folders of a log directory, by name; those on their way to deletion left out. */
+/**
+ * Returns the names of the partition directories in a log directory, except those pending deletion.
+ */
 export function partitionFolders(files: FileSystem, path: string): string[] {
   return foldersOf(files, path, "partition");
 }
 
-/** What a folder in a log directory is, by its name (`LocalLog.parseTopicPartitionName` in Kafka). */
+/**
+ * The kind of a subdirectory, derived from its name (`LocalLog.parseTopicPartitionName` in Kafka).
+ */
 export type FolderKind = "partition" | "delete" | "stray" | "future" | "foreign" | "unknown";
 
-/** A cache of tiered storage (`RemoteIndexCache`), which is nobody's partition. */
+/** Kafka's tiered storage cache (`RemoteIndexCache`), which is not a partition. */
 const REMOTE_INDEX_CACHE = "remote-log-index-cache";
 
-function folderKind(name: string): FolderKind {
+function subdirectoryKind(name: string): FolderKind {
   if (name === REMOTE_INDEX_CACHE || name.startsWith(`${CLUSTER_METADATA_TOPIC}-`)) {
     return "foreign";
   }
@@ -81,24 +87,24 @@ function folderKind(name: string): FolderKind {
   return /^.+-\d+$/.test(name) ? "partition" : "unknown";
 }
 
-/** The folders of one kind in a log directory, by name. */
+/** Returns the names of a log directory's subdirectories of the given kind. */
 export function foldersOf(files: FileSystem, path: string, kind: FolderKind): string[] {
   return files.list(path)
-    .filter(({ name, isDirectory }) => isDirectory && folderKind(name) === kind)
+    .filter(({ name, isDirectory }) => isDirectory && subdirectoryKind(name) === kind)
     .map(({ name }) => name);
 }
 
-/** What a folder's checkpoints said when it was opened, of logs that are not open yet. */
+/** The directory's checkpoints as read at startup, for logs that are not open yet. */
 export interface DirectoryState {
   readonly clean: boolean;
-  /** The broker's epoch at the last orderly stop, or -1. */
+  /** The broker epoch at the last clean shutdown, or -1. */
   readonly brokerEpoch: number;
   readonly logStartOffsets: OffsetsByPartition;
   readonly recoveryPoints: OffsetsByPartition;
   readonly highWatermarks: OffsetsByPartition;
-  /** Up to where logs are compacted, those that are open included. */
+  /** The offset up to which each log is compacted. Also covers open logs. */
   readonly cleanedOffsets: OffsetsByPartition;
-  /** Checkpoints that cannot be read, in words; they count as empty. */
+  /** Error messages for malformed checkpoints, which are treated as empty. */
   readonly problems: readonly string[];
 }
 
@@ -137,15 +143,15 @@ const UNKNOWN_STATE: DirectoryState = {
 
 export class LogDirectory {
   readonly state: DirectoryState;
-  /** The logs that lie in it and are open. */
+  /** The open logs in this directory. */
   readonly logs = new Set<PartitionLog>();
   private isLocked = true;
   /** The removal of the clean-shutdown marker, once it has started. */
   private inUse: Promise<void> | null = null;
-  /** Gets no new replicas while others can take them (KIP-1066). */
+  /** A cordoned directory gets no new replicas while another one is available (KIP-1066). */
   isCordoned = false;
 
-  /** `failure` is why the folder cannot be used at all: then nothing in it is touched. */
+  /** If `failure` is set, the directory starts offline and is never accessed. */
   constructor(
     private readonly files: FileSystem,
     readonly path: string,
@@ -156,22 +162,22 @@ export class LogDirectory {
     this.state = failure === null ? readState(files, path) : UNKNOWN_STATE;
   }
 
-  /** A folder that could not be opened (KIP-112). */
+  /** Represents a directory that could not be opened (KIP-112). */
   static offline(files: FileSystem, path: string, failure: Error): LogDirectory {
     return new LogDirectory(files, path, null, { release() {} }, failure);
   }
 
-  /** The folder's own id (KIP-858); empty where it could not be read. */
+  /** The directory ID (KIP-858), or an empty string if it could not be read. */
   get id(): string {
     return this.properties?.directoryId ?? "";
   }
 
-  /** The folder from the root of the file system, as clients are told it. */
+  /** The absolute path, as reported to clients. */
   get absolutePath(): string {
     return this.files.absolutePath(this.path);
   }
 
-  /** The room of the disk that the folder lies on. */
+  /** Returns the capacity and free space of the directory's disk. */
   space(): DiskSpace {
     return this.files.space(this.path);
   }
@@ -185,14 +191,14 @@ export class LogDirectory {
     return this.isLocked && !this.isOffline;
   }
 
-  /** Why the folder is not used any more, or null. */
+  /** The error that took the directory offline, or null. */
   get failureCause(): Error | null {
     return this.failure;
   }
 
   /**
-   * Takes the folder out of use after its disk failed, until the node is started anew, and all logs
-   * in it with it. Returns these.
+   * Takes the directory and its logs offline after a disk failure, until the node restarts. Returns
+   * those logs.
    */
   fail(error: Error): PartitionLog[] {
     this.failure ??= error;
@@ -216,40 +222,42 @@ export class LogDirectory {
     await this.files.syncDirectoryInBackground(this.path);
   }
 
-  /** Up to where a log is compacted; undefined where it never was. */
+  /** Returns the offset up to which the log is compacted, or undefined if it never was. */
   cleanedOffset(log: PartitionLog): number | undefined {
     return this.state.cleanedOffsets.get(log.name)?.offset;
   }
 
-  /** Notes that a log is compacted up to `offset`, for the next write of the cleaner checkpoint. */
+  /**
+   * Records that a log is compacted up to `offset`, for the next write of the cleaner checkpoint.
+   */
   noteCleaned(log: PartitionLog, offset: number): void {
     this.state.cleanedOffsets.set(log.name, { partition: log.partition, offset });
   }
 
-  /** Nothing of a log from `offset` on is compacted. */
+  /** Lowers the log's cleaner offset to `offset` if it is higher. */
   lowerCleaned(log: PartitionLog, offset: number): void {
     if ((this.cleanedOffset(log) ?? 0) > offset) this.noteCleaned(log, offset);
   }
 
-  /** The log does not lie here any more. The next checkpoints forget it. */
+  /** Removes the log from this directory. The next checkpoints omit it. */
   forget(log: PartitionLog): void {
     this.logs.delete(log);
     this.forgetCleaned(log.name);
   }
 
-  /** The log's offsets begin anew: it is not compacted. */
+  /** Clears the log's cleaner offset, so that the whole log is dirty. */
   forgetCleaned(name: string): void {
     this.state.cleanedOffsets.delete(name);
   }
 
-  /** Notes an orderly stop; all logs must be closed, and all checkpoints written. */
+  /** Writes the clean-shutdown marker. All logs must be closed and all checkpoints written. */
   markClean(brokerEpoch: number): Promise<void> {
     this.inUse = null;
     const path = joinPath(this.path, CLEAN_SHUTDOWN);
     return replaceFile(this.files, path, cleanShutdownBytes(brokerEpoch));
   }
 
-  /** Gives the lock up; a second call does nothing. */
+  /** Releases the lock. Idempotent. */
   release(): void {
     if (!this.isLocked) return;
     this.isLocked = false;
@@ -257,22 +265,23 @@ export class LogDirectory {
   }
 }
 
-/** The folder of a partition within a log directory. */
+/** Returns the path of a partition's directory within a log directory. */
 export function partitionPath(directory: LogDirectory, log: PartitionLog["partition"]): string {
   return joinPath(directory.path, partitionDirectoryName(log));
 }
 
 /**
- * Where a new log goes: to the directory with the fewest, those that are cordoned left aside. Throws
- * KAFKA_STORAGE_ERROR where none is online.
+ * Chooses the directory for a new log: the uncordoned one with the fewest logs. Throws
+ * KAFKA_STORAGE_ERROR if no directory is online.
  */
 export function leastUsedDirectory(directories: readonly LogDirectory[]): LogDirectory {
   const online = directories.filter(({ isOffline }) => !isOffline);
   if (online.length === 0) {
     throw new KafkaError("KAFKA_STORAGE_ERROR", "No log directory is online");
   }
-  const open = online.filter(({ isCordoned }) => !isCordoned);
-  // The controller may have chosen this broker before it heard that all are cordoned.
-  if (open.length === 0) return online[0];
-  return open.reduce((best, each) => each.logs.size < best.logs.size ? each : best);
+  const uncordoned = online.filter(({ isCordoned }) => !isCordoned);
+  // The controller may have assigned the replica before it learned that all directories are
+  // cordoned.
+  if (uncordoned.length === 0) return online[0];
+  return uncordoned.reduce((best, each) => each.logs.size < best.logs.size ? each : best);
 }

@@ -15,7 +15,7 @@ function openDirectory(files: MemoryFiles, onRelease = () => {}): LogDirectory {
   return new LogDirectory(files, "/data", PROPERTIES, { release: onRelease });
 }
 
-Deno.test("log directory: it is made where there is none, and locked by its .lock file", () => {
+Deno.test("lockDirectory: creates a missing directory and locks its .lock file", () => {
   const files = new MemoryFiles();
   const lock = { release() {} };
   const locked: string[] = [];
@@ -25,12 +25,12 @@ Deno.test("log directory: it is made where there is none, and locked by its .loc
   assertEquals(files.exists("/data/kafka"), true);
 });
 
-Deno.test("log directory: one that another process uses is refused, saying what to do", () => {
+Deno.test("lockDirectory: rejects a directory that another process has locked", () => {
   const lock = () => lockDirectory(new MemoryFiles(), () => null, "/data/kafka");
   assertThrows(lock, DirectoryUnusableError, "log.dirs: /data/kafka is in use by another process");
 });
 
-Deno.test("log directory: the folders of partitions, but not the metadata log's nor doomed ones", () => {
+Deno.test("listPartitionDirectories: skips the metadata log and deleted or stray directories", () => {
   const files = new MemoryFiles();
   const names = [
     "demo-0",
@@ -43,7 +43,7 @@ Deno.test("log directory: the folders of partitions, but not the metadata log's 
     "demo",
   ];
   for (const name of names) files.makeDirectory(`/data/${name}`);
-  files.putText("/data/file-0", "no folder");
+  files.putText("/data/file-0", "not a directory");
   assertEquals(partitionFolders(files, "/data"), [
     "__consumer_offsets-3",
     "demo-0",
@@ -51,7 +51,7 @@ Deno.test("log directory: the folders of partitions, but not the metadata log's 
   ]);
 });
 
-Deno.test("log directory: its state is what checkpoints and marker say", () => {
+Deno.test("LogDirectory: loads its state from the checkpoints and the clean-shutdown marker", () => {
   const files = new MemoryFiles();
   files.putText("/data/.kafka_cleanshutdown", '{"version":0,"brokerEpoch":9}');
   files.putText("/data/recovery-point-offset-checkpoint", "0\n1\ndemo 0 70\n");
@@ -64,12 +64,12 @@ Deno.test("log directory: its state is what checkpoints and marker say", () => {
   assertEquals(state.highWatermarks.get("demo-0")?.offset, 60);
 });
 
-Deno.test("log directory: an empty folder is one that was not closed in order", () => {
+Deno.test("LogDirectory: an empty directory is treated as an unclean shutdown", () => {
   const { state } = openDirectory(new MemoryFiles());
   assertEquals([state.clean, state.brokerEpoch, state.recoveryPoints.size], [false, -1, 0]);
 });
 
-Deno.test("log directory: a half-written checkpoint counts as empty, and is told", () => {
+Deno.test("LogDirectory: a torn checkpoint is reported and treated as empty", () => {
   for (const text of ["0\n3\ndemo 0 70\n", "0\n1\ndemo 0 7x\n", "0\n1\ndemo 0\n", "\0\0\0"]) {
     const files = new MemoryFiles();
     files.putText("/data/recovery-point-offset-checkpoint", text);
@@ -81,7 +81,7 @@ Deno.test("log directory: a half-written checkpoint counts as empty, and is told
   }
 });
 
-Deno.test("log directory: leftovers of checkpoints that were being written do not count", () => {
+Deno.test("LogDirectory: leftover temporary checkpoint files are ignored", () => {
   const names = ["recovery-point", "log-start", "replication", "cleaner"];
   const files = new MemoryFiles();
   files.putText("/data/recovery-point-offset-checkpoint", "0\n1\ndemo 0 70\n");
@@ -91,7 +91,7 @@ Deno.test("log directory: leftovers of checkpoints that were being written do no
   assertEquals(state.problems, []);
 });
 
-Deno.test("log directory: markInUse durably removes the clean-shutdown marker", async () => {
+Deno.test("LogDirectory: markInUse durably removes the clean-shutdown marker", async () => {
   const files = new MemoryFiles();
   const directory = openDirectory(files);
   await directory.markClean(4);
@@ -101,7 +101,7 @@ Deno.test("log directory: markInUse durably removes the clean-shutdown marker", 
   assertEquals(files.withSyncedNames().list("/data"), []);
 });
 
-Deno.test("log directory: its id is that of meta.properties, empty in folders without", () => {
+Deno.test("LogDirectory: the ID comes from meta.properties, and is empty if that has none", () => {
   const files = new MemoryFiles();
   assertEquals(openDirectory(files).id, PROPERTIES.directoryId);
   const old = new LogDirectory(files, "/data", { ...PROPERTIES, directoryId: null }, {
@@ -110,7 +110,7 @@ Deno.test("log directory: its id is that of meta.properties, empty in folders wi
   assertEquals(old.id, "");
 });
 
-Deno.test("log directory: it knows where a partition lies, and gives up its lock", () => {
+Deno.test("LogDirectory: resolves partition paths and releases its lock", () => {
   let released = 0;
   const directory = openDirectory(new MemoryFiles(), () => released++);
   assertEquals(partitionPath(directory, { topic: "demo", partition: 3 }), "/data/demo-3");
@@ -118,7 +118,7 @@ Deno.test("log directory: it knows where a partition lies, and gives up its lock
   assertEquals(released, 1);
 });
 
-Deno.test("log directory: after a failure it is offline", () => {
+Deno.test("LogDirectory: is offline after a failure", () => {
   const directory = openDirectory(new MemoryFiles());
   assertEquals(directory.isOffline, false);
   directory.fail(new Error("input/output error"));

@@ -1,30 +1,29 @@
 /**
- * Brings to the files, at the end of each turn of the event loop, what the turn appended, and to the
- * device what has to be there before it is acknowledged (`flush.messages`) or has waited long enough
- * (`flush.ms`). Whoever waits for it is told.
+ * Writes appended batches to their segment files at the end of each event loop iteration. Also
+ * fsyncs logs that require it before acknowledging (`flush.messages`) or are due (`flush.ms`), and
+ * notifies the waiters.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { PartitionLog } from "../log/log.ts";
 
-/** After how long a log is tried again that could not be written, in milliseconds. */
+/** Delay before a failed write is retried. */
 const RETRY_MS = 100;
 
 export class LogFlusher {
   private dirty = new Set<PartitionLog>();
   private afterFlush: (() => void)[] = [];
   private isScheduled = false;
-  /** Logs that are on their way to the device, and whether they have to go there again. */
+  /** Logs with an fsync in flight, and whether another one must follow. */
   private readonly syncing = new Map<PartitionLog, { again: boolean }>();
-  /** Logs that could not be written for lack of descriptors, and are tried again. */
+  /** Logs whose write ran out of file descriptors and will be retried. */
   private readonly postponed = new Set<PartitionLog>();
   private readonly postponedWarning: RareWarning;
 
   /**
-   * @param defer Runs something at the end of the present turn of the event loop.
-   * @param onFlushed Called for each log once what was appended up to an offset is as safe as it has
-   * to be.
+   * @param defer Runs a callback at the end of the current event loop iteration.
+   * @param onFlushed Called once a log is as durable as its config requires, up to `endOffset`.
    */
   constructor(
     private readonly defer: (run: () => void) => void,
@@ -32,18 +31,20 @@ export class LogFlusher {
     private readonly logger: LogOutput,
     private readonly onFlushed: (log: PartitionLog, endOffset: number) => void,
   ) {
-    this.postponedWarning = new RareWarning("log cannot be written at the moment", logger, clock);
+    this.postponedWarning = new RareWarning("failed to write log; will retry", logger, clock);
   }
 
-  /** The log has bytes that are not on file. */
+  /** Marks a log as having unwritten batches. */
   markDirty(log: PartitionLog): void {
     this.dirty.add(log);
     this.schedule();
   }
 
-  /** Runs `then` once everything that was appended in this turn is on file. */
-  whenFlushed(then: () => void): void {
-    this.afterFlush.push(then);
+  /**
+   * Runs `callback` once all appends of this event loop iteration are written to the page cache.
+   */
+  whenFlushed(callback: () => void): void {
+    this.afterFlush.push(callback);
     this.schedule();
   }
 
@@ -53,7 +54,7 @@ export class LogFlusher {
     this.defer(() => this.flush());
   }
 
-  /** One write per log for all that this turn appended; then whoever waits for it. */
+  /** Issues one write per dirty log, and then runs the `whenFlushed` callbacks. */
   flush(): void {
     this.isScheduled = false;
     const { dirty, afterFlush } = this;
@@ -70,10 +71,12 @@ export class LogFlusher {
       if (log.mustSync) this.sync(log);
       else this.onFlushed(log, log.logEndOffset);
     }
-    for (const then of afterFlush) then();
+    for (const callback of afterFlush) callback();
   }
 
-  /** Descriptors are short: nobody is told that the log is flushed before it is. */
+  /**
+   * Retries a write that ran out of file descriptors. `onFlushed` is not called until it succeeds.
+   */
   private postpone(log: PartitionLog, error: unknown): void {
     this.postponedWarning.tell({ log: log.name, error: String(error) });
     if (this.postponed.size === 0) {
@@ -85,11 +88,11 @@ export class LogFlusher {
     this.postponed.add(log);
   }
 
-  /** Forces a log to the device, off the event loop; what comes meanwhile shares the next time. */
+  /** Fsyncs a log off the event loop. Appends that arrive in the meantime share the next fsync. */
   private sync(log: PartitionLog): void {
-    const underWay = this.syncing.get(log);
-    if (underWay !== undefined) {
-      underWay.again = true;
+    const inFlight = this.syncing.get(log);
+    if (inFlight !== undefined) {
+      inFlight.again = true;
       return;
     }
     const state = { again: false };
@@ -97,9 +100,9 @@ export class LogFlusher {
     log.sync().then(
       (endOffset) => this.onFlushed(log, endOffset),
       (error) => {
-        // A log that is offline has said why, and says so to everyone who asks.
+        // An offline log has already reported its error, and fails every later call.
         if (log.isOffline) return;
-        this.logger.error("log sync failed", { log: log.name, error: String(error) });
+        this.logger.error("failed to fsync log", { log: log.name, error: String(error) });
       },
     ).finally(() => {
       this.syncing.delete(log);
@@ -107,18 +110,18 @@ export class LogFlusher {
     });
   }
 
-  /** Forces to the device what has waited for it long enough (`flush.ms`). */
+  /** Fsyncs the log if `flush.ms` has elapsed. */
   syncIfDue(log: PartitionLog): void {
     if (log.isSyncDue && !log.isOffline) this.sync(log);
   }
 
-  /** The log is gone: nothing of it is written any more. */
+  /** Drops the pending writes of a log that was deleted or went offline. */
   forget(log: PartitionLog): void {
     this.dirty.delete(log);
     this.postponed.delete(log);
   }
 
-  /** Lets go of what waits, without writing. */
+  /** Drops all pending writes and callbacks. */
   abandon(): void {
     this.dirty.clear();
     this.postponed.clear();

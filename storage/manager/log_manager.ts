@@ -1,5 +1,6 @@
 /**
- * All logs of a node: where they lie, opening and deleting them, periodic work, and closing in order.
+ * Manages a node's logs: directory placement, opening, deletion, periodic tasks and graceful
+ * shutdown.
  */
 import { afterSockets, type Clock } from "../../lib/async/clock.ts";
 import { type CleanerOptions, LogCleaner } from "../cleaner/log_cleaner.ts";
@@ -32,7 +33,7 @@ import {
   type TopicPartition,
 } from "../topic_partition.ts";
 
-/** How many bytes all memory tails of a broker may hold together. */
+/** Maximum combined size of a broker's in-memory log tails. */
 export const TAIL_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface LogManagerOptions extends WorkIntervals, Pick<LogEnvironment, "cipher"> {
@@ -41,13 +42,13 @@ export interface LogManagerOptions extends WorkIntervals, Pick<LogEnvironment, "
   readonly random: Random;
   readonly directories: readonly LogDirectory[];
   readonly logger: LogOutput;
-  /** Runs something at the end of the present turn of the event loop. */
+  /** Runs a callback at the end of the current event loop iteration. */
   readonly defer: (run: () => void) => void;
-  /** How many segment files may be open at one time. */
+  /** Maximum number of open segment files. */
   readonly openFilesMax: number;
-  /** How many bytes all memory tails together may hold. */
+  /** Maximum combined size of the in-memory log tails. */
   readonly tailBytesMax: number;
-  /** Null where nothing is compacted (`log.cleaner.enable`). */
+  /** Null if compaction is disabled (`log.cleaner.enable`). */
   readonly cleaner: CleanerOptions | null;
   readonly recovery: RecoveryRunners;
 }
@@ -60,12 +61,12 @@ export class LogManager {
   private readonly work: PeriodicWork;
   private readonly cleaner: LogCleaner | null;
   private readonly opener: LogOpener;
-  /** Where logs lie that could not be opened, by name. */
+  /** The directories of logs that failed to open, by partition name. */
   private readonly unopened = new Map<string, LogDirectory>();
-  /** What lies in the directories before it is opened. */
+  /** The partition directories on disk, for use before logs are opened. */
   readonly folders: LogFolders;
   private readonly deleted: DeletedLogs;
-  /** Copies that are on their way to other directories (KIP-113). */
+  /** The future logs of replicas that are moving to another directory (KIP-113). */
   readonly futures: FutureLogs;
   readonly io: DirectoryIo;
   private readonly pacer: Pacer;
@@ -118,7 +119,7 @@ export class LogManager {
       open: (log) => this.opener.open(log),
       directoryOf: (log) => this.directoryOf.get(log),
       onBegin: (log) => this.cleaner?.forget(log),
-      onReplaced: (old, oldFolder, now) => this.install(old, oldFolder, now),
+      onReplaced: (old, oldPath, replacement) => this.install(old, oldPath, replacement),
       giveUp: (future) => this.renameToDelete(future),
       onDiskFailure: takeOffline,
     });
@@ -166,22 +167,22 @@ export class LogManager {
     });
   }
 
-  /** Has `listener` told of each log once what was appended up to `endOffset` is as safe as it has to be. */
+  /** Calls `listener` once a log is as durable as its config requires, up to `endOffset`. */
   onFlushed(listener: (log: PartitionLog, endOffset: number) => void): void {
     this.flushed.add(listener);
   }
 
-  /** Has `listener` told at the end of the turn in which a log became unusable. */
+  /** Calls `listener` at the end of the event loop iteration in which a log went offline. */
   onOffline(listener: (log: PartitionLog) => void): void {
     this.failures.logOffline.add(listener);
   }
 
-  /** The same for a directory, after its logs. */
+  /** Calls `listener` when a directory goes offline, after the listeners for its logs. */
   onDirectoryOffline(listener: (directory: LogDirectory) => void): void {
     this.failures.directoryOffline.add(listener);
   }
 
-  /** What single logs outside of this manager (the metadata log) share with it. */
+  /** The environment shared with logs outside this manager, such as the metadata log. */
   get logEnvironment(): LogEnvironment {
     return this.environment;
   }
@@ -190,13 +191,13 @@ export class LogManager {
     return this.logs.values();
   }
 
-  /** Those that are copies in the making, too. */
+  /** Yields all logs, including future logs. */
   private *withFutures(): Generator<PartitionLog> {
     yield* this.logs.values();
     for (const { log } of this.futures.all) yield log;
   }
 
-  /** A log that is being copied is not compacted, or the copy would not be one. */
+  /** A log that has a future log is not compacted, or the two would diverge. */
   private *cleanable(): Generator<PartitionLog> {
     for (const log of this.logs.values()) {
       if (this.futures.of(log.partition) === undefined) yield log;
@@ -211,19 +212,21 @@ export class LogManager {
     return this.options.directories;
   }
 
-  /** Runs `then` once everything that was appended in this turn is on file. */
-  whenFlushed(then: () => void): void {
-    this.flusher.whenFlushed(then);
+  /**
+   * Runs `callback` once all appends of this event loop iteration are written to the page cache.
+   */
+  whenFlushed(callback: () => void): void {
+    this.flusher.whenFlushed(callback);
   }
 
-  /** The id of the directory that a log lies in. */
+  /** Returns the ID of the directory that contains the log. */
   directoryIdOf(log: PartitionLog): string {
     return this.directoryOf.get(log)?.id ?? "";
   }
 
   /**
-   * Recovers the logs that are about to be opened, off the event loop, where an unclean stop or damage
-   * made that necessary. Throws `JobAbortedError` where `stopRecovery` was called before the end.
+   * Recovers logs off the event loop before they are opened, if an unclean shutdown or corruption
+   * requires it. Throws `JobAbortedError` if `stopRecovery` interrupts it.
    */
   async recover(logs: readonly LogToOpen[]): ReturnType<LogOpener["recover"]> {
     const result = await this.opener.recover(logs);
@@ -231,15 +234,15 @@ export class LogManager {
     return result;
   }
 
-  /** Ends recovery soon; every log stays as recoverable as it was. */
+  /** Aborts recovery as soon as possible. Every log remains recoverable. */
   stopRecovery(): void {
     this.opener.stop();
   }
 
   /**
-   * Opens a partition's log, where it lies or, a new one without a directory of its own, in that with
-   * the fewest, the next one where the disk fails there. Those that are cordoned are left aside.
-   * Throws KAFKA_STORAGE_ERROR where no such directory is online, else what `loadLog` does.
+   * Opens a partition's log in `directory`. By default, uses the uncordoned directory with the
+   * fewest logs, and tries the next one after a disk failure. Throws KAFKA_STORAGE_ERROR if no
+   * suitable directory is online, and otherwise the same errors as `loadLog`.
    */
   open(
     partition: TopicPartition,
@@ -281,19 +284,19 @@ export class LogManager {
   /** See `LogCleaner.isUncleanable`. */
   readonly isUncleanable = (log: PartitionLog) => this.cleaner?.isUncleanable(log) ?? false;
 
-  /** Cuts a log as `PartitionLog.truncateTo` does, and what checkpoints know of it. */
+  /** Calls `PartitionLog.truncateTo` and lowers the checkpoints. */
   truncateTo(log: PartitionLog, offset: number): Promise<boolean> {
     return this.cuts.truncateTo(log, offset);
   }
 
-  /** The same for `PartitionLog.truncateFullyAndStartAt`. */
+  /** Calls `PartitionLog.truncateFullyAndStartAt` and lowers the checkpoints. */
   truncateFullyAndStartAt(log: PartitionLog, offset: number): Promise<void> {
     return this.cuts.truncateFullyAndStartAt(log, offset);
   }
 
   /**
-   * Gives up a partition: its folder is renamed at once and removed a little later. That of a log that
-   * could not be opened is kept aside.
+   * Deletes a partition. Its directory is renamed immediately and removed after a delay. If the log
+   * failed to open, its directory is kept as a stray instead.
    */
   delete(partition: TopicPartition): void {
     const name = partitionDirectoryName(partition);
@@ -301,8 +304,8 @@ export class LogManager {
     if (unopenedIn !== undefined) {
       this.unopened.delete(name);
       this.failures.within(unopenedIn, () => {
-        const isThere = this.options.files.exists(partitionPath(unopenedIn, partition));
-        if (isThere) this.folders.putAside({ directory: unopenedIn, name, partition: name });
+        const exists = this.options.files.exists(partitionPath(unopenedIn, partition));
+        if (exists) this.folders.putAside({ directory: unopenedIn, name, partition: name });
       });
     }
     const log = this.logs.get(name);
@@ -321,20 +324,22 @@ export class LogManager {
     this.deleted.add(log, directory, path);
   }
 
-  /** The log does not lie in its directory any more. */
+  /** Removes the log from its directory and from this manager. */
   private leave({ log, directory }: PlacedLog): void {
     directory.forget(log);
     this.forget(log);
   }
 
-  /** Removes, after a delay in milliseconds, what earlier runs had given up but not removed. */
+  /**
+   * Schedules the removal of directories that earlier runs renamed for deletion but did not remove.
+   */
   removeDeletedFolders(delayMs: number): void {
     for (const { directory, name } of this.folders.ofKind("delete")) {
       this.deleted.addFolder(directory, joinPath(directory.path, name), delayMs);
     }
   }
 
-  /** The log is not this manager's any more. */
+  /** Removes all of this manager's references to the log. */
   private forget(log: PartitionLog): void {
     if (this.logs.get(log.name) === log) this.logs.delete(log.name);
     this.futures.forget(log);
@@ -343,19 +348,24 @@ export class LogManager {
     this.cleaner?.forget(log);
   }
 
-  /** A copy has taken a log's place; the old log's folder, which has its last name, goes a little later. */
-  private install(old: PlacedLog, oldFolder: string, now: PlacedLog): void {
+  /**
+   * Registers a future log that has replaced `old`, and schedules the removal of the old, renamed
+   * directory.
+   */
+  private install(old: PlacedLog, oldPath: string, replacement: PlacedLog): void {
     const cleanedOffset = old.directory.cleanedOffset(old.log);
     this.leave(old);
-    this.deleted.add(old.log, old.directory, oldFolder);
-    this.logs.set(now.log.name, now.log);
-    this.directoryOf.set(now.log, now.directory);
+    this.deleted.add(old.log, old.directory, oldPath);
+    this.logs.set(replacement.log.name, replacement.log);
+    this.directoryOf.set(replacement.log, replacement.directory);
     if (cleanedOffset !== undefined) {
-      now.directory.noteCleaned(now.log, cleanedOffset);
+      replacement.directory.noteCleaned(replacement.log, cleanedOffset);
     }
-    for (const { directory } of [old, now]) void this.io.checkpointsOf(directory).writeAll();
-    // Whoever waits for what the old log was to bring to file or device is told of the new one.
-    this.flusher.markDirty(now.log);
+    for (const { directory } of [old, replacement]) {
+      void this.io.checkpointsOf(directory).writeAll();
+    }
+    // Anything that waits for the old log to be flushed is notified through the new one.
+    this.flusher.markDirty(replacement.log);
   }
 
   /** Starts the periodic work. Resolves once the checkpoints match the open logs; never rejects. */
@@ -365,24 +375,24 @@ export class LogManager {
     return this.io.start();
   }
 
-  /** The broker's settings of the cleaner have changed. */
+  /** Applies a change to the broker's cleaner configuration. */
   reconfigureCleaner(): void {
     this.cleaner?.reconfigure();
   }
 
-  /** A directory is offline, and these logs with it. */
+  /** Drops the logs and pending work of a directory that went offline. */
   private lose(directory: LogDirectory, logs: readonly PartitionLog[]): void {
     for (const log of logs) this.forget(log);
     this.deleted.abandon(directory);
     this.opener.abandon(directory);
   }
 
-  /** Says which directories could not be opened. */
+  /** Logs an error for each directory that could not be opened. */
   announceOffline(): void {
     this.failures.announceOffline();
   }
 
-  /** Closes all logs in order and notes that the folders are clean. */
+  /** Closes all logs gracefully and writes the clean-shutdown markers. */
   async close(brokerEpoch: number): Promise<void> {
     await this.cleaner?.stop();
     this.work.stop();
@@ -398,7 +408,7 @@ export class LogManager {
     }));
   }
 
-  /** Lets go of everything without writing: what a crash would do, for tests. */
+  /** Releases everything without writing, to simulate a crash in tests. */
   abandon(): void {
     this.cleaner?.abandon();
     this.opener.stop();

@@ -11,14 +11,14 @@ const OTHER_TOPIC_ID = "5L6g3nShT-eMCtK--X86sw";
 
 const at = (topic: string, partition = 0) => ({ topic, partition });
 
-/** The only folder of a partition. */
-function folderOf(node: TestManager): LogFolder {
-  const [folder, ...others] = node.manager.folders.current();
-  assertEquals(others, []);
-  return folder;
+/** Returns the node's only partition directory. */
+function onlyPartitionDirectory(node: TestManager): LogFolder {
+  const [dir, ...rest] = node.manager.folders.current();
+  assertEquals(rest, []);
+  return dir;
 }
 
-Deno.test("directories: a new log goes where the fewest are", () => {
+Deno.test("placement: a new log goes to the directory with the fewest logs", () => {
   const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
   for (let i = 0; i < 4; i++) node.open("demo", i);
   assertEquals([node.folderNames("/one"), node.folderNames("/two")], [
@@ -30,7 +30,7 @@ Deno.test("directories: a new log goes where the fewest are", () => {
   assertEquals(node.folderNames("/two").includes("demo-4"), true);
 });
 
-Deno.test("directories: a new log does not go to one that is offline", () => {
+Deno.test("placement: a new log never goes to an offline directory", () => {
   const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
   node.manager.directories[0].fail(new Error("gone"));
   for (let i = 0; i < 3; i++) node.open("demo", i);
@@ -40,7 +40,7 @@ Deno.test("directories: a new log does not go to one that is offline", () => {
   assertEquals(error.errorName, "KAFKA_STORAGE_ERROR");
 });
 
-Deno.test("directories: a new log does not go to one that is cordoned, unless all are", () => {
+Deno.test("placement: a new log avoids cordoned directories unless all are cordoned", () => {
   const node = new TestManager(new MemoryFiles(), ["/one", "/two", "/three"]);
   const [one, two, three] = node.manager.directories;
   two.isCordoned = true;
@@ -50,20 +50,20 @@ Deno.test("directories: a new log does not go to one that is cordoned, unless al
   one.isCordoned = three.isCordoned = true;
   one.fail(new Error("gone"));
   for (let i = 4; i < 6; i++) node.open("demo", i);
-  assertEquals(node.folderNames("/two"), ["demo-4", "demo-5"], "the first that is online");
+  assertEquals(node.folderNames("/two"), ["demo-4", "demo-5"], "the first online directory");
 });
 
-Deno.test("directories: folders are found where they lie", () => {
+Deno.test("placement: partition directories are found in their log directories after a restart", () => {
   const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
   for (let i = 0; i < 2; i++) node.open("demo", i);
-  const again = new TestManager(node.files, ["/one", "/two"]);
-  const found = again.manager.folders.current().map((
+  const restarted = new TestManager(node.files, ["/one", "/two"]);
+  const found = restarted.manager.folders.current().map((
     { name, directory },
   ) => [name, directory.path]);
   assertEquals(found, [["demo-0", "/one"], ["demo-1", "/two"]]);
 });
 
-Deno.test("deleting: the folder is renamed at once, as Kafka does, and removed later", () => {
+Deno.test("deletion: the directory is renamed immediately, as in Kafka, and removed later", () => {
   const node = new TestManager();
   node.append(node.open("demo"), "a");
   node.manager.delete(at("demo"));
@@ -78,7 +78,7 @@ Deno.test("deleting: the folder is renamed at once, as Kafka does, and removed l
   assertEquals(node.files.openHandles, 0);
 });
 
-Deno.test("deleting: what was appended but not flushed is not written any more", () => {
+Deno.test("deletion: unflushed appends are discarded", () => {
   const node = new TestManager();
   const log = node.open("demo");
   log.appendAsLeader(textBatch(["a"]), 0, "client");
@@ -88,22 +88,26 @@ Deno.test("deleting: what was appended but not flushed is not written any more",
   assertEquals(node.files.paths.some((path) => path.startsWith("/data/demo-0/")), false);
 });
 
-Deno.test("deleting: a topic of the same name begins anew, whatever checkpoints say", async () => {
+Deno.test("deletion: a re-created topic starts empty despite stale checkpoints", async () => {
   const node = new TestManager();
   node.manager.start();
   const log = node.open("demo");
   node.append(log, "a", "b", "c");
   log.raiseHighWatermark(3);
   log.raiseLogStart(2);
-  const again = await node.restarted();
-  again.manager.start();
-  again.open("demo");
-  again.manager.delete(at("demo"));
-  const anew = again.manager.open(at("demo"), OTHER_TOPIC_ID, DEFAULT_LOG_CONFIG);
-  assertEquals([anew.logStartOffset, anew.logEndOffset, anew.highWatermark], [0, 0, 0]);
+  const restarted = await node.restarted();
+  restarted.manager.start();
+  restarted.open("demo");
+  restarted.manager.delete(at("demo"));
+  const recreated = restarted.manager.open(at("demo"), OTHER_TOPIC_ID, DEFAULT_LOG_CONFIG);
+  assertEquals([recreated.logStartOffset, recreated.logEndOffset, recreated.highWatermark], [
+    0,
+    0,
+    0,
+  ]);
 });
 
-Deno.test("deleting: a topic of the same name keeps what was written to it over a kill", () => {
+Deno.test("deletion: a re-created topic keeps its records after a crash", () => {
   const node = new TestManager();
   node.manager.start();
   const log = node.open("demo");
@@ -113,11 +117,15 @@ Deno.test("deleting: a topic of the same name keeps what was written to it over 
   node.clock.advance(START_CHECKPOINT_MS);
   node.manager.delete(at("demo"));
   node.append(node.open("demo"), "new");
-  const again = node.crashed().open("demo");
-  assertEquals([again.logStartOffset, again.logEndOffset, again.recoveryPoint], [0, 1, 0]);
+  const restarted = node.crashed().open("demo");
+  assertEquals([restarted.logStartOffset, restarted.logEndOffset, restarted.recoveryPoint], [
+    0,
+    1,
+    0,
+  ]);
 });
 
-Deno.test("deleting: checkpoints are not written for it, which would hold up everybody", () => {
+Deno.test("deletion: no checkpoint is written, because that would block other partitions", () => {
   const node = new TestManager();
   node.manager.start();
   for (let i = 0; i < 10; i++) node.append(node.open("demo", i), "a");
@@ -131,7 +139,7 @@ Deno.test("deleting: checkpoints are not written for it, which would hold up eve
   assertEquals(written, []);
 });
 
-Deno.test("deleting: the longest topic's folder keeps a name that Kafka understands", () => {
+Deno.test("deletion: the directory name stays valid for Kafka with the longest topic name", () => {
   const node = new TestManager();
   const topic = "t".repeat(249);
   node.open(topic, 12);
@@ -141,7 +149,7 @@ Deno.test("deleting: the longest topic's folder keeps a name that Kafka understa
   assert(name.length <= 255, `${name.length} characters`);
 });
 
-Deno.test("deleting: a disk that fails takes its directory out of use", () => {
+Deno.test("deletion: a disk failure takes the log directory offline", () => {
   const node = new TestManager();
   node.open("demo");
   node.failOn("rename", "/data/demo-0");
@@ -151,11 +159,11 @@ Deno.test("deleting: a disk that fails takes its directory out of use", () => {
   assertEquals(node.files.openHandles, 0);
 });
 
-Deno.test("deleting: what an earlier run had renamed is removed after a while", () => {
+Deno.test("deletion: directories renamed by an earlier run are removed after the delay", () => {
   const node = new TestManager();
   const kept = ["a-delete", "a-0.0123-stray", "b-0.0123-future", "c-0"];
   for (const name of [...kept, "a-0.0123-delete"]) node.files.putText(`/data/${name}/file`, "x");
-  node.files.putText("/data/file-0.0123-delete", "no folder");
+  node.files.putText("/data/file-0.0123-delete", "not a directory");
   node.manager.removeDeletedFolders(1000);
   node.clock.advance(999);
   assertEquals(node.folderNames().length, 5);
@@ -164,7 +172,7 @@ Deno.test("deleting: what an earlier run had renamed is removed after a while", 
   assertEquals(node.files.exists("/data/file-0.0123-delete"), true);
 });
 
-Deno.test("deleting: what an earlier run had renamed stays where the node stops before", async () => {
+Deno.test("deletion: directories renamed by an earlier run remain if the node shuts down first", async () => {
   const node = new TestManager();
   node.files.putText("/data/a-0.0123-delete/file", "x");
   node.manager.removeDeletedFolders(1000);
@@ -173,7 +181,7 @@ Deno.test("deleting: what an earlier run had renamed stays where the node stops 
   assertEquals(node.folderNames(), ["a-0.0123-delete"]);
 });
 
-Deno.test("folders are told apart by their names", () => {
+Deno.test("PartitionDirectories: classifies subdirectories by name", () => {
   const node = new TestManager();
   const kinds = {
     partition: ["a-0", "a-b.c-12"],
@@ -191,39 +199,43 @@ Deno.test("folders are told apart by their names", () => {
   }
 });
 
-Deno.test("strays: a folder that no partition claims is kept under another name", () => {
+Deno.test("strays: an unassigned partition directory is renamed and keeps its data", () => {
   const node = new TestManager();
   node.append(node.open("demo"), "a");
   const fresh = node.crashed();
-  const kept = fresh.manager.folders.putAside(folderOf(fresh));
+  const kept = fresh.manager.folders.putAside(onlyPartitionDirectory(fresh));
   assertMatch(kept, /^demo-0\.[0-9a-f]{32}-stray$/);
   assertEquals(fresh.folderNames(), [kept]);
   assert(fresh.files.exists(`/data/${kept}/00000000000000000000.log`));
   assertEquals(fresh.manager.folders.current(), []);
 });
 
-Deno.test("strays: the partition begins anew beside its old folder", async () => {
+Deno.test("strays: the partition starts empty alongside its stray directory", async () => {
   const node = new TestManager();
   node.manager.start();
   const log = node.open("demo");
   node.append(log, "a", "b");
   log.raiseHighWatermark(2);
   log.raiseLogStart(1);
-  const again = await node.restarted();
-  again.manager.folders.putAside(folderOf(again));
-  assertEquals(again.open("demo").logStartOffset, 0);
+  const restarted = await node.restarted();
+  restarted.manager.folders.putAside(onlyPartitionDirectory(restarted));
+  assertEquals(restarted.open("demo").logStartOffset, 0);
 });
 
-Deno.test("strays: a folder says whose it is", () => {
+Deno.test("strays: belongsTo checks the topic ID in partition.metadata", () => {
   const node = new TestManager();
   node.open("demo");
-  const folder = folderOf(node);
-  const belongs = (topicId: string) => node.manager.folders.belongsTo(folder, topicId);
+  const dir = onlyPartitionDirectory(node);
+  const belongs = (topicId: string) => node.manager.folders.belongsTo(dir, topicId);
   assertEquals([belongs(TEST_TOPIC_ID), belongs(OTHER_TOPIC_ID)], [true, false]);
   node.files.putText("/data/demo-0/partition.metadata", "?");
-  assertEquals(belongs(OTHER_TOPIC_ID), true, "opening it tells what is wrong");
+  assertEquals(belongs(OTHER_TOPIC_ID), true, "opening the log reports the malformed file");
   node.files.remove("/data/demo-0/partition.metadata");
-  assertEquals(belongs(TEST_TOPIC_ID), false, "nothing was ever written to it");
+  assertEquals(
+    belongs(TEST_TOPIC_ID),
+    false,
+    "a directory without a topic ID holds no durable records",
+  );
   node.failOn("read", "/demo-0");
   node.files.put("/data/demo-0/partition.metadata", new Uint8Array(0));
   assertEquals(belongs(OTHER_TOPIC_ID), true);

@@ -22,19 +22,19 @@ const at = (topic: string, partition = 0) => ({ topic, partition });
 const values = (log: PartitionLog) =>
   valuesIn(log.read(log.logStartOffset, 1 << 20, Infinity, true));
 
-Deno.test("logs: many are kept over an orderly restart, without recovery", async () => {
+Deno.test("LogManager: logs survive a clean restart without recovery", async () => {
   const node = new TestManager();
   node.manager.start();
   for (let i = 0; i < 20; i++) node.append(node.open("demo", i), `value ${i}`);
-  const again = await node.restarted();
-  for (let i = 0; i < 20; i++) assertEquals(values(again.open("demo", i)), [`value ${i}`]);
-  assertEquals([...again.manager.all].length, 20);
-  assertEquals(again.manager.directories[0].state.clean, true);
-  assertEquals(again.manager.directories[0].state.brokerEpoch, 7);
-  assertEquals(again.lines, []);
+  const restarted = await node.restarted();
+  for (let i = 0; i < 20; i++) assertEquals(values(restarted.open("demo", i)), [`value ${i}`]);
+  assertEquals([...restarted.manager.all].length, 20);
+  assertEquals(restarted.manager.directories[0].state.clean, true);
+  assertEquals(restarted.manager.directories[0].state.brokerEpoch, 7);
+  assertEquals(restarted.lines, []);
 });
 
-Deno.test("logs: after a kill everything that was flushed is recovered", () => {
+Deno.test("LogManager: all flushed records are recovered after a crash", () => {
   const node = new TestManager();
   node.manager.start();
   for (let i = 0; i < 5; i++) node.append(node.open("demo", i), `value ${i}`);
@@ -52,7 +52,7 @@ Deno.test("logs: after a kill everything that was flushed is recovered", () => {
   ]]);
 });
 
-Deno.test("logs: a log is found by its partition", () => {
+Deno.test("LogManager: get returns the partition's log", () => {
   const node = new TestManager();
   const log = node.open("demo", 2);
   assertEquals(node.manager.get(at("demo", 2)), log);
@@ -60,7 +60,7 @@ Deno.test("logs: a log is found by its partition", () => {
   assertEquals(node.manager.directoryIdOf(log), "id-of-/data");
 });
 
-Deno.test("flushing: all appends of a turn go to each file in one write at its end", () => {
+Deno.test("flush: the appends of one event loop iteration take one write per file", () => {
   const node = new TestManager();
   const [a, b] = [node.open("a"), node.open("b")];
   const flushed: string[] = [];
@@ -74,7 +74,7 @@ Deno.test("flushing: all appends of a turn go to each file in one write at its e
     log.appendAsLeader(textBatch(["x"]), 1, "client");
     node.manager.whenFlushed(() => flushed.push("answered"));
   }
-  writes = 0; // The new leader epoch was noted.
+  writes = 0; // Ignore the write of the new leader epoch.
   node.endTurn();
   assertEquals(writes, 2);
   assertEquals(flushed, ["a-0", "b-0", ...Array(4).fill("answered")]);
@@ -82,33 +82,33 @@ Deno.test("flushing: all appends of a turn go to each file in one write at its e
   assertEquals(writes, 2);
 });
 
-Deno.test("flushing: who waits is told though nothing was appended", () => {
+Deno.test("flush: whenFlushed runs its callback even if nothing was appended", () => {
   const node = new TestManager();
-  let told = 0;
-  node.manager.whenFlushed(() => told++);
-  assertEquals(told, 0);
+  let calls = 0;
+  node.manager.whenFlushed(() => calls++);
+  assertEquals(calls, 0);
   node.endTurn();
-  assertEquals(told, 1);
+  assertEquals(calls, 1);
 });
 
-Deno.test("flushing: a log whose disk fails goes offline, those of other disks are flushed", () => {
+Deno.test("flush: a log on a failed disk goes offline, and logs on other disks are flushed", () => {
   const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
   const [a, b] = [node.open("a"), node.open("b")];
   const flushed: string[] = [];
   node.manager.onFlushed((log) => void flushed.push(log.name));
-  let told = 0;
+  let calls = 0;
   for (const log of [a, b]) log.appendAsLeader(textBatch(["x"]), 0, "client");
-  node.manager.whenFlushed(() => told++);
+  node.manager.whenFlushed(() => calls++);
   node.failOn("write", "/a-0/");
   node.endTurn();
-  assertEquals([flushed, told, a.isOffline, b.isOffline], [["b-0"], 1, true, false]);
+  assertEquals([flushed, calls, a.isOffline, b.isOffline], [["b-0"], 1, true, false]);
   assertEquals(node.lines.map(({ level, fields }) => [level, fields?.directory]), [
     ["error", "/one"],
   ]);
   assertThrows(() => a.appendAsLeader(textBatch(["x"]), 0, "client"), KafkaError, "offline");
 });
 
-Deno.test("flushing: a log that is offline already is told of once", async () => {
+Deno.test("flush: a log that is already offline is reported only once", async () => {
   const node = new TestManager();
   const log = node.open("a");
   log.appendAsLeader(textBatch(["x"]), 0, "client");
@@ -118,7 +118,7 @@ Deno.test("flushing: a log that is offline already is told of once", async () =>
   assertEquals([log.isOffline, node.lines.length], [true, 1]);
 });
 
-Deno.test("starting: the clean marker goes, and the checkpoints are written", () => {
+Deno.test("startup: removes the clean-shutdown marker and writes the checkpoints", () => {
   const node = new TestManager();
   node.files.putText("/data/.kafka_cleanshutdown", "");
   node.append(node.open("demo"), "a");
@@ -131,7 +131,7 @@ Deno.test("starting: the clean marker goes, and the checkpoints are written", ()
   assertEquals(text("cleaner-offset-checkpoint"), "0\n0\n");
 });
 
-Deno.test("checkpoints: each is written again after its own interval", async () => {
+Deno.test("checkpoints: each is rewritten at its configured interval", async () => {
   const node = new TestManager();
   node.manager.start();
   const log = node.open("demo", 0, { segmentBytes: 150 });
@@ -154,7 +154,7 @@ Deno.test("checkpoints: each is written again after its own interval", async () 
   assertEquals(state(), ["demo 0 5", "demo 0 3", "demo 0 4"]);
 });
 
-Deno.test("checkpoints: deleted records stay deleted over a kill, once that was checkpointed", async () => {
+Deno.test("checkpoints: deleted records stay deleted after a crash once the log start offset is written", async () => {
   const node = new TestManager();
   await node.manager.start();
   const log = node.open("demo");
@@ -162,11 +162,11 @@ Deno.test("checkpoints: deleted records stay deleted over a kill, once that was 
   log.raiseHighWatermark(3);
   log.raiseLogStart(2);
   node.clock.advance(START_CHECKPOINT_MS);
-  const again = node.crashed().open("demo");
-  assertEquals([again.logStartOffset, again.highWatermark], [2, 3]);
+  const restarted = node.crashed().open("demo");
+  assertEquals([restarted.logStartOffset, restarted.highWatermark], [2, 3]);
 });
 
-Deno.test("checkpoints: a log that is offline by itself keeps its place in them", async () => {
+Deno.test("checkpoints: an offline log in an online directory keeps its entries", async () => {
   const node = new TestManager();
   await node.manager.start();
   const log = node.open("demo");
@@ -179,11 +179,11 @@ Deno.test("checkpoints: a log that is offline by itself keeps its place in them"
   node.files.failure = () => null;
   node.clock.advance(START_CHECKPOINT_MS);
   assertEquals(log.isOffline, true);
-  const again = node.crashed().open("demo");
-  assertEquals([again.logStartOffset, again.highWatermark], [2, 3]);
+  const restarted = node.crashed().open("demo");
+  assertEquals([restarted.logStartOffset, restarted.highWatermark], [2, 3]);
 });
 
-Deno.test("checkpoints: a log that could not be opened keeps its place in them", async () => {
+Deno.test("checkpoints: a log that failed to open keeps its entries", async () => {
   const node = new TestManager();
   node.manager.start();
   const log = node.open("demo");
@@ -197,40 +197,40 @@ Deno.test("checkpoints: a log that could not be opened keeps its place in them",
   );
   second.manager.start();
   const third = await second.restarted();
-  const again = third.open("demo");
-  assertEquals([again.logStartOffset, again.highWatermark], [2, 3]);
+  const restarted = third.open("demo");
+  assertEquals([restarted.logStartOffset, restarted.highWatermark], [2, 3]);
   third.manager.delete(at("demo"));
   third.manager.start();
   assertEquals(third.files.readText("/data/log-start-offset-checkpoint"), "0\n0\n");
 });
 
-Deno.test("checkpoints: a device that takes seconds holds nobody up, and writes nothing old over new", async () => {
+Deno.test("checkpoints: a slow disk does not block appends, and stale offsets never overwrite newer ones", async () => {
   const node = new TestManager();
   node.manager.start();
   const log = node.open("demo");
-  const kept = () => node.files.readText("/data/replication-offset-checkpoint");
+  const checkpointText = () => node.files.readText("/data/replication-offset-checkpoint");
   const appendOne = () => {
     node.append(log, "x");
     log.raiseHighWatermark(log.logEndOffset);
   };
-  const device = Promise.withResolvers<void>();
-  node.files.slowness = device.promise;
+  const slowDisk = Promise.withResolvers<void>();
+  node.files.slowness = slowDisk.promise;
   appendOne();
   node.clock.advance(HIGH_WATERMARK_MS);
-  const before = kept();
+  const before = checkpointText();
   appendOne();
-  assertEquals([log.highWatermark, kept()], [2, before]);
+  assertEquals([log.highWatermark, checkpointText()], [2, before]);
   node.manager.io.checkpoint("highWatermarks");
-  device.resolve();
+  slowDisk.resolve();
   node.files.slowness = null;
   await new Promise<void>(inLaterTurn);
-  assertEquals(kept(), "0\n1\ndemo 0 2\n");
+  assertEquals(checkpointText(), "0\n1\ndemo 0 2\n");
   appendOne();
   node.clock.advance(HIGH_WATERMARK_MS);
-  assertEquals(kept(), "0\n1\ndemo 0 3\n");
+  assertEquals(checkpointText(), "0\n1\ndemo 0 3\n");
 });
 
-Deno.test("checkpoints: a disk that fails takes its directory out of use, and no other", async () => {
+Deno.test("checkpoints: a disk failure takes only its own directory offline", async () => {
   const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
   node.manager.start();
   node.append(node.open("a"), "x");
@@ -247,7 +247,7 @@ Deno.test("checkpoints: a disk that fails takes its directory out of use, and no
   assertEquals(node.released, ["/one", "/two"]);
 });
 
-Deno.test("closing: a directory with a log that failed is not clean", async () => {
+Deno.test("shutdown: a directory with a failed log is not marked clean", async () => {
   const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
   node.manager.start();
   const [a] = [node.open("a"), node.open("b")];
@@ -257,11 +257,11 @@ Deno.test("closing: a directory with a log that failed is not clean", async () =
   assertEquals(node.files.exists("/one/.kafka_cleanshutdown"), false);
   assertEquals(node.files.exists("/two/.kafka_cleanshutdown"), true);
   assertEquals(node.lines.map(({ message, fields }) => [message, fields?.log]), [
-    ["log is offline until the node is started anew", "a-0"],
+    ["log is offline until the node restarts", "a-0"],
   ]);
 });
 
-Deno.test("closing: a disk that fails at the very end leaves its directory unclean", async () => {
+Deno.test("shutdown: a failed write of the marker leaves the directory unclean", async () => {
   const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
   node.manager.start();
   node.failOn("write", "/one/.kafka_cleanshutdown");
@@ -271,7 +271,7 @@ Deno.test("closing: a disk that fails at the very end leaves its directory uncle
   assertEquals(node.released, ["/one", "/two"]);
 });
 
-Deno.test("closing: what was appended last is written, and no file stays open", async () => {
+Deno.test("shutdown: pending appends are written, and all files are closed", async () => {
   const node = new TestManager();
   node.manager.start();
   const log = node.open("demo", 0, { segmentBytes: 250 });
@@ -292,7 +292,7 @@ Deno.test("closing: what was appended last is written, and no file stays open", 
   assertEquals(node.files.openHandles, 0);
 });
 
-Deno.test("closing: abandoning writes nothing, and no file stays open", () => {
+Deno.test("shutdown: abandon writes nothing and closes all files", () => {
   const node = new TestManager();
   node.manager.start();
   const log = node.open("demo");
@@ -306,7 +306,7 @@ Deno.test("closing: abandoning writes nothing, and no file stays open", () => {
   assertEquals(node.released, ["/data"]);
 });
 
-Deno.test("producers that were idle for too long are forgotten from time to time", () => {
+Deno.test("LogManager: idle producers are expired periodically", () => {
   const node = new TestManager();
   node.manager.start();
   const log = node.open("demo", 0, { producerIdExpirationMs: 1000 });
@@ -317,7 +317,7 @@ Deno.test("producers that were idle for too long are forgotten from time to time
   assertEquals(log.producerState.entries.size, 0);
 });
 
-Deno.test("memory: all logs together keep a bounded amount in memory", () => {
+Deno.test("LogManager: the tail cache is bounded across all logs", () => {
   const node = new TestManager();
   const logs = Array.from({ length: 8 }, (_, i) => node.open("demo", i));
   for (let round = 0; round < 20; round++) {

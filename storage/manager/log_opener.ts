@@ -1,6 +1,6 @@
 /**
- * Opening the logs of a node's directories, from what their checkpoints say. At start those that need
- * it are recovered together before they are opened one by one.
+ * Opens a node's logs using their directories' checkpoints. At startup, all logs that need recovery
+ * are recovered together first, and then opened one at a time.
  */
 import { afterSockets } from "../../lib/async/clock.ts";
 import { joinPath } from "../../lib/fs/files.ts";
@@ -20,26 +20,26 @@ import {
 import type { RecoveryJob } from "../recovery/recovery.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
 
-/** How many folders are looked at in one turn of the event loop. */
-const FOLDERS_PER_TURN = 50;
+/** How many logs are inspected per event loop iteration. */
+const LOGS_PER_ITERATION = 50;
 
-/** A log, and where it lies. */
+/** A log and its location. */
 export interface LogToOpen {
   readonly partition: TopicPartition;
   readonly topicId: string;
   readonly config: LogConfig;
   readonly directory: LogDirectory;
-  /** Its folder, where that has not the partition's name. */
+  /** The path of the log's directory, if that is not named after the partition. */
   readonly path?: string;
-  /** Where it begins if it is new; 0 unless it says otherwise. */
+  /** The first offset of a new log (default: 0). */
   readonly baseOffset?: number;
-  /** Whether other replicas have what is committed: see `RecoveryJob`. */
+  /** Whether other replicas have the committed records. See `RecoveryJob`. */
   readonly hasCopies?: boolean;
-  /** Whether the partition has other replicas: see `RecoveryJob`. */
+  /** Whether the partition has other replicas. See `RecoveryJob`. */
   readonly isReplicated?: boolean;
 }
 
-/** A log was loaded for another topic than the one that it is opened for. */
+/** The log was loaded with a different topic ID than the one it is being opened with. */
 export class InconsistentTopicIdError extends Error {
   override name = "InconsistentTopicIdError";
 }
@@ -60,7 +60,7 @@ function withReplication(job: RecoveryJob, { isReplicated, config }: LogToOpen):
 }
 
 export class LogOpener {
-  /** What is known already of logs that are not open yet, by folder: the log, or what became of it. */
+  /** Logs that were loaded or recovered but are not open yet, by path. */
   private readonly prepared = new Map<string, PreparedLog>();
   private readonly recoveries: LogRecoveries;
 
@@ -73,30 +73,29 @@ export class LogOpener {
   }
 
   /**
-   * Looks at the logs' folders and recovers those that need it, so that `open` has little to do.
-   * Returns the outcomes of the recoveries by path. Throws `JobAbortedError` if it was stopped;
-   * everything is then as recoverable as before.
+   * Inspects the logs and recovers those that need it, so that `open` is fast. Returns the recovery
+   * outcomes by path. Throws `JobAbortedError` if stopped; every log then remains recoverable.
    */
   async recover(logs: readonly LogToOpen[]): Promise<ReadonlyMap<string, RecoveryOutcome>> {
     const topicIds = new Map(logs.map((log) => [pathOf(log), log.topicId]));
     const jobs = new Map<LogDirectory, RecoveryJob[]>();
     for (const [i, log] of logs.entries()) {
-      if (i % FOLDERS_PER_TURN === FOLDERS_PER_TURN - 1) await this.letOthersIn();
+      if (i % LOGS_PER_ITERATION === LOGS_PER_ITERATION - 1) await this.letOthersIn();
       if (!jobs.has(log.directory)) jobs.set(log.directory, []);
       const prepared = this.prepare(log);
       if ("scanned" in prepared) jobs.get(log.directory)!.push(withReplication(prepared, log));
       else this.prepared.set(pathOf(log), { topicId: log.topicId, state: prepared });
     }
-    for (const [directory, needy] of jobs) this.announce(directory, needy);
-    const wanted = [...jobs].map(([{ path }, needy]) => ({ path, jobs: needy }));
-    const outcomes = await this.recoveries.run(wanted);
+    for (const [directory, directoryJobs] of jobs) this.announce(directory, directoryJobs);
+    const work = [...jobs].map(([{ path }, directoryJobs]) => ({ path, jobs: directoryJobs }));
+    const outcomes = await this.recoveries.run(work);
     for (const [path, state] of outcomes) {
       this.prepared.set(path, { topicId: topicIds.get(path)!, state });
     }
     return outcomes;
   }
 
-  /** A request to stop comes in like what sockets bring. */
+  /** Yields to pending I/O events, which may include a shutdown request. */
   private letOthersIn(): Promise<void> {
     return new Promise((resolve) => afterSockets(this.environment.clock, resolve));
   }
@@ -127,34 +126,34 @@ export class LogOpener {
 
   private announce({ path, state }: LogDirectory, jobs: readonly RecoveryJob[]): void {
     for (const problem of state.problems) {
-      this.logger.warn(`${problem}; it counts as empty`, { directory: path });
+      this.logger.warn(`${problem}; treating it as empty`, { directory: path });
     }
     if (state.clean && jobs.length === 0) return;
     const message = state.clean
       ? "recovering logs whose indexes or producer snapshots are missing"
-      : "recovering logs after an unclean stop";
+      : "recovering logs after an unclean shutdown";
     const bytes = jobs.reduce((sum, job) => sum + job.bytes, 0);
     this.logger.info(message, { directory: path, logs: jobs.length, bytes });
   }
 
-  /** Ends recovery soon. */
+  /** Aborts recovery as soon as possible. */
   stop(): void {
     this.recoveries.stop();
   }
 
   /**
-   * Opens a log, recovering it at once where that was not done. Throws what `loadLog` does, and where
-   * recovery failed what it failed on. Throws `InconsistentTopicIdError` if the directory was recovered
-   * for another topic of the same name.
+   * Opens a log, recovering it synchronously if `recover` has not. Throws the same errors as
+   * `loadLog`, or the error that recovery failed with. Throws `InconsistentTopicIdError` if the
+   * directory was recovered for another topic of the same name.
    */
   open(log: LogToOpen): PartitionLog {
-    const folder = pathOf(log);
-    const { topicId = log.topicId, state: prepared } = this.prepared.get(folder) ?? {};
-    this.prepared.delete(folder);
+    const path = pathOf(log);
+    const { topicId = log.topicId, state: prepared } = this.prepared.get(path) ?? {};
+    this.prepared.delete(path);
     if (topicId !== log.topicId) {
       if (prepared instanceof PartitionLog) prepared.abandon();
       throw new InconsistentTopicIdError(
-        `${folder} belongs to topic id ${topicId}, not ${log.topicId}`,
+        `${path} belongs to topic id ${topicId}, not ${log.topicId}`,
       );
     }
     if (prepared instanceof PartitionLog) {
@@ -174,10 +173,10 @@ export class LogOpener {
     const name = partitionDirectoryName(partition);
     const { state } = directory;
     const path = pathOf(log);
-    // Checkpoints may still know an earlier partition of this name, which a new one is not.
-    const isThere = this.environment.files.exists(path);
-    const known = (offsets: OffsetsByPartition) =>
-      isThere ? offsets.get(name)?.offset ?? 0 : baseOffset;
+    // A new partition must ignore checkpoint entries of an earlier partition with the same name.
+    const exists = this.environment.files.exists(path);
+    const checkpointed = (offsets: OffsetsByPartition) =>
+      exists ? offsets.get(name)?.offset ?? 0 : baseOffset;
     return {
       partition,
       directory: path,
@@ -186,18 +185,18 @@ export class LogOpener {
       clean: state.clean,
       hasCopies,
       isReplicated: log.isReplicated,
-      logStartOffset: known(state.logStartOffsets),
-      recoveryPoint: known(state.recoveryPoints),
-      highWatermark: known(state.highWatermarks),
+      logStartOffset: checkpointed(state.logStartOffsets),
+      recoveryPoint: checkpointed(state.recoveryPoints),
+      highWatermark: checkpointed(state.highWatermarks),
       report: (message) => this.logger.warn(`recovery: ${message}`, { log: name }),
     };
   }
 
-  /** Lets go of logs that were looked at and never opened: of all, or of those in a directory. */
+  /** Releases logs that were loaded but never opened, optionally in one directory only. */
   abandon(only?: LogDirectory): void {
-    const within = only === undefined ? "" : joinPath(only.path, "");
+    const prefix = only === undefined ? "" : joinPath(only.path, "");
     for (const [name, { state: prepared }] of this.prepared) {
-      if (!(prepared instanceof PartitionLog) || !prepared.directory.startsWith(within)) continue;
+      if (!(prepared instanceof PartitionLog) || !prepared.directory.startsWith(prefix)) continue;
       prepared.abandon();
       this.prepared.delete(name);
     }

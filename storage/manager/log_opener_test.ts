@@ -10,7 +10,7 @@ import { TestManager } from "../testing/test_manager.ts";
 
 const LOG = "00000000000000000000.log";
 
-/** A node with logs of four batches of 100 bytes, in each of its directories in turn. */
+/** Creates a node with one log per topic, assigned round-robin. Each has four 100-byte batches. */
 function filled(topics: readonly string[], paths = ["/data"]): TestManager {
   const node = new TestManager(undefined, paths);
   node.manager.start();
@@ -22,7 +22,7 @@ function filled(topics: readonly string[], paths = ["/data"]): TestManager {
   return node;
 }
 
-/** What the node would open at its start. */
+/** Returns the logs that the node would open at startup. */
 function logsOf({ manager }: TestManager): LogToOpen[] {
   return manager.folders.current().map(({ name, directory }) => ({
     partition: { topic: name.slice(0, -2), partition: 0 },
@@ -46,28 +46,32 @@ const messages = (node: TestManager) =>
     fields?.logs,
   ]);
 
-/** Opens a log that has been recovered, without reading any of it. */
-function openUnread(node: TestManager, topic: string) {
-  const unread: string[] = [];
+/** Opens a recovered log and asserts that it is not scanned again. */
+function openWithoutScan(node: TestManager, topic: string) {
+  const reads: string[] = [];
   node.files.failure = (operation, path) => {
-    if (operation === "read" && path.endsWith(".log")) unread.push(path);
+    if (operation === "read" && path.endsWith(".log")) reads.push(path);
     return null;
   };
   const log = node.open(topic);
   node.files.failure = () => null;
-  assert(unread.length <= 2, "only the end of the log is looked for");
+  assert(reads.length <= 2, "only the end of the log is read");
   return log;
 }
 
-Deno.test("start: logs are recovered in all directories, then opened as they are", async () => {
+Deno.test("startup: logs in all directories are recovered, then opened without another scan", async () => {
   const node = filled(["a", "b", "c"], ["/one", "/two"]).crashed();
   const path = `/one/a-0/${LOG}`;
   node.files.put(path, node.files.readFile(path).subarray(0, 250));
   await node.manager.recover(logsOf(node));
-  assertEquals(["a", "b", "c"].map((topic) => openUnread(node, topic).logEndOffset), [2, 4, 4]);
+  assertEquals(["a", "b", "c"].map((topic) => openWithoutScan(node, topic).logEndOffset), [
+    2,
+    4,
+    4,
+  ]);
   assertEquals(messages(node), [
-    ["info", "recovering logs after an unclean stop", "/one", 2],
-    ["info", "recovering logs after an unclean stop", "/two", 1],
+    ["info", "recovering logs after an unclean shutdown", "/one", 2],
+    ["info", "recovering logs after an unclean shutdown", "/two", 1],
     ["info", "logs recovered", "/two", 1],
     ["info", "logs recovered", "/one", 2],
     [
@@ -79,33 +83,33 @@ Deno.test("start: logs are recovered in all directories, then opened as they are
   ]);
 });
 
-Deno.test("start: after an orderly stop nothing is recovered, but for an index that is missing", async () => {
+Deno.test("startup: after a clean shutdown, only a log with a missing index is recovered", async () => {
   const node = await filled(["a", "b"]).restarted();
   await node.manager.recover(logsOf(node));
-  assertEquals(["a", "b"].map((topic) => openUnread(node, topic).logEndOffset), [4, 4]);
+  assertEquals(["a", "b"].map((topic) => openWithoutScan(node, topic).logEndOffset), [4, 4]);
   assertEquals(node.lines, []);
-  const again = await node.restarted();
-  again.files.remove(`/data/b-0/${LOG.replace("log", "index")}`);
-  await again.manager.recover(logsOf(again));
-  assertEquals(openUnread(again, "b").logEndOffset, 4);
-  assert(again.files.exists(`/data/b-0/${LOG.replace("log", "index")}`));
-  assertEquals(messages(again).slice(1), [
+  const restarted = await node.restarted();
+  restarted.files.remove(`/data/b-0/${LOG.replace("log", "index")}`);
+  await restarted.manager.recover(logsOf(restarted));
+  assertEquals(openWithoutScan(restarted, "b").logEndOffset, 4);
+  assert(restarted.files.exists(`/data/b-0/${LOG.replace("log", "index")}`));
+  assertEquals(messages(restarted).slice(1), [
     ["info", "recovering logs whose indexes or producer snapshots are missing", "/data", 1],
     ["info", "logs recovered", "/data", 1],
   ]);
 });
 
-Deno.test("start: a damaged log cannot be opened, the others can", async () => {
+Deno.test("startup: a corrupt log fails to open without affecting other logs", async () => {
   const node = filled(["a", "b", "c"]).crashed();
   flip(node, `/data/b-0/${LOG}`, 170);
   node.files.putText("/data/c-0/partition.metadata", "version: 0\ntopic_id");
   await node.manager.recover(logsOf(node));
-  assertEquals(openUnread(node, "a").logEndOffset, 4);
+  assertEquals(openWithoutScan(node, "a").logEndOffset, 4);
   assertThrows(() => node.open("b"), DamagedLogError, `/data/b-0/${LOG}`);
   assertThrows(() => node.open("c"), MalformedFileError, "/data/c-0/partition.metadata");
 });
 
-Deno.test("start: a directory with a log that is not open is not clean, so it is found again", async () => {
+Deno.test("startup: a directory with an unopened log is not marked clean, so the corruption is detected again", async () => {
   const node = filled(["a", "b"], ["/one", "/two"]).crashed();
   flip(node, `/two/b-0/${LOG}`, 170);
   await node.manager.recover(logsOf(node));
@@ -119,35 +123,35 @@ Deno.test("start: a directory with a log that is not open is not clean, so it is
     );
   assertThrows(() => open(node), DamagedLogError);
   node.manager.start();
-  const again = await node.restarted();
-  assertEquals(again.manager.directories.map(({ state }) => state.clean), [true, false]);
-  assertThrows(() => open(again), DamagedLogError);
+  const restarted = await node.restarted();
+  assertEquals(restarted.manager.directories.map(({ state }) => state.clean), [true, false]);
+  assertThrows(() => open(restarted), DamagedLogError);
 });
 
-Deno.test("start: the folder of a damaged log is kept aside when its topic is deleted", () => {
+Deno.test("startup: a corrupt log's directory is kept as a stray when its topic is deleted", () => {
   const node = filled(["a"]).crashed();
   flip(node, `/data/a-0/${LOG}`, 170);
   assertThrows(() => node.open("a"), DamagedLogError);
   node.manager.delete({ topic: "a", partition: 0 });
-  const [kept] = node.folderNames();
-  assert(kept.startsWith("a-0.") && kept.endsWith("-stray"), kept);
+  const [stray] = node.folderNames();
+  assert(stray.startsWith("a-0.") && stray.endsWith("-stray"), stray);
   assertEquals(node.open("a").logEndOffset, 0);
 });
 
-Deno.test("start: recovery that is stopped leaves everything as recoverable as before", async () => {
+Deno.test("startup: aborted recovery leaves every log recoverable", async () => {
   const node = filled(["a", "b"]).crashed();
   const path = `/data/b-0/${LOG}`;
   node.files.put(path, node.files.readFile(path).subarray(0, 250));
   node.manager.stopRecovery();
   await assertRejects(() => node.manager.recover(logsOf(node)), JobAbortedError);
   node.manager.abandon();
-  const again = node.crashed();
-  assertEquals(again.manager.directories[0].state.clean, false);
-  await again.manager.recover(logsOf(again));
-  assertEquals(["a", "b"].map((topic) => again.open(topic).logEndOffset), [4, 2]);
+  const restarted = node.crashed();
+  assertEquals(restarted.manager.directories[0].state.clean, false);
+  await restarted.manager.recover(logsOf(restarted));
+  assertEquals(["a", "b"].map((topic) => restarted.open(topic).logEndOffset), [4, 2]);
 });
 
-Deno.test("start: a recovered log is not opened for another topic of the same name", async () => {
+Deno.test("startup: a recovered log is not opened for another topic of the same name", async () => {
   const node = filled(["a"]).crashed();
   const [log] = logsOf(node);
   await node.manager.recover([log]);
@@ -155,7 +159,7 @@ Deno.test("start: a recovered log is not opened for another topic of the same na
   assertThrows(open, InconsistentTopicIdError, TEST_TOPIC_ID);
 });
 
-Deno.test("start: a replicated log is truncated at a segment that a power failure has shortened", async () => {
+Deno.test("startup: a replicated log is truncated at a segment that a power failure has shortened", async () => {
   for (const [isReplicated, endOffset] of [[true, 2], [false, 5]] as const) {
     const running = filled(["a"]);
     const log = running.manager.get({ topic: "a", partition: 0 })!;

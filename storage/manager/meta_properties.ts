@@ -1,5 +1,6 @@
 /**
- * `meta.properties`: which node and cluster a log directory belongs to, and its own id.
+ * Reads and writes `meta.properties`, which holds a log directory's cluster ID, node ID and
+ * directory ID.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { formatProperties, parseProperties } from "../../lib/text/properties.ts";
@@ -10,11 +11,14 @@ const FILE = "meta.properties";
 export interface MetaProperties {
   readonly clusterId: string;
   readonly nodeId: number;
-  /** Absent in folders that Kafka before 3.7 made. */
+  /** Null in directories created by Kafka before 3.7. */
   readonly directoryId: string | null;
 }
 
-/** Reads the file of a folder, or null where there is none. Throws `MalformedFileError`. */
+/**
+ * Reads a directory's `meta.properties`, or returns null if it is missing. Throws
+ * `MalformedFileError`.
+ */
 export function readMetaProperties(files: FileSystem, directory: string): MetaProperties | null {
   const path = joinPath(directory, FILE);
   if (!files.exists(path)) return null;
@@ -22,7 +26,7 @@ export function readMetaProperties(files: FileSystem, directory: string): MetaPr
   const version = entries.get("version") ?? "0";
   if (version !== "1") {
     throw new MalformedFileError(
-      `${path} has version ${version}; only KRaft folders (version 1) are supported`,
+      `${path} has version ${version}; only KRaft log directories (version 1) are supported`,
     );
   }
   const clusterId = entries.get("cluster.id");
@@ -45,7 +49,7 @@ function readEntries(files: FileSystem, path: string): Map<string, string> {
   }
 }
 
-/** Writes the file, in the order and with the lines that Kafka has. */
+/** Writes the file with the same lines, in the same order, as Kafka. */
 export function writeMetaProperties(
   files: FileSystem,
   directory: string,

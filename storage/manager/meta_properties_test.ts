@@ -11,7 +11,7 @@ function filesWith(text: string): MemoryFiles {
   return files;
 }
 
-Deno.test("meta.properties: Kafka's lines in Kafka's order, and read back", () => {
+Deno.test("meta.properties: is written in Kafka's format and round-trips", () => {
   const files = filesWith("");
   const properties = {
     clusterId: "5L6g3nShT-eMCtK--X86sw",
@@ -31,7 +31,7 @@ Deno.test("meta.properties: Kafka's lines in Kafka's order, and read back", () =
   assertEquals(readMetaProperties(files, "/data"), properties);
 });
 
-Deno.test("meta.properties: a folder from before directory ids has none, and gets none", () => {
+Deno.test("meta.properties: a file without a directory ID round-trips without one", () => {
   const files = filesWith("version=1\ncluster.id=abc\nnode.id=0\n");
   const properties = { clusterId: "abc", nodeId: 0, directoryId: null };
   assertEquals(readMetaProperties(files, "/data"), properties);
@@ -39,11 +39,11 @@ Deno.test("meta.properties: a folder from before directory ids has none, and get
   assertEquals(readMetaProperties(files, "/data"), properties);
 });
 
-Deno.test("meta.properties: a folder without the file has no properties", () => {
+Deno.test("meta.properties: reading returns null if the file is missing", () => {
   assertEquals(readMetaProperties(new MemoryFiles(), "/data"), null);
 });
 
-Deno.test("meta.properties: what no KRaft folder has is refused, naming the file", () => {
+Deno.test("meta.properties: an invalid or non-KRaft file is rejected with its path", () => {
   for (
     const [text, message] of [
       ["version=0\nbroker.id=0\ncluster.id=abc", "version 0"],

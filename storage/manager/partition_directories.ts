@@ -1,6 +1,6 @@
 /**
- * The folders of partitions in a node's log directories, as a start finds them, before any log is
- * opened. A directory whose disk fails meanwhile has none.
+ * The partition directories found in a node's log directories at startup, before any log is opened.
+ * A log directory whose disk fails during the scan is treated as empty.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
@@ -16,20 +16,19 @@ import {
   partitionDirectoryName,
 } from "../topic_partition.ts";
 
-/** A folder of a partition, or of the future log of one (KIP-113). */
+/** The directory of a partition's current or future log (KIP-113). */
 export interface LogFolder {
   readonly directory: LogDirectory;
   readonly name: string;
-  /** `TOPIC-N`: the folder's own name unless it is a future log's. */
+  /** `TOPIC-N`. Equals `name`, except for a future log. */
   readonly partition: string;
 }
 
-/** The whole path of a folder. */
 export function folderPath({ directory, name }: LogFolder): string {
   return joinPath(directory.path, name);
 }
 
-/** Runs what touches a directory, unless that is offline; what fails takes it offline. */
+/** Runs an operation on a log directory unless it is offline. A disk failure takes it offline. */
 export type InDirectory = (directory: LogDirectory, run: () => void) => void;
 
 export class LogFolders {
@@ -46,25 +45,28 @@ export class LogFolders {
     const found: LogFolder[] = [];
     for (const directory of this.directories) {
       this.inDirectory(directory, () => {
-        found.push(...find(directory.path).map((folder) => ({ directory, ...folder })));
+        found.push(...find(directory.path).map((dir) => ({ directory, ...dir })));
       });
     }
     return found;
   }
 
-  /** Partitions' folders that are there, in the order of the directories. */
+  /** Lists the directories of current logs, in `log.dirs` order. */
   current(): LogFolder[] {
     return this.ofKind("partition");
   }
 
-  /** Folders of a kind that are called as what they hold, in the order of the directories. */
+  /**
+   * Lists the directories of one kind, in `log.dirs` order. `partition` is set to the directory
+   * name.
+   */
   ofKind(kind: Exclude<FolderKind, "future">): LogFolder[] {
     return this.inEach((path) =>
       foldersOf(this.files, path, kind).map((name) => ({ name, partition: name }))
     );
   }
 
-  /** Folders of future logs that an earlier run left. */
+  /** Lists the future log directories left by an earlier run. */
   future(): LogFolder[] {
     return this.inEach((path) =>
       this.files.list(path).flatMap(({ name, isDirectory }) => {
@@ -78,53 +80,58 @@ export class LogFolders {
    * Whether a directory belongs to this topic. One whose topic ID is missing or torn does not: the ID is
    * fsynced before any record, so it holds nothing durable. A future log may lack the ID, as in Kafka.
    */
-  belongsTo(folder: LogFolder, topicId: string): boolean {
-    const isFuture = folder.name !== folder.partition;
-    let belongs = true; // Where that cannot be read, opening the log says what is wrong with it.
-    this.inDirectory(folder.directory, () => {
+  belongsTo(dir: LogFolder, topicId: string): boolean {
+    const isFuture = dir.name !== dir.partition;
+    let belongs = true; // If the ID is unreadable, opening the log reports the error.
+    this.inDirectory(dir.directory, () => {
       try {
-        const recorded = readPartitionMetadata(this.files, folderPath(folder));
+        const recorded = readPartitionMetadata(this.files, folderPath(dir));
         belongs = recorded === topicId ||
           (isFuture &&
-            (recorded === null || isPartitionMetadataTorn(this.files, folderPath(folder))));
+            (recorded === null || isPartitionMetadataTorn(this.files, folderPath(dir))));
       } catch (error) {
         if (!(error instanceof MalformedFileError)) throw error;
         // A future log that cannot be opened is deleted and copied again.
-        belongs = isFuture || !this.wasTornByCrash(folder);
+        belongs = isFuture || !this.wasTornByCrash(dir);
       }
     });
     return belongs;
   }
 
-  /** In a log that is known to have been fsynced, the same content is corruption, for the operator. */
-  private wasTornByCrash(folder: LogFolder): boolean {
-    const { clean, problems, recoveryPoints } = folder.directory.state;
-    const recoveryPoint = recoveryPoints.get(folder.partition)?.offset ?? 0;
+  /**
+   * If the log is known to have been fsynced, a torn file is corruption that the operator must
+   * repair.
+   */
+  private wasTornByCrash(dir: LogFolder): boolean {
+    const { clean, problems, recoveryPoints } = dir.directory.state;
+    const recoveryPoint = recoveryPoints.get(dir.partition)?.offset ?? 0;
     return !clean && problems.length === 0 && recoveryPoint === 0 &&
-      isPartitionMetadataTorn(this.files, folderPath(folder));
+      isPartitionMetadataTorn(this.files, folderPath(dir));
   }
 
-  /** Gives the folder of a future log, where there is no current one, the partition's own name. */
-  promote(folder: LogFolder): LogFolder {
-    this.rename(folder, folder.partition);
-    return { ...folder, name: folder.partition };
+  /**
+   * Renames a future log's directory to the partition name. The partition must have no current log.
+   */
+  promote(dir: LogFolder): LogFolder {
+    this.rename(dir, dir.partition);
+    return { ...dir, name: dir.partition };
   }
 
-  /** Renames a folder that no partition claims, so that its data stays. Returns its new name. */
-  putAside(folder: LogFolder): string {
-    return this.rename(folder, asideDirectoryName(folder.partition, "stray", this.random));
+  /** Renames an unassigned directory to a stray, which keeps its data. Returns the new name. */
+  putAside(dir: LogFolder): string {
+    return this.rename(dir, asideDirectoryName(dir.partition, "stray", this.random));
   }
 
   /** Renames a directory that is no longer needed, and removes it in the background. */
-  giveUp(folder: LogFolder): void {
-    const name = this.rename(folder, asideDirectoryName(folder.partition, "delete", this.random));
-    if (!folder.directory.isOffline) this.remove(folder.directory, folderPath({ ...folder, name }));
+  giveUp(dir: LogFolder): void {
+    const name = this.rename(dir, asideDirectoryName(dir.partition, "delete", this.random));
+    if (!dir.directory.isOffline) this.remove(dir.directory, folderPath({ ...dir, name }));
   }
 
-  private rename(folder: LogFolder, name: string): string {
-    const { directory } = folder;
+  private rename(dir: LogFolder, name: string): string {
+    const { directory } = dir;
     this.inDirectory(directory, () => {
-      this.files.rename(folderPath(folder), joinPath(directory.path, name));
+      this.files.rename(folderPath(dir), joinPath(directory.path, name));
     });
     return name;
   }

@@ -1,6 +1,6 @@
 /**
- * What is done for all logs of a node from time to time: checkpoints, retention, idle producers,
- * what has waited for `flush.ms`. Nothing of it touches a directory that is offline.
+ * A node's periodic log tasks: checkpoints, retention, producer expiration and `flush.ms`. Offline
+ * directories are never accessed.
  */
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -12,16 +12,16 @@ import { RetentionWork } from "./retention_work.ts";
 /** A visit usually costs less than yielding does. */
 const LOGS_PER_STEP = 16;
 
-/** How often what is done, in milliseconds. */
+/** The intervals of the periodic tasks. */
 export interface WorkIntervals {
   readonly checkpointIntervalMs: number;
   readonly startCheckpointIntervalMs: number;
   readonly highWatermarkIntervalMs: number;
   readonly producerExpiryIntervalMs: number;
-  /** How often is looked for logs that have waited for `flush.ms`. */
+  /** How often to check for logs that are due for an fsync (`flush.ms`). */
   readonly flushCheckIntervalMs: number;
   readonly retentionCheckIntervalMs: number;
-  /** How long after the start retention is enforced for the first time. */
+  /** Delay between startup and the first retention check. */
   readonly initialTaskDelayMs: number;
 }
 
@@ -96,7 +96,7 @@ export class PeriodicWork {
     }
   }
 
-  /** Deletes what the logs no longer keep; that of compacted ones is deleted by their cleaner. */
+  /** Deletes expired segments. The cleaner does this for compacted logs. */
   private enforceRetention(): void {
     this.retention.enforce(this.uncompacted());
   }
@@ -105,7 +105,7 @@ export class PeriodicWork {
     for (const log of this.context.logs()) if (!log.config.compact) yield log;
   }
 
-  /** Deletes what a log no longer keeps. */
+  /** Deletes one log's expired segments. */
   enforceRetentionOf(log: PartitionLog): void {
     this.retention.enforceOn(log);
   }

@@ -1,6 +1,6 @@
 /**
- * Deletes what the logs of a node no longer keep, bit by bit: a log may have thousands of old segments,
- * and a node thousands of logs, while clients wait for the event loop.
+ * Deletes expired segments incrementally. A log may have thousands of old segments and a node
+ * thousands of logs, and clients must not be blocked meanwhile.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -8,18 +8,18 @@ import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { Expired, RetentionReason } from "../log/retention.ts";
 
-/** How many logs are looked at in one turn of the event loop. */
-const LOGS_PER_TURN = 100;
+/** Maximum number of logs checked per event loop iteration. */
+const LOGS_PER_ITERATION = 100;
 
 export class RetentionWork {
-  /** Logs of which more is to be deleted than one turn allows, and how many segments have gone. */
+  /** Logs whose deletion spans several event loop iterations, with the segments deleted so far. */
   private readonly underWay = new Map<PartitionLog, Map<RetentionReason, number>>();
   private isPassing = false;
   private isResumeScheduled = false;
 
   constructor(private readonly clock: Clock, private readonly logger: LogOutput) {}
 
-  /** Looks at these logs, one after the other; does nothing while it still looks at others. */
+  /** Checks the logs in order. Does nothing if the previous pass is still running. */
   enforce(logs: Iterable<PartitionLog>): void {
     if (this.isPassing) return;
     this.isPassing = true;
@@ -27,8 +27,8 @@ export class RetentionWork {
   }
 
   private pass(logs: Iterator<PartitionLog>): void {
-    const untilMs = this.clock.monotonic() + STEP_MS_MAX;
-    for (let i = 0; i < LOGS_PER_TURN && this.clock.monotonic() < untilMs; i++) {
+    const deadlineMs = this.clock.monotonic() + STEP_MS_MAX;
+    for (let i = 0; i < LOGS_PER_ITERATION && this.clock.monotonic() < deadlineMs; i++) {
       const next = logs.next();
       if (next.done) {
         this.isPassing = false;
@@ -39,7 +39,7 @@ export class RetentionWork {
     this.clock.schedule(0, () => this.pass(logs));
   }
 
-  /** Deletes what a log no longer keeps. One whose disk fails has said so itself. */
+  /** Deletes a log's expired segments. The log reports its own disk failures. */
   enforceOn(log: PartitionLog): void {
     if (!this.underWay.has(log)) this.step(log, new Map());
   }
@@ -50,24 +50,26 @@ export class RetentionWork {
     this.isResumeScheduled = true;
     this.clock.schedule(0, () => {
       this.isResumeScheduled = false;
-      const untilMs = this.clock.monotonic() + STEP_MS_MAX;
-      for (const [log, gone] of this.underWay.entries().take(LOGS_PER_TURN)) {
-        this.step(log, gone);
-        if (this.clock.monotonic() >= untilMs) break;
+      const deadlineMs = this.clock.monotonic() + STEP_MS_MAX;
+      for (const [log, deleted] of this.underWay.entries().take(LOGS_PER_ITERATION)) {
+        this.step(log, deleted);
+        if (this.clock.monotonic() >= deadlineMs) break;
       }
       if (this.underWay.size > 0) this.resumeSoon();
     });
   }
 
-  private step(log: PartitionLog, gone: Map<RetentionReason, number>): void {
+  private step(log: PartitionLog, deleted: Map<RetentionReason, number>): void {
     const expired = this.deleteSome(log);
-    for (const { reason, count } of expired) gone.set(reason, (gone.get(reason) ?? 0) + count);
+    for (const { reason, count } of expired) {
+      deleted.set(reason, (deleted.get(reason) ?? 0) + count);
+    }
     if (expired.length > 0) {
-      this.underWay.set(log, gone);
+      this.underWay.set(log, deleted);
       return this.resumeSoon();
     }
     this.underWay.delete(log);
-    for (const [because, segments] of gone) {
+    for (const [because, segments] of deleted) {
       const { logStartOffset } = log;
       this.logger.info("old segments deleted", {
         log: log.name,
