@@ -31,7 +31,7 @@ interface Expected {
     readonly records: Readonly<Record<string, string>>;
     readonly users: readonly { name: string; mechanisms: string[] }[];
     readonly acls: readonly Readonly<Record<string, string>>[];
-    readonly offsets: readonly [partition: number, offset: string][];
+    readonly offsets: [partition: number, offset: string][];
     readonly schemas: readonly { subject: string; version: number }[];
     readonly level: unknown;
   };
