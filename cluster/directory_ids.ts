@@ -1,15 +1,15 @@
-/** The log directories of replicas by their ids, as the metadata knows them (KIP-858). */
+/** Log directory IDs in the cluster metadata (KIP-858). */
 import { uuidToBytes, ZERO_UUID } from "../protocol/codec/uuid.ts";
 import type { BrokerImage, MetadataImage, PartitionImage } from "./image/metadata_image.ts";
 
-/** Directory ids with a meaning of their own (`DirectoryId` in Kafka). */
+/** Reserved directory IDs (`DirectoryId` in Kafka). */
 export const MIGRATING_DIRECTORY = ZERO_UUID;
 export const UNASSIGNED_DIRECTORY = "AAAAAAAAAAAAAAAAAAAAAQ";
 export const LOST_DIRECTORY = "AAAAAAAAAAAAAAAAAAAAAg";
 
 const RESERVED_DIRECTORIES_END = 100n;
 
-/** Whether an id is kept for a meaning of its own: the first hundred (`DirectoryId.reserved`). */
+/** Returns true for the first 100 IDs, which are reserved (`DirectoryId.reserved`). */
 export function isReservedDirectory(id: string): boolean {
   const bytes = new Uint8Array(16);
   uuidToBytes(id, bytes, 0);
@@ -17,8 +17,8 @@ export function isReservedDirectory(id: string): boolean {
 }
 
 /**
- * Whether a replica lies in a directory that its broker has, as far as is known: it must, to lead
- * (`DirectoryId.isOnline`).
+ * Returns true unless the replica's directory is known to be offline. Only such a replica can be
+ * elected (`DirectoryId.isOnline`).
  */
 export function isInOnlineDirectory(
   image: MetadataImage,
@@ -29,16 +29,19 @@ export function isInOnlineDirectory(
   return directory !== undefined && isOnlineDirectory(image.brokers.get(replica), directory);
 }
 
-/** Whether a broker has the directory, as far as is known. */
+/** Returns true unless the broker is known not to have the directory. */
 export function isOnlineDirectory(broker: BrokerImage | undefined, directory: string): boolean {
   if (directory === LOST_DIRECTORY) return false;
   if (directory === UNASSIGNED_DIRECTORY || directory === MIGRATING_DIRECTORY) return true;
-  // Without directories the broker registered before it had to name them.
+  // A registration without directories predates KIP-858.
   const { directories = [] } = broker ?? {};
   return directories.length === 0 || directories.includes(directory);
 }
 
-/** The broker's directory where it has just one, else "to be assigned by the broker". */
+/**
+ * Returns the directory for a new replica: the broker's only one, or UNASSIGNED to let the broker
+ * choose.
+ */
 export function defaultDirectory(image: MetadataImage, brokerId: number): string {
   const broker = image.brokers.get(brokerId);
   if (broker === undefined) return UNASSIGNED_DIRECTORY;

@@ -1,50 +1,54 @@
 /**
- * Notices that a node hangs or is cut off, well before its session ends. Nodes that work together hear each other
- * several times a second, since fetches wait for half a second at most. Who falls silent is asked something; who
- * does not answer either counts as lost.
+ * Detects hung or isolated nodes well before their session times out. Connected nodes exchange
+ * messages several times per second, because a fetch waits at most 500 ms. A node that goes quiet
+ * is probed, and is reported as failed if it does not respond.
  *
- * On a busy machine everybody is slow. So it counts how long a node is silent as a rule, as TCP does for its
- * time-outs (RFC 6298), and time in which this node itself was held up counts for nobody.
+ * On a busy machine every node is slow, so the timeout adapts to each node's usual gap between
+ * messages, like TCP's retransmission timeout (RFC 6298). Time during which this process was paused
+ * is excluded.
  */
 import { type Clock, every, type Timer } from "../lib/async/clock.ts";
 
-/** How long a silence has to be at least, as a part of a session (`broker.session.timeout.ms`): 1.5 of 9 seconds. */
-const SESSION_SHARE = 1 / 6;
-
-/** Idle nodes hear each other every half second, and the word before the last counts: less says nothing. */
-const SILENCE_MS_MIN = 1_500;
-
-/** How often it is looked, and how long an answer may take at least, as parts of the least silence. */
-const CHECK_SHARE = 1 / 8;
-const ANSWER_SHARE = 1 / 10;
+/** The base timeout as a fraction of `broker.session.timeout.ms`: 1.5 s of the default 9 s. */
+const SESSION_FRACTION = 1 / 6;
 
 /**
- * However slow a node is as a rule, it gets no more than so many least silences: whoever writes has to wait for
- * it. Links that flap would make everybody seem slow.
+ * Idle nodes fetch every 500 ms, and a fetch only confirms the previous response, so a shorter gap
+ * proves nothing.
  */
-const PATIENCE_MAX = 1.5;
+const TIMEOUT_MS_MIN = 1_500;
 
-/** How much the last silence counts for what is usual. */
-const NEWS_SHARE = 1 / 8;
+/** The check interval and the minimum probe timeout, as fractions of the base timeout. */
+const CHECK_FRACTION = 1 / 8;
+const PROBE_TIMEOUT_FRACTION = 1 / 10;
 
-/** For how long a node may be silent, in milliseconds, if it is not slow as a rule. */
+/**
+ * Caps the adaptive timeout at this multiple of the base timeout, because producers block until a
+ * failed node is detected. Flapping links would otherwise inflate every timeout.
+ */
+const TIMEOUT_FACTOR_MAX = 1.5;
+
+/** Weight of the latest sample in the moving averages. */
+const SMOOTHING_FACTOR = 1 / 8;
+
+/** Returns the timeout for a node that is not usually slow. */
 export const silenceMsMax = (sessionMs: number) =>
-  Math.max(sessionMs * SESSION_SHARE, SILENCE_MS_MIN);
+  Math.max(sessionMs * SESSION_FRACTION, TIMEOUT_MS_MIN);
 
 class Peer {
-  /** The longest silence since the last look back. */
+  /** The longest gap between messages in the current sampling period. */
   private longestMs = 0;
-  /** How long it is silent as a rule, and by how much that changes. */
+  /** Moving averages of the longest gap and of its deviation. */
   private usualMs = 0;
   private spreadMs = 0;
-  /** When it was last heard without being asked. */
+  /** Time of the last message other than a probe response. */
   heardMs: number;
-  /** Since when a question is open; null where there is none. */
+  /** Time of the first unacknowledged probe, or null. */
   askedMs: number | null = null;
   isBeingAsked = false;
   isLost = false;
 
-  /** @param signMs When it was last heard, or answered, on the monotonic clock. */
+  /** @param lastContactMs Monotonic time of the last message or probe response. */
   constructor(public signMs: number) {
     this.heardMs = signMs;
   }
@@ -56,11 +60,14 @@ class Peer {
     this.isLost = false;
   }
 
-  /** One that hung is not slow: its silence counts for no more than `msMax`. */
+  /**
+   * Ends a sampling period. The sample is capped at `msMax` so that a hang does not make the node
+   * look slow.
+   */
   lookBack(msMax: number): void {
-    const longestMs = Math.min(this.longestMs, msMax);
-    this.spreadMs += (Math.abs(longestMs - this.usualMs) - this.spreadMs) * NEWS_SHARE;
-    this.usualMs += (longestMs - this.usualMs) * NEWS_SHARE;
+    const longestGapMs = Math.min(this.longestMs, msMax);
+    this.spreadMs += (Math.abs(longestGapMs - this.usualMs) - this.spreadMs) * SMOOTHING_FACTOR;
+    this.usualMs += (longestGapMs - this.usualMs) * SMOOTHING_FACTOR;
     this.longestMs = 0;
   }
 
@@ -73,9 +80,11 @@ export interface SilenceOptions {
   /** `broker.session.timeout.ms` */
   readonly sessionMs: () => number;
   readonly clock: Clock;
-  /** Asks a node whatever it can answer at once. */
+  /** Sends a request to which a healthy node responds immediately. */
   readonly ask: (id: number) => Promise<unknown>;
-  /** Told of a node that has fallen silent: again and again until it is heard, or this returns true. */
+  /**
+   * Called for an unresponsive node on every check, until the node responds or this returns true.
+   */
   readonly onSilent: (id: number) => boolean;
 }
 
@@ -87,21 +96,24 @@ export class Silence {
 
   constructor(private readonly options: SilenceOptions) {}
 
-  /** A node has said something: now or, if it is not watched yet, at `sinceMs`. */
+  /**
+   * Records a message from a node. `sinceMs` backdates the first contact with a node that is not
+   * tracked yet.
+   */
   heard(id: number, sinceMs = this.options.clock.monotonic()): void {
     const peer = this.peers.get(id);
     if (peer === undefined) {
-      const begun = new Peer(sinceMs);
-      this.peers.set(id, begun);
+      const added = new Peer(sinceMs);
+      this.peers.set(id, added);
       this.begin();
-      if (this.isDoubtful(begun)) void this.ask(id, begun);
+      if (this.isDoubtful(added)) void this.ask(id, added);
     } else {
       peer.noteSign(sinceMs);
       peer.heardMs = sinceMs;
     }
   }
 
-  /** Nothing is expected of a node any more. */
+  /** Stops tracking a node. */
   forget(id: number): void {
     this.peers.delete(id);
   }
@@ -109,7 +121,7 @@ export class Silence {
   private begin(): void {
     if (this.timer !== null) return;
     const { clock, sessionMs } = this.options;
-    const periodMs = silenceMsMax(sessionMs()) * CHECK_SHARE;
+    const periodMs = silenceMsMax(sessionMs()) * CHECK_FRACTION;
     this.checkedMs = this.lookedBackMs = clock.monotonic();
     this.timer = every(clock, periodMs, () => this.check(periodMs));
   }
@@ -117,47 +129,51 @@ export class Silence {
   private check(periodMs: number): void {
     const { clock, sessionMs } = this.options;
     const nowMs = clock.monotonic();
-    // What was sent meanwhile has yet to be read.
-    const heldUpMs = Math.max(0, nowMs - this.checkedMs - periodMs);
+    // If this process was paused, messages sent in that time have not been read yet.
+    const pausedMs = Math.max(0, nowMs - this.checkedMs - periodMs);
     this.checkedMs = nowMs;
-    const leastMs = silenceMsMax(sessionMs());
-    const isLookingBack = nowMs - this.lookedBackMs >= leastMs;
-    if (isLookingBack) this.lookedBackMs = nowMs;
+    const baseTimeoutMs = silenceMsMax(sessionMs());
+    const isSampleDue = nowMs - this.lookedBackMs >= baseTimeoutMs;
+    if (isSampleDue) this.lookedBackMs = nowMs;
     for (const [id, peer] of this.peers) {
-      peer.signMs += heldUpMs;
-      if (peer.askedMs !== null) peer.askedMs += heldUpMs;
-      if (isLookingBack) peer.lookBack(leastMs);
-      // Long gone, or with nothing to say.
+      peer.signMs += pausedMs;
+      if (peer.askedMs !== null) peer.askedMs += pausedMs;
+      if (isSampleDue) peer.lookBack(baseTimeoutMs);
+      // The node is long dead or no longer sends anything here.
       if (nowMs - peer.heardMs > sessionMs()) this.forget(id);
-      else if (!peer.isLost) this.follow(id, peer, nowMs, leastMs);
+      else if (!peer.isLost) this.follow(id, peer, nowMs, baseTimeoutMs);
     }
     if (this.peers.size === 0) this.stop();
   }
 
-  private follow(id: number, peer: Peer, nowMs: number, leastMs: number): void {
-    const silentMs = nowMs - peer.signMs;
-    const isUnanswered = peer.askedMs !== null && nowMs - peer.askedMs >= leastMs * ANSWER_SHARE;
-    const patienceMs = Math.min(Math.max(leastMs, peer.patienceMs), leastMs * PATIENCE_MAX);
-    if (isUnanswered && silentMs >= patienceMs) {
+  private follow(id: number, peer: Peer, nowMs: number, baseTimeoutMs: number): void {
+    const gapMs = nowMs - peer.signMs;
+    const hasProbeTimedOut = peer.askedMs !== null &&
+      nowMs - peer.askedMs >= baseTimeoutMs * PROBE_TIMEOUT_FRACTION;
+    const timeoutMs = Math.min(
+      Math.max(baseTimeoutMs, peer.patienceMs),
+      baseTimeoutMs * TIMEOUT_FACTOR_MAX,
+    );
+    if (hasProbeTimedOut && gapMs >= timeoutMs) {
       peer.isLost = this.options.onSilent(id);
     } else if (this.isDoubtful(peer)) void this.ask(id, peer);
   }
 
-  private isDoubtful({ signMs }: Peer): boolean {
+  private isDoubtful({ signMs: lastContactMs }: Peer): boolean {
     const { clock, sessionMs } = this.options;
-    return clock.monotonic() - signMs >= silenceMsMax(sessionMs()) / 2;
+    return clock.monotonic() - lastContactMs >= silenceMsMax(sessionMs()) / 2;
   }
 
   private async ask(id: number, peer: Peer): Promise<void> {
-    const { clock, ask } = this.options;
+    const { clock, ask: probe } = this.options;
     peer.askedMs ??= clock.monotonic();
     if (peer.isBeingAsked) return;
     peer.isBeingAsked = true;
     try {
-      await ask(id);
+      await probe(id);
       peer.noteSign(clock.monotonic());
     } catch {
-      // Only an answer counts: it is asked again.
+      // Only a response counts as contact. The next check probes again.
     } finally {
       peer.isBeingAsked = false;
     }

@@ -5,8 +5,8 @@ import { Silence } from "./failure_detector.ts";
 
 const SESSION_MS = 9_000;
 
-/** Nodes that are heard every `everyMs`, until they hang, and answer after `answerMs`. */
-class Heard {
+/** Simulates nodes that respond to probes after `responseMs` unless they hang. */
+class Fixture {
   readonly clock = new ManualClock();
   readonly lost: number[] = [];
   readonly hanging = new Set<number>();
@@ -24,7 +24,10 @@ class Heard {
     );
   }
 
-  /** Lets time pass in which some speak. Returns who was lost. */
+  /**
+   * Advances time while the `speaking` nodes send a message every `everyMs`. Returns the nodes
+   * reported as failed.
+   */
   async pass(ms: number, { speaking = [] as number[], everyMs = 500 } = {}): Promise<number[]> {
     for (let passed = 0; passed < ms; passed += 50) {
       if (passed % everyMs === 0) { for (const id of speaking) this.silence.heard(id); }
@@ -35,50 +38,54 @@ class Heard {
   }
 }
 
-Deno.test("silence: who says nothing and does not answer is lost, once, and may come back", async () => {
-  const heard = new Heard();
-  assertEquals(await heard.pass(20_000, { speaking: [2, 3] }), []);
-  heard.hanging.add(2);
-  assertEquals(await heard.pass(500, { speaking: [3] }), []);
-  assertEquals(await heard.pass(1_500, { speaking: [3] }), [2]);
-  assertEquals(await heard.pass(4_000, { speaking: [3] }), []);
-  await heard.pass(4_000, { speaking: [2, 3] });
-  assertEquals(await heard.pass(2_500, { speaking: [3] }), [2], "having hung makes nobody slow");
+Deno.test("FailureDetector: reports an unresponsive node once, and again only after it has recovered", async () => {
+  const fixture = new Fixture();
+  assertEquals(await fixture.pass(20_000, { speaking: [2, 3] }), []);
+  fixture.hanging.add(2);
+  assertEquals(await fixture.pass(500, { speaking: [3] }), []);
+  assertEquals(await fixture.pass(1_500, { speaking: [3] }), [2]);
+  assertEquals(await fixture.pass(4_000, { speaking: [3] }), []);
+  await fixture.pass(4_000, { speaking: [2, 3] });
+  assertEquals(
+    await fixture.pass(2_500, { speaking: [3] }),
+    [2],
+    "a hang does not increase the timeout",
+  );
 });
 
-Deno.test("silence: who answers lives, however little it says", async () => {
-  const heard = new Heard();
-  await heard.pass(1_000, { speaking: [2] });
-  assertEquals(await heard.pass(20_000), []);
+Deno.test("FailureDetector: an idle node that responds to probes is not reported", async () => {
+  const fixture = new Fixture();
+  await fixture.pass(1_000, { speaking: [2] });
+  assertEquals(await fixture.pass(20_000), []);
 });
 
-Deno.test("silence: who is slow as a rule gets more time", async () => {
-  const heard = new Heard();
-  heard.answerMs = Infinity;
-  assertEquals(await heard.pass(60_000, { speaking: [2], everyMs: 1_200 }), []);
-  heard.hanging.add(2);
-  assertEquals(await heard.pass(800), []);
-  assertEquals(await heard.pass(2_000), [2]);
+Deno.test("FailureDetector: a consistently slow node gets a longer timeout", async () => {
+  const fixture = new Fixture();
+  fixture.answerMs = Infinity;
+  assertEquals(await fixture.pass(60_000, { speaking: [2], everyMs: 1_200 }), []);
+  fixture.hanging.add(2);
+  assertEquals(await fixture.pass(800), []);
+  assertEquals(await fixture.pass(2_000), [2]);
 });
 
-Deno.test("silence: a node whose link has flapped is lost as soon as a very slow one", async () => {
-  const heard = new Heard();
-  heard.answerMs = Infinity;
+Deno.test("FailureDetector: the timeout stays capped after a link has flapped", async () => {
+  const fixture = new Fixture();
+  fixture.answerMs = Infinity;
   for (let i = 0; i < 20; i++) {
-    heard.hanging.add(2);
-    await heard.pass(1_400);
-    heard.hanging.delete(2);
-    await heard.pass(500, { speaking: [2] });
+    fixture.hanging.add(2);
+    await fixture.pass(1_400);
+    fixture.hanging.delete(2);
+    await fixture.pass(500, { speaking: [2] });
   }
-  heard.hanging.add(2);
-  assertEquals(await heard.pass(2_500), [2]);
+  fixture.hanging.add(2);
+  assertEquals(await fixture.pass(2_500), [2]);
 });
 
-Deno.test("silence: time in which this node was held up counts for nobody", async () => {
-  const heard = new Heard();
-  await heard.pass(1_000, { speaking: [2] });
-  heard.hanging.add(2);
-  heard.clock.jump(5_000);
-  assertEquals(await heard.pass(500), []);
-  assertEquals(await heard.pass(1_500), [2]);
+Deno.test("FailureDetector: a local pause does not count against other nodes", async () => {
+  const fixture = new Fixture();
+  await fixture.pass(1_000, { speaking: [2] });
+  fixture.hanging.add(2);
+  fixture.clock.jump(5_000);
+  assertEquals(await fixture.pass(500), []);
+  assertEquals(await fixture.pass(1_500), [2]);
 });

@@ -1,6 +1,6 @@
 /**
- * Feature levels (KIP-584): which ones this program supports, which a new cluster begins with, and
- * what a metadata version means for the records that are written.
+ * Feature levels (KIP-584): the supported ranges, the levels of a new cluster, and the record
+ * versions that each metadata version uses.
  */
 import { KafkaError } from "../protocol/errors.ts";
 import type { FeatureRange, MetadataImage } from "./image/metadata_image.ts";
@@ -9,7 +9,7 @@ export const METADATA_VERSION = "metadata.version";
 export const KRAFT_VERSION = "kraft.version";
 export const ELR_VERSION = "eligible.leader.replicas.version";
 
-/** Metadata versions in which something changed that concerns what is written. */
+/** Metadata versions that affect the records written. */
 const IBP_3_4_IV0 = 8;
 const IBP_3_6_IV0 = 12;
 const IBP_3_6_IV1 = 13;
@@ -17,7 +17,7 @@ const IBP_3_7_IV2 = 17;
 const IBP_4_0_IV1 = 23;
 export const IBP_4_3_IV0 = 30;
 
-/** What ApiVersions and registrations name, as Kafka 4.3.1 does. */
+/** The ranges advertised in ApiVersions and in registrations, the same as Kafka 4.3.1's. */
 export const SUPPORTED_FEATURES: readonly FeatureRange[] = [
   { name: "group.version", min: 0, max: 1 },
   { name: KRAFT_VERSION, min: 0, max: 1 },
@@ -38,14 +38,15 @@ export const BOOTSTRAP_FEATURES: readonly (readonly [name: string, level: number
   ["transaction.version", 2],
 ];
 
-/** Levels of other features that a feature needs from level 1 on. */
+/** The level of another feature that a feature requires from level 1. */
 export const FEATURE_DEPENDENCIES: ReadonlyMap<string, { name: string; level: number }> = new Map([
   [ELR_VERSION, { name: METADATA_VERSION, level: IBP_4_0_IV1 }],
 ]);
 
 /**
- * Throws UNSUPPORTED_VERSION where the cluster uses a level that this program does not know. The controller
- * would refuse such a broker, too, but its answer has no room for the reason.
+ * Throws UNSUPPORTED_VERSION if the cluster uses a feature level that this release does not
+ * support. The controller would also reject the registration, but its response cannot carry the
+ * reason.
  */
 export function requireKnownLevels(image: MetadataImage): void {
   for (const [feature, level] of image.features) {
@@ -54,20 +55,20 @@ export function requireKnownLevels(image: MetadataImage): void {
     throw new KafkaError(
       "UNSUPPORTED_VERSION",
       `this release does not support level ${level} of ${feature}, which the cluster uses; ` +
-        "start a newer one",
+        "upgrade this node",
     );
   }
 }
 
-/** Metadata versions that brought new records or fields (`MetadataVersion.didMetadataChange`). */
+/** Metadata versions that added records or fields (`MetadataVersion.didMetadataChange`). */
 const METADATA_CHANGES: readonly number[] = [7, 8, 11, 13, 14, 15, 17, 23, 30];
 
-/** Whether records may have been written from `low` to `high` that `low` does not know. */
+/** Whether version `high` may write records that version `low` cannot read. */
 export function isMetadataChangedBetween(low: number, high: number): boolean {
   return METADATA_CHANGES.some((version) => version > low && version <= high);
 }
 
-/** The metadata version in force; the oldest supported one where none is finalised. */
+/** Returns the finalized metadata version, or the oldest supported one if none is finalized. */
 export function metadataVersion(image: MetadataImage): number {
   return image.features.get(METADATA_VERSION) ?? 7;
 }
@@ -77,17 +78,17 @@ export function areTransactionsSupported(metadataVersion: number): boolean {
   return metadataVersion >= IBP_3_6_IV1;
 }
 
-/** Whether a leader's epoch grows when the in-sync set shrinks, as older brokers need (KAFKA-15021). */
+/** Whether shrinking the ISR bumps the leader epoch, as older brokers require (KAFKA-15021). */
 export function isEpochBumpedOnShrink(image: MetadataImage): boolean {
   return metadataVersion(image) < IBP_3_6_IV0;
 }
 
-/** Whether eligible leader replicas are kept (KIP-966). */
+/** Whether eligible leader replicas are tracked (KIP-966). */
 export function isElrEnabled(image: MetadataImage): boolean {
   return metadataVersion(image) >= IBP_4_0_IV1 && (image.features.get(ELR_VERSION) ?? 0) > 0;
 }
 
-/** Whether partitions say in which directory each replica is (KIP-858). */
+/** Whether partition records include the log directory of each replica (KIP-858). */
 export function areDirectoriesAssigned(image: MetadataImage): boolean {
   return metadataVersion(image) >= IBP_3_7_IV2;
 }

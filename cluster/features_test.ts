@@ -17,19 +17,19 @@ function imageAt(level: number, elr = 0): MetadataImage {
   return { ...EMPTY_IMAGE, features: new Map([[METADATA_VERSION, level], [ELR_VERSION, elr]]) };
 }
 
-Deno.test("features: a new cluster begins with the highest level of each, in what is supported", () => {
+Deno.test("features: a new cluster starts with the highest supported level of each feature", () => {
   const supported = new Map(SUPPORTED_FEATURES.map(({ name, max }) => [name, max]));
-  // kraft.version is kept in control records; 0 is that of static voters.
+  // kraft.version is stored in control records; level 0 means static voters.
   supported.delete("kraft.version");
   assertEquals(new Map(BOOTSTRAP_FEATURES), supported);
 });
 
-Deno.test("features: a cluster without a metadata version has the oldest", () => {
+Deno.test("features: metadata.version defaults to the oldest supported level", () => {
   assertEquals(metadataVersion(EMPTY_IMAGE), 7);
   assertEquals(metadataVersion(imageAt(30)), 30);
 });
 
-Deno.test("features: what records may say grows with the metadata version", () => {
+Deno.test("features: record versions and capabilities follow metadata.version", () => {
   const levels = [7, 8, 16, 17, 22, 23, 29, 30].map((level) => imageAt(level, 1));
   assertEquals(levels.map(registerBrokerRecordVersion), [1, 2, 2, 3, 3, 3, 3, 4]);
   assertEquals(levels.map(partitionRecordVersion), [0, 0, 0, 1, 1, 2, 2, 2]);
@@ -39,7 +39,7 @@ Deno.test("features: what records may say grows with the metadata version", () =
   assertEquals(from(isCordoningSupported), 7);
 });
 
-Deno.test("features: eligible leader replicas need their own level as well", () => {
+Deno.test("features: ELR also requires its own feature level", () => {
   assertEquals(isElrEnabled(imageAt(30, 0)), false);
   assertEquals(isElrEnabled(imageAt(30, 1)), true);
 });

@@ -1,29 +1,31 @@
 /**
- * What one change of a partition (its in-sync set, replicas, an election) comes to, as a
- * PartitionChangeRecord: completes reassignments, keeps eligible leader replicas (KIP-966), elects
- * a leader. Pure (`PartitionChangeBuilder` in Kafka).
+ * Builds the PartitionChangeRecord for a change to a partition's ISR, replicas or leader
+ * (`PartitionChangeBuilder` in Kafka). Completes reassignments, maintains the ELR (KIP-966) and
+ * elects a leader. Pure.
  */
 import { type MetadataRecord, metadataRecord } from "../protocol/metadata_records/mod.ts";
 import { LeaderRecoveryState, NO_LEADER, type PartitionImage } from "./image/metadata_image.ts";
 
-/** Who may be elected: the preferred replica, any in sync, or in the end anybody alive. */
+/**
+ * The election type: the preferred replica, any ISR member, or any live replica as a last resort.
+ */
 export type Election = "preferred" | "online" | "unclean";
 
 export interface PartitionChangeContext {
   readonly topicId: string;
   readonly partitionId: number;
   readonly isAcceptableLeader: (replica: number) => boolean;
-  /** `min.insync.replicas`; a partition with fewer replicas needs all of them. */
+  /** `min.insync.replicas`. The effective value is capped at the replication factor. */
   readonly minIsr: number;
   readonly elrEnabled: boolean;
   readonly recordVersion: number;
   readonly directoriesAssigned: boolean;
   readonly epochBumpedOnShrink: boolean;
-  /** The directory of a replica that is new to the partition. */
+  /** Returns the log directory for a newly added replica. */
   readonly defaultDirectory: (replica: number) => string;
 }
 
-/** What is to become of the partition; what is not given stays. */
+/** The target state of a partition. Omitted fields are unchanged. */
 export interface PartitionTarget {
   readonly isr?: readonly number[];
   readonly replicas?: readonly number[];
@@ -31,14 +33,14 @@ export interface PartitionTarget {
   readonly adding?: readonly number[];
   readonly election?: Election;
   readonly uncleanShutdownReplicas?: readonly number[];
-  /** One of them that is known to have nothing: its disk was replaced. */
+  /** One of `uncleanShutdownReplicas` that has no data because its disk was replaced. */
   readonly emptiedReplica?: number;
   readonly leaderRecoveryState?: number;
   /** New directories, by replica. */
   readonly directories?: ReadonlyMap<number, string>;
 }
 
-/** The record's fields that say something; the others keep their "no change". */
+/** The record fields that change. The others keep their "no change" defaults. */
 interface Change {
   isr?: readonly number[];
   leader?: number;
@@ -53,7 +55,7 @@ interface Change {
 
 export type PartitionChangeRecord = Extract<MetadataRecord, { type: "PartitionChangeRecord" }>;
 
-/** The record for the change, or null where nothing changes. */
+/** Returns the change record, or null if nothing changes. */
 export function changePartition(
   partition: PartitionImage,
   target: PartitionTarget,
@@ -102,8 +104,8 @@ class PartitionChange {
     // A leader elected from the ELR commits alone if the minimum is 1, so the other members fall behind.
     if (!clean || this.canCommit) this.elr = this.lastKnownElr = [];
     if (!same(this.elr, partition.elr)) change.eligibleLeaderReplicas = this.elr;
-    const mayShrinkToNone = this.isr.length > 0 || this.context.elrEnabled;
-    if (clean && mayShrinkToNone && !same(this.isr, partition.isr)) change.isr = this.isr;
+    const isIsrAllowed = this.isr.length > 0 || this.context.elrEnabled;
+    if (clean && isIsrAllowed && !same(this.isr, partition.isr)) change.isr = this.isr;
     this.bumpEpochForShrunkIsr();
     this.noteLastKnownElr();
     this.noteAssignment();
@@ -118,7 +120,10 @@ class PartitionChange {
     return this.isr.length >= Math.min(this.context.minIsr, this.replicas.length);
   }
 
-  /** A reassignment is complete once all added replicas are in sync and one stays that was not removed. */
+  /**
+   * Completes a reassignment once all adding replicas are in the ISR and the ISR would not become
+   * empty.
+   */
   private completeReassignment(): void {
     const { removing, adding } = this;
     if (removing.length === 0 && adding.length === 0) return;
@@ -135,8 +140,8 @@ class PartitionChange {
   }
 
   /**
-   * Below the minimum of in-sync replicas nothing is committed, so those that leave the set stay eligible as
-   * leaders. After an unclean stop they are only remembered.
+   * Nothing is committed while the ISR is below the minimum, so replicas that leave it join the
+   * ELR. After an unclean shutdown they join the last known ELR instead.
    */
   private populateElr(): void {
     const { partition, replicas, isr, context: { elrEnabled } } = this;
@@ -149,7 +154,7 @@ class PartitionChange {
       .filter((replica) => !this.elr.includes(replica) && replica !== this.target.emptiedReplica);
   }
 
-  /** Leaders come from the in-sync set; from the eligible ones where that is empty. */
+  /** A leader must be in the ISR, or in the ELR if the ISR is empty. */
   private isValidLeader(replica: number): boolean {
     const eligible = this.isr.includes(replica) ||
       (this.isr.length === 0 && this.elr.includes(replica));
@@ -179,8 +184,9 @@ class PartitionChange {
   }
 
   /**
-   * A partition's only replica leads again after an unclean shutdown. If there are other replicas,
-   * they may hold records that it has lost, so the brokers compare their logs first (ADR 11).
+   * A partition's only replica is re-elected after an unclean shutdown. If there are other
+   * replicas, they may hold records that it has lost, so the brokers compare their logs first (ADR
+   * 11).
    */
   private canElectLastKnownLeader(): boolean {
     const { isr, elr, lastKnownElr, replicas } = this;
@@ -203,7 +209,7 @@ class PartitionChange {
     }
   }
 
-  /** A replica that is taken away must notice: the leader epoch grows (KAFKA-14190). */
+  /** Bumps the leader epoch if a replica is removed, so that the replica notices (KAFKA-14190). */
   private bumpEpochForLostReplicas(): void {
     if (this.change.leader !== undefined) return;
     const lost = this.partition.replicas.some((replica) => !this.replicas.includes(replica));
@@ -229,8 +235,8 @@ class PartitionChange {
   }
 
   private directoryOf(replica: number): string {
-    const given = this.target.directories?.get(replica);
-    if (given !== undefined) return given;
+    const requested = this.target.directories?.get(replica);
+    if (requested !== undefined) return requested;
     const known = this.partition.replicas.indexOf(replica);
     return known < 0 ? this.context.defaultDirectory(replica) : this.partition.directories[known];
   }

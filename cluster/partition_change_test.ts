@@ -12,7 +12,7 @@ import { directoryOf, idOf } from "./testing/test_cluster.ts";
 
 const TOPIC_ID = idOf(1);
 
-/** A partition that 1 leads, with replicas 1, 2 and 3 in sync, changed as given. */
+/** Returns a partition with leader 1 and ISR [1, 2, 3], with the given overrides. */
 function partitionOf(fields: Partial<PartitionImage> = {}): PartitionImage {
   const { replicas = [1, 2, 3] } = fields;
   return {
@@ -31,16 +31,16 @@ function partitionOf(fields: Partial<PartitionImage> = {}): PartitionImage {
   };
 }
 
-interface Facts extends Partial<PartitionChangeContext> {
-  /** Replicas that are alive; all of them where absent. */
+interface ContextOverrides extends Partial<PartitionChangeContext> {
+  /** The live replicas (default: all). */
   readonly alive?: readonly number[];
 }
 
-/** The fields of the change's record that say something; null where there is no record. */
+/** Returns the non-default fields of the change record, or null if there is no record. */
 function changeOf(
   partition: PartitionImage,
   target: PartitionTarget,
-  { alive, ...facts }: Facts = {},
+  { alive, ...overrides }: ContextOverrides = {},
 ): Partial<MetadataRecordData<"PartitionChangeRecord">> | null {
   const record = changePartition(partition, target, {
     topicId: TOPIC_ID,
@@ -52,7 +52,7 @@ function changeOf(
     directoriesAssigned: true,
     epochBumpedOnShrink: false,
     defaultDirectory: directoryOf,
-    ...facts,
+    ...overrides,
   });
   if (record === null) return null;
   assert(record.type === "PartitionChangeRecord");
@@ -61,23 +61,25 @@ function changeOf(
     topicId: TOPIC_ID,
     partitionId: 3,
   });
-  const silent = new Map(Object.entries(none));
-  const said = Object.entries(record.data).filter(([name, value]) => silent.get(name) !== value);
-  return Object.fromEntries(said);
+  const defaults = new Map(Object.entries(none));
+  const changed = Object.entries(record.data).filter(([name, value]) =>
+    defaults.get(name) !== value
+  );
+  return Object.fromEntries(changed);
 }
 
-Deno.test("partition change: where nothing changes there is no record", () => {
+Deno.test("changePartition: returns null if nothing changes", () => {
   assertEquals(changeOf(partitionOf(), {}), null);
   assertEquals(changeOf(partitionOf(), { isr: [1, 2, 3], election: "preferred" }), null);
   assertEquals(changeOf(partitionOf({ leader: -1 }), {}, { alive: [] }), null);
 });
 
-Deno.test("partition change: a leader that stays in sync stays", () => {
+Deno.test("changePartition: keeps a leader that stays in the ISR", () => {
   assertEquals(changeOf(partitionOf(), { isr: [1, 2] }), { isr: [1, 2] });
   assertEquals(changeOf(partitionOf({ leader: 2 }), { isr: [1, 2] }), { isr: [1, 2] });
 });
 
-Deno.test("partition change: the first replica in sync that lives becomes leader", () => {
+Deno.test("changePartition: elects the first live ISR member", () => {
   assertEquals(changeOf(partitionOf(), { isr: [2, 3] }), { isr: [2, 3], leader: 2 });
   assertEquals(changeOf(partitionOf(), { isr: [2, 3] }, { alive: [3] }), {
     isr: [2, 3],
@@ -86,7 +88,7 @@ Deno.test("partition change: the first replica in sync that lives becomes leader
   assertEquals(changeOf(partitionOf(), {}, { alive: [2, 3] }), { leader: 2 });
 });
 
-Deno.test("partition change: a preferred election gives the lead to the first replica", () => {
+Deno.test("changePartition: a preferred election elects the first replica if it is live and in the ISR", () => {
   const partition = partitionOf({ leader: 3 });
   assertEquals(changeOf(partition, { election: "preferred" }), { leader: 1 });
   assertEquals(changeOf(partition, { election: "online" }), null);
@@ -95,38 +97,38 @@ Deno.test("partition change: a preferred election gives the lead to the first re
   assertEquals(changeOf(outOfSync, { election: "preferred" }), null);
 });
 
-Deno.test("partition change: without anybody in sync the partition has no leader", () => {
+Deno.test("changePartition: the partition is leaderless without a live ISR member", () => {
   const change = changeOf(partitionOf({ isr: [1] }), {}, { alive: [2, 3], elrEnabled: false });
   assertEquals(change, { leader: -1 });
 });
 
-Deno.test("partition change: an unclean election takes anybody alive, who must recover", () => {
+Deno.test("changePartition: an unclean election elects any live replica as RECOVERING", () => {
   const partition = partitionOf({ isr: [1] });
   const expected = {
     isr: [2],
     leader: 2,
     leaderRecoveryState: LeaderRecoveryState.RECOVERING,
   };
-  const facts = { alive: [2, 3], elrEnabled: false };
-  assertEquals(changeOf(partition, { election: "unclean" }, facts), expected);
+  const overrides = { alive: [2, 3], elrEnabled: false };
+  assertEquals(changeOf(partition, { election: "unclean" }, overrides), expected);
   const again = partitionOf({ isr: [1], leaderRecoveryState: LeaderRecoveryState.RECOVERING });
-  assertEquals(changeOf(again, { election: "unclean" }, facts), { isr: [2], leader: 2 });
-  assertEquals(changeOf(partition, { election: "unclean" }, { ...facts, alive: [] }), {
+  assertEquals(changeOf(again, { election: "unclean" }, overrides), { isr: [2], leader: 2 });
+  assertEquals(changeOf(partition, { election: "unclean" }, { ...overrides, alive: [] }), {
     leader: -1,
   });
 });
 
-Deno.test("partition change: an unclean election still prefers who is in sync", () => {
+Deno.test("changePartition: an unclean election prefers an ISR member", () => {
   const partition = partitionOf({ isr: [1, 3] });
   assertEquals(changeOf(partition, { election: "unclean" }, { alive: [2, 3] }), { leader: 3 });
 });
 
-Deno.test("partition change: without ELR the last replica stays in sync though it is gone", () => {
-  const facts = { elrEnabled: false, alive: [] };
-  assertEquals(changeOf(partitionOf({ isr: [1] }), { isr: [] }, facts), { leader: -1 });
+Deno.test("changePartition: without ELR, the last replica stays in the ISR even if it is dead", () => {
+  const overrides = { elrEnabled: false, alive: [] };
+  assertEquals(changeOf(partitionOf({ isr: [1] }), { isr: [] }, overrides), { leader: -1 });
 });
 
-Deno.test("ELR: below the minimum, who leaves the in-sync set stays eligible", () => {
+Deno.test("ELR: replicas that leave an ISR below the minimum join the ELR", () => {
   assertEquals(changeOf(partitionOf(), { isr: [1] }), {
     isr: [1],
     eligibleLeaderReplicas: [2, 3],
@@ -134,7 +136,7 @@ Deno.test("ELR: below the minimum, who leaves the in-sync set stays eligible", (
   assertEquals(changeOf(partitionOf(), { isr: [1, 2] }), { isr: [1, 2] });
 });
 
-Deno.test("ELR: the last of all leaves the set empty, eligible and remembered", () => {
+Deno.test("ELR: the last ISR member joins the ELR and becomes the last known leader", () => {
   const alone = partitionOf({ replicas: [1], isr: [1] });
   assertEquals(changeOf(alone, { isr: [] }, { minIsr: 1, alive: [] }), {
     isr: [],
@@ -151,7 +153,7 @@ Deno.test("ELR: the last of all leaves the set empty, eligible and remembered", 
   });
 });
 
-Deno.test("ELR: who is eligible leads again once it lives, and is in sync then", () => {
+Deno.test("ELR: a live ELR member is elected and moves to the ISR", () => {
   const waiting = partitionOf({ isr: [], elr: [2, 3], leader: -1, lastKnownElr: [2] });
   assertEquals(changeOf(waiting, {}, { alive: [3] }), {
     isr: [3],
@@ -162,12 +164,12 @@ Deno.test("ELR: who is eligible leads again once it lives, and is in sync then",
   assertEquals(changeOf(waiting, {}, { alive: [1] }), null);
 });
 
-Deno.test("ELR: with the minimum in sync nobody else is eligible", () => {
+Deno.test("ELR: is cleared when the ISR reaches the minimum", () => {
   const low = partitionOf({ isr: [1], elr: [2, 3] });
   assertEquals(changeOf(low, { isr: [1, 3] }), { isr: [1, 3], eligibleLeaderReplicas: [] });
 });
 
-Deno.test("ELR: a replica that was killed is neither in sync nor eligible", () => {
+Deno.test("ELR: an unclean shutdown removes a replica from the ISR and the ELR", () => {
   const killed = { isr: [1], uncleanShutdownReplicas: [2] };
   assertEquals(changeOf(partitionOf({ isr: [1, 2] }), killed), { isr: [1], lastKnownElr: [2] });
   const eligible = partitionOf({ isr: [1], elr: [2, 3] });
@@ -194,7 +196,7 @@ Deno.test("ELR: an unclean election prefers a last known eligible replica", () =
   assertEquals(changeOf(lost, { election: "unclean" }, { alive: [1] })?.leader, 1);
 });
 
-Deno.test("ELR: all who had everything before an unclean stop are remembered, and none leads alone", () => {
+Deno.test("ELR: after unclean shutdowns, all complete replicas are in the last known ELR and none is elected", () => {
   const kill = (partition: PartitionImage, id: number) =>
     after(partition, {
       isr: partition.isr.filter((replica) => replica !== id),
@@ -206,14 +208,14 @@ Deno.test("ELR: all who had everything before an unclean stop are remembered, an
   assertEquals([kill(waiting, 3).leader, kill(waiting, 3).lastKnownElr], [-1, [1, 3]]);
 });
 
-Deno.test("ELR: they are remembered under a new leader, until the minimum is in sync", () => {
+Deno.test("ELR: the last known ELR is kept under a new leader until the ISR reaches the minimum", () => {
   const waiting = partitionOf({ isr: [], leader: -1, lastKnownElr: [2, 1] });
   const led = after(waiting, { isr: [1] }, {});
   assertEquals([led.leader, led.lastKnownElr], [1, [2]]);
   assertEquals(changeOf(led, { isr: [1, 3] }), { isr: [1, 3], lastKnownElr: [] });
 });
 
-Deno.test("ELR: a partition with fewer replicas than the minimum needs only those", () => {
+Deno.test("ELR: the minimum is capped at the replication factor", () => {
   const lone = partitionOf({ replicas: [1, 2], isr: [1], elr: [2] });
   assertEquals(changeOf(lone, { isr: [1, 2] }, { minIsr: 3 }), {
     isr: [1, 2],
@@ -221,7 +223,7 @@ Deno.test("ELR: a partition with fewer replicas than the minimum needs only thos
   });
 });
 
-Deno.test("ELR: an unclean election makes the eligible ones void", () => {
+Deno.test("ELR: is cleared by an unclean election", () => {
   const partition = partitionOf({ isr: [], elr: [3], leader: -1, lastKnownElr: [2, 3] });
   assertEquals(changeOf(partition, { election: "unclean" }, { alive: [1] }), {
     isr: [1],
@@ -232,14 +234,14 @@ Deno.test("ELR: an unclean election makes the eligible ones void", () => {
   });
 });
 
-Deno.test("ELR: once the feature is off, what it had noted goes", () => {
+Deno.test("ELR: is cleared if the feature is disabled", () => {
   const change = changeOf(partitionOf({ isr: [1], elr: [2] }), {}, { elrEnabled: false });
   assertEquals(change, { eligibleLeaderReplicas: [] });
 });
 
-Deno.test("reassignment: new replicas are added first, the old ones go once those are in sync", () => {
-  const wanted = { replicas: [4, 1, 2, 3], removing: [1, 2, 3], adding: [4] };
-  assertEquals(changeOf(partitionOf(), wanted), {
+Deno.test("reassignment: old replicas are removed once the adding replicas are in the ISR", () => {
+  const reassignment = { replicas: [4, 1, 2, 3], removing: [1, 2, 3], adding: [4] };
+  assertEquals(changeOf(partitionOf(), reassignment), {
     replicas: [4, 1, 2, 3],
     removingReplicas: [1, 2, 3],
     addingReplicas: [4],
@@ -260,14 +262,14 @@ Deno.test("reassignment: new replicas are added first, the old ones go once thos
   });
 });
 
-Deno.test("reassignment: one that only changes the order is complete at once", () => {
+Deno.test("reassignment: reordering replicas completes immediately", () => {
   assertEquals(changeOf(partitionOf(), { replicas: [3, 2, 1] }), {
     replicas: [3, 2, 1],
     directories: [3, 2, 1].map(directoryOf),
   });
 });
 
-Deno.test("reassignment: it waits while nobody who stays is in sync", () => {
+Deno.test("reassignment: does not complete while no target replica is in the ISR", () => {
   const ongoing = partitionOf({
     replicas: [4, 1],
     addingReplicas: [4],
@@ -275,12 +277,12 @@ Deno.test("reassignment: it waits while nobody who stays is in sync", () => {
     isr: [1],
   });
   assertEquals(changeOf(ongoing, {}), null);
-  const allGo = partitionOf({ replicas: [1], removingReplicas: [1], isr: [1] });
-  assertEquals(changeOf(allGo, {}), null);
+  const removingAll = partitionOf({ replicas: [1], removingReplicas: [1], isr: [1] });
+  assertEquals(changeOf(removingAll, {}), null);
 });
 
-// Else completing would leave fewer in sync than there were.
-Deno.test("reassignment: to fewer replicas it waits until all of those are in sync", () => {
+// Completing earlier would shrink the ISR.
+Deno.test("reassignment: lowering the replication factor waits until all target replicas are in the ISR", () => {
   const shrinking = { replicas: [1, 2], removingReplicas: [3] };
   const ongoing = partitionOf({ replicas: [1, 2, 3], removingReplicas: [3], isr: [1, 3] });
   assertEquals(changeOf(ongoing, {}), null);
@@ -293,19 +295,19 @@ Deno.test("reassignment: to fewer replicas it waits until all of those are in sy
   });
 });
 
-Deno.test("reassignment: whoever loses its replica learns it from a new leader epoch", () => {
+Deno.test("reassignment: removing a replica bumps the leader epoch", () => {
   const change = changeOf(partitionOf(), { replicas: [1, 2], isr: [1, 2] });
   assertEquals(change!.leader, 1);
 });
 
-Deno.test("partition change: old metadata versions take a new epoch when the in-sync set shrinks", () => {
-  const facts = { epochBumpedOnShrink: true, elrEnabled: false, recordVersion: 0 };
-  assertEquals(changeOf(partitionOf(), { isr: [1, 2] }, facts), { isr: [1, 2], leader: 1 });
-  assertEquals(changeOf(partitionOf({ isr: [1] }), { isr: [1, 2] }, facts), { isr: [1, 2] });
-  assertEquals(changeOf(partitionOf(), { isr: [2, 3] }, facts), { isr: [2, 3], leader: 2 });
+Deno.test("changePartition: old metadata versions bump the leader epoch when the ISR shrinks", () => {
+  const overrides = { epochBumpedOnShrink: true, elrEnabled: false, recordVersion: 0 };
+  assertEquals(changeOf(partitionOf(), { isr: [1, 2] }, overrides), { isr: [1, 2], leader: 1 });
+  assertEquals(changeOf(partitionOf({ isr: [1] }), { isr: [1, 2] }, overrides), { isr: [1, 2] });
+  assertEquals(changeOf(partitionOf(), { isr: [2, 3] }, overrides), { isr: [2, 3], leader: 2 });
 });
 
-Deno.test("partition change: a replica's directory is noted where the cluster keeps them", () => {
+Deno.test("changePartition: records directories only if directory assignment is supported", () => {
   const directories = new Map([[2, idOf(77)]]);
   assertEquals(changeOf(partitionOf(), { directories }), {
     directories: [directoryOf(1), idOf(77), directoryOf(3)],
@@ -313,7 +315,7 @@ Deno.test("partition change: a replica's directory is noted where the cluster ke
   assertEquals(changeOf(partitionOf(), { directories }, { directoriesAssigned: false }), null);
 });
 
-Deno.test("partition change: a leader that has recovered is noted as such", () => {
+Deno.test("changePartition: records a change of the leader recovery state", () => {
   const partition = partitionOf({ leaderRecoveryState: LeaderRecoveryState.RECOVERING });
   const { RECOVERED, RECOVERING } = LeaderRecoveryState;
   assertEquals(changeOf(partition, { leaderRecoveryState: RECOVERED }), {
@@ -324,8 +326,12 @@ Deno.test("partition change: a leader that has recovered is noted as such", () =
 
 const subsetOf = (replicas: number[]) => fc.shuffledSubarray(replicas);
 
-/** What a partition comes to after the record for a change. */
-function after(partition: PartitionImage, target: PartitionTarget, facts: Facts): PartitionImage {
+/** Returns the partition after the change is applied. */
+function after(
+  partition: PartitionImage,
+  target: PartitionTarget,
+  overrides: ContextOverrides,
+): PartitionImage {
   const { image } = applyRecords(
     EMPTY_IMAGE,
     [
@@ -346,7 +352,7 @@ function after(partition: PartitionImage, target: PartitionTarget, facts: Facts)
     0,
     0,
   );
-  const change = changeOf(partition, target, facts);
+  const change = changeOf(partition, target, overrides);
   if (change === null) return partition;
   const record = metadataRecord("PartitionChangeRecord", 2, {
     topicId: TOPIC_ID,
@@ -356,7 +362,7 @@ function after(partition: PartitionImage, target: PartitionTarget, facts: Facts)
   return applyRecords(image, [record], 1, 0).image.topicsById.get(TOPIC_ID)!.partitions[3];
 }
 
-Deno.test("partition change: whatever happens, leader, in-sync set and eligible replicas fit", () => {
+Deno.test("changePartition: the leader, ISR and ELR stay consistent under random changes", () => {
   const replicas = [1, 2, 3, 4];
   const states = fc.record({
     isr: subsetOf(replicas),
@@ -380,10 +386,12 @@ Deno.test("partition change: whatever happens, leader, in-sync set and eligible 
       const target = { isr: isr.filter((replica) => !lost.includes(replica)), election };
       const result = after(partition, target, { alive, elrEnabled });
       if (result.leader !== leader) assert(result.leader === -1 || alive.includes(result.leader));
-      if (result.leader >= 0) assert(result.isr.includes(result.leader), "the leader is in sync");
+      if (result.leader >= 0) {
+        assert(result.isr.includes(result.leader), "the leader is in the ISR");
+      }
       assertEquals(result.isr.filter((replica) => result.elr.includes(replica)), []);
       assertEquals(new Set(result.isr).size, result.isr.length);
-      assert(result.leaderEpoch >= 5 && result.partitionEpoch >= 7, "epochs do not go back");
+      assert(result.leaderEpoch >= 5 && result.partitionEpoch >= 7, "epochs never decrease");
       if (result.leader !== leader) assert(result.leaderEpoch > 5, "a new leader has a new epoch");
     }),
     { numRuns: 500 },

@@ -1,7 +1,7 @@
 /**
- * Making a data folder of a snapshot, on which a node of a cluster of its own starts: the logs, and a
- * metadata log that knows their topics. The folder is as a node leaves it that was stopped in order;
- * Apache Kafka starts on it as well.
+ * Builds a data directory for a new single-node cluster from a snapshot: the partition logs, and a
+ * metadata log that contains their topics. The directory looks as it would after a clean shutdown,
+ * and Apache Kafka can start from it too.
  */
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
@@ -27,7 +27,7 @@ import { Controller } from "../controller/controller.ts";
 import { SUPPORTED_FEATURES } from "../features.ts";
 import { restoredRecords } from "./restored_records.ts";
 
-/** How many records of topics are written to the metadata log in one batch. */
+/** Maximum number of metadata records per batch. */
 const RECORDS_PER_BATCH_MAX = 1000;
 
 export interface RestoreOptions {
@@ -35,38 +35,40 @@ export interface RestoreOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly snapshotFolder: string;
-  /** Those that are restored, of a snapshot that was verified. */
+  /** The topics to restore. The snapshot must have been verified. */
   readonly topics: readonly SnapshotTopic[];
-  /** A producer id that is larger than all in these topics. */
+  /** A producer ID greater than every ID in these topics. */
   readonly nextProducerId: number;
-  /** The new folder: empty, or not there yet. */
+  /** The target directory, which must be empty or not exist. */
   readonly dataFolder: string;
   readonly nodeId: number;
   readonly clusterId: string;
-  /** Told what is done next, in words. */
+  /** Called with a description of each step before it starts. */
   readonly onStep: (step: string) => void;
 }
 
 /**
- * Restores topics into a new data folder. Throws `SnapshotError` where that is not empty, and the
- * errors of the file system; what was made of the folder until then is removed.
+ * Restores topics into a new data directory. Throws `SnapshotError` if the directory is not empty.
+ * If the restore fails, removes everything it wrote and rethrows the error.
  */
 export async function restoreSnapshot(options: RestoreOptions): Promise<RestoredBytes> {
-  const { files, dataFolder } = options;
-  if (files.exists(dataFolder) && files.list(dataFolder).length > 0) {
-    throw new SnapshotError(`${dataFolder} is not empty; a snapshot is restored to a new folder`);
+  const { files, dataFolder: dataDirectory } = options;
+  if (files.exists(dataDirectory) && files.list(dataDirectory).length > 0) {
+    throw new SnapshotError(
+      `${dataDirectory} is not empty; restore the snapshot to a new or empty directory`,
+    );
   }
-  files.makeDirectory(dataFolder);
+  files.makeDirectory(dataDirectory);
   try {
-    return await fillFolder(options);
+    return await populateDirectory(options);
   } catch (error) {
-    for (const { name } of files.list(dataFolder)) files.remove(joinPath(dataFolder, name));
+    for (const { name } of files.list(dataDirectory)) files.remove(joinPath(dataDirectory, name));
     throw error;
   }
 }
 
-async function fillFolder(options: RestoreOptions): Promise<RestoredBytes> {
-  const { files, clock, random, dataFolder, nodeId, clusterId } = options;
+async function populateDirectory(options: RestoreOptions): Promise<RestoredBytes> {
+  const { files, clock, random, dataFolder: dataDirectory, nodeId, clusterId } = options;
   const directoryId = randomUuid(random);
   const defaults = new BrokerConfig(new Map());
   const restored = await restoreLogs({
@@ -77,25 +79,26 @@ async function fillFolder(options: RestoreOptions): Promise<RestoredBytes> {
   options.onStep("writing the metadata log");
   const brokerEpoch = await writeMetadata(options, defaults, directoryId);
   const bootstrap = snapshotBytes(bootstrapRecords().map(encodeMetadataRecord), clock.now());
-  files.writeFileAtomic(joinPath(dataFolder, BOOTSTRAP_FILE), bootstrap, true);
-  writeCleanShutdown(files, dataFolder, brokerEpoch);
-  // The last one: no node takes a folder for its own that has logs, but not this file.
-  writeMetaProperties(files, dataFolder, { nodeId, clusterId, directoryId }, clock.now());
+  files.writeFileAtomic(joinPath(dataDirectory, BOOTSTRAP_FILE), bootstrap, true);
+  writeCleanShutdown(files, dataDirectory, brokerEpoch);
+  // Written last, because a node does not start from a directory that has logs but no
+  // meta.properties.
+  writeMetaProperties(files, dataDirectory, { nodeId, clusterId, directoryId }, clock.now());
   return restored;
 }
 
-/** Writes the metadata log. Returns the epoch under which the node is registered in it. */
+/** Writes the metadata log and returns the node's broker epoch. */
 async function writeMetadata(
   options: RestoreOptions,
   config: BrokerConfig,
   directoryId: string,
 ): Promise<number> {
-  const { files, clock, random, dataFolder, nodeId, clusterId } = options;
+  const { files, clock, random, dataFolder: dataDirectory, nodeId, clusterId } = options;
   const failures: unknown[] = [];
   const raft = new RaftNode({
     nodeId,
     directoryId,
-    directory: joinPath(dataFolder, `${CLUSTER_METADATA_TOPIC}-0`),
+    directory: joinPath(dataDirectory, `${CLUSTER_METADATA_TOPIC}-0`),
     files,
     clock,
     logEnvironment: environmentOfOneLog(options, failures),
@@ -113,7 +116,7 @@ async function writeMetadata(
   });
   raft.addListener(controller);
   await raft.start();
-  // A node that was never registered would be taken for one that has crashed.
+  // Without a previous registration, the first start would be treated as an unclean shutdown.
   const { brokerEpoch } = await controller.registerBroker({
     brokerId: nodeId,
     clusterId,

@@ -27,7 +27,7 @@ import { StoppedNode } from "./stopped_node.ts";
 const DATA = "/restored";
 const NODE = 4;
 
-/** A snapshot of one topic, and what it is restored with. */
+/** Takes a snapshot of one topic and returns a function that restores it. */
 async function snapshot(prepare = (_: LogSource) => {}) {
   const compacted = new CompactedLog().segment("a=1", "b=1").segment("c=1");
   const { files, clock } = compacted.test;
@@ -55,7 +55,7 @@ async function snapshot(prepare = (_: LogSource) => {}) {
 
 const imageOf = (files: MemoryFiles) => readStoredImage(files, `${DATA}/__cluster_metadata-0`);
 
-Deno.test("restore: the metadata log knows the topic as it was, on the new node alone", async () => {
+Deno.test("restore: the metadata log contains the original topic, with the new node as its only replica", async () => {
   const { files, restore } = await snapshot();
   await restore();
   const properties = readMetaProperties(files, DATA)!;
@@ -72,13 +72,13 @@ Deno.test("restore: the metadata log knows the topic as it was, on the new node 
   );
 });
 
-Deno.test("restore: no new producer gets the id of one that is in the logs", async () => {
+Deno.test("restore: producer IDs in the restored logs are not reused", async () => {
   const { files, restore } = await snapshot();
   await restore();
   assertEquals(imageOf(files).nextProducerId, 7);
 });
 
-Deno.test("restore: the node starts as one that was stopped in order", async () => {
+Deno.test("restore: the node starts as if after a clean shutdown", async () => {
   const { files, restore } = await snapshot();
   await restore();
   const { clean, brokerEpoch } = readCleanShutdown(files, DATA);
@@ -104,11 +104,11 @@ Deno.test("restore: the node starts as one that was stopped in order", async () 
   const changes = records.flatMap(({ type, data }) =>
     type === "PartitionChangeRecord" ? [data.eligibleLeaderReplicas] : []
   );
-  // One that was lost would not be eligible.
+  // After an unclean shutdown the node would not be in the ELR.
   assertEquals(changes, [[NODE]]);
 });
 
-Deno.test("restore: a folder with anything in it is refused and left as it is", async () => {
+Deno.test("restore: a non-empty directory is rejected and left untouched", async () => {
   const { files, restore } = await snapshot();
   files.putText(`${DATA}/mine`, "");
   const error = await assertRejects(restore, SnapshotError);
@@ -116,7 +116,7 @@ Deno.test("restore: a folder with anything in it is refused and left as it is", 
   assertEquals(files.list(DATA).length, 1);
 });
 
-Deno.test("restore: what fails leaves nothing that a node could start on", async () => {
+Deno.test("restore: a failed restore leaves the directory empty", async () => {
   for (const last of ["00000000000000000002.log", "quorum-state", "meta.properties"]) {
     const { files, restore } = await snapshot();
     files.failure = (operation, path) =>
@@ -129,12 +129,12 @@ Deno.test("restore: what fails leaves nothing that a node could start on", async
   }
 });
 
-/** What a stopped node is asked for its topics with. */
+/** Returns a snapshot source for the restored directory. */
 function stopped(files: MemoryFiles, chosen: readonly string[] | null) {
   return new StoppedNode({ files, nodeId: NODE, logDirs: [DATA], metadataLogDir: DATA, chosen });
 }
 
-Deno.test("a snapshot of a restored folder is the same one", async () => {
+Deno.test("restore: a snapshot of a restored directory equals the original snapshot", async () => {
   const { files, topics, restore } = await snapshot();
   await restore();
   const folder = "/again";
@@ -153,7 +153,7 @@ Deno.test("a snapshot of a restored folder is the same one", async () => {
   assertEquals(again.nextProducerId, 7);
 });
 
-Deno.test("of a stopped node, a snapshot ends where a transaction is open", async () => {
+Deno.test("StoppedNode: a snapshot ends at the first open transaction", async () => {
   const { files, restore } = await snapshot();
   await restore();
   const entry = {
@@ -173,13 +173,13 @@ Deno.test("of a stopped node, a snapshot ends where a transaction is open", asyn
   assertEquals(await node.endOffsets(await node.topics()), new Map([["topic-0", 2]]));
 });
 
-Deno.test("a stopped node knows its topics only after an orderly stop", async () => {
+Deno.test("StoppedNode: rejects an unknown topic and an unclean shutdown", async () => {
   const { files, restore } = await snapshot();
   await restore();
   const unknown = stopped(files, ["other"]);
   const error = await assertRejects(async () => await unknown.topics(), SnapshotError);
-  assertEquals(error.message, "there is no topic other");
+  assertEquals(error.message, "topic other does not exist");
   removeCleanShutdown(files, DATA);
-  const refused = assertThrows(() => stopped(files, null), SnapshotError);
-  assertStringIncludes(refused.message, "start it and stop it again");
+  const uncleanError = assertThrows(() => stopped(files, null), SnapshotError);
+  assertStringIncludes(uncleanError.message, "start it and stop it again");
 });

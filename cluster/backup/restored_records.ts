@@ -1,4 +1,4 @@
-/** What the metadata log says of topics that were restored from a snapshot. */
+/** Builds the metadata records for topics restored from a snapshot. */
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { partitionRecordVersion } from "../features.ts";
@@ -7,7 +7,7 @@ import { ConfigResourceType, type MetadataImage, NO_LEADER } from "../image/meta
 export interface RestoredRecordsOptions {
   readonly topics: readonly SnapshotTopic[];
   readonly nextProducerId: number;
-  /** The node that has all partitions, its epoch and the id of its only directory. */
+  /** The node that hosts all partitions, its broker epoch, and the ID of its only log directory. */
   readonly nodeId: number;
   readonly brokerEpoch: number;
   readonly directoryId: string;
@@ -15,13 +15,13 @@ export interface RestoredRecordsOptions {
 }
 
 /**
- * The records of the topics: their ids, configs and partitions. These are without a leader, as an
- * orderly stop leaves them; the one that is elected begins an epoch that the logs do not know yet.
+ * Returns the topic, config and partition records. Partitions have no leader, as after a clean
+ * shutdown, so the first election starts a leader epoch that does not appear in the logs.
  */
 export function restoredRecords(options: RestoredRecordsOptions): MetadataRecord[] {
   const { topics, nextProducerId, nodeId, brokerEpoch, image } = options;
   const records = topics.flatMap((topic) => topicRecords(topic, options));
-  // A new producer must not get the id of one whose batches the logs know.
+  // Producer IDs that appear in the logs must not be reused.
   if (nextProducerId > image.nextProducerId) {
     const fields = { brokerId: nodeId, brokerEpoch, nextProducerId };
     records.push(metadataRecord("ProducerIdsRecord", 0, fields));

@@ -1,7 +1,6 @@
 /**
- * The topics in the folders of a node that was stopped in order, as the source of a snapshot. Its
- * checkpoints say where logs begin and end; nobody changes anything meanwhile, since whoever asks
- * holds the locks of the folders.
+ * A snapshot source that reads the log directories of a cleanly stopped node. Start and end offsets
+ * come from its checkpoint files. The caller holds the directory locks, so the files cannot change.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import {
@@ -33,21 +32,21 @@ export interface StoppedNodeOptions {
   readonly nodeId: number;
   readonly logDirs: readonly string[];
   readonly metadataLogDir: string;
-  /** The names of the topics; null for all. */
+  /** Topic names, or null for all topics. */
   readonly chosen: readonly string[] | null;
 }
 
 export class StoppedNode implements SnapshotSource {
   private readonly image: MetadataImage;
 
-  /** Throws `SnapshotError` where the node was not stopped in order, or there is no such topic. */
+  /** Throws `SnapshotError` if the node did not shut down cleanly. */
   constructor(private readonly options: StoppedNodeOptions) {
     const { files, logDirs, metadataLogDir } = options;
     for (const logDir of logDirs) {
       if (readCleanShutdown(files, logDir).clean) continue;
       throw new SnapshotError(
-        `the node of ${logDir} was not stopped in order, so that its logs may end with damage; ` +
-          "start it and stop it again, or take the snapshot while it runs",
+        `the node that owns ${logDir} did not shut down cleanly, so the tails of its logs ` +
+          "may be corrupt; start it and stop it again, or take the snapshot while it is running",
       );
     }
     this.image = readStoredImage(files, joinPath(metadataLogDir, `${CLUSTER_METADATA_TOPIC}-0`));
@@ -59,16 +58,18 @@ export class StoppedNode implements SnapshotSource {
     const names = chosen ?? [...topicsByName.keys()].sort();
     return Promise.resolve(names.map((name) => {
       const topic = topicsByName.get(name);
-      if (topic === undefined) throw new SnapshotError(`there is no topic ${name}`);
+      if (topic === undefined) throw new SnapshotError(`topic ${name} does not exist`);
       return this.sourceTopic(topic);
     }));
   }
 
   private sourceTopic({ name, id, partitions }: TopicImage): SourceTopic {
     const { nodeId } = this.options;
-    const elsewhere = partitions.findIndex(({ replicas }) => !replicas.includes(nodeId));
-    if (elsewhere >= 0) {
-      throw new SnapshotError(`partition ${elsewhere} of ${name} is not on node ${nodeId}`);
+    const remotePartition = partitions.findIndex(({ replicas }) => !replicas.includes(nodeId));
+    if (remotePartition >= 0) {
+      throw new SnapshotError(
+        `partition ${name}-${remotePartition} has no replica on node ${nodeId}`,
+      );
     }
     return {
       name,
@@ -86,13 +87,13 @@ export class StoppedNode implements SnapshotSource {
     });
   }
 
-  /** After an orderly stop a log ends with its recovery point. */
+  /** After a clean shutdown, the recovery point equals the log end offset. */
   endOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
     const recorded = this.checkpoint(RECOVERY_POINT_CHECKPOINT);
     return this.forEach(topics, (topic, partition, name) => {
       const end = recorded.get(name)?.offset;
       if (end === undefined) {
-        throw new SnapshotError(`${RECOVERY_POINT_CHECKPOINT} does not say where ${name} ends`);
+        throw new SnapshotError(`${RECOVERY_POINT_CHECKPOINT} has no entry for ${name}`);
       }
       return Math.min(end, this.firstUndecided(topic, partition));
     });
@@ -127,18 +128,18 @@ export class StoppedNode implements SnapshotSource {
     const { files, logDirs } = this.options;
     const found = findFiles(files, logDirs, { topic: name, partition }, id);
     if (found !== null) return found;
-    throw new SnapshotError(`no log of ${name}-${partition} is in ${logDirs.join(", ")}`);
+    throw new SnapshotError(`log for ${name}-${partition} not found in ${logDirs.join(", ")}`);
   }
 
-  /** First offset of the oldest transaction that was open at the stop, or infinity. */
+  /** Returns the first offset of the oldest transaction that was open at shutdown, or Infinity. */
   private firstUndecided(topic: SourceTopic, partition: number): number {
     const { files } = this.options;
     const { path } = this.segments(topic, partition)[0];
-    const folder = path.slice(0, path.lastIndexOf("/"));
-    const newest = files.list(folder).map(({ name }) => name)
+    const directory = path.slice(0, path.lastIndexOf("/"));
+    const newest = files.list(directory).map(({ name }) => name)
       .filter((name) => /^\d{20}\.snapshot$/.test(name)).sort().at(-1);
     if (newest === undefined) return Infinity;
-    const open = readProducerSnapshot(files, joinPath(folder, newest))
+    const open = readProducerSnapshot(files, joinPath(directory, newest))
       .map(({ currentTxnFirstOffset }) => currentTxnFirstOffset)
       .filter((offset) => offset >= 0);
     return Math.min(...open, Infinity);

@@ -1,4 +1,4 @@
-/** Making and deleting ACLs: CreateAcls (30) and DeleteAcls (31) as the controller decides them. */
+/** Controller operations for CreateAcls (30) and DeleteAcls (31). */
 import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -31,8 +31,8 @@ import {
 
 type Creation = CreateAclsRequest["creations"][number];
 
-/** What makes two ACLs the same. */
-const contentOf = (acl: Omit<Acl, "id">) =>
+/** Returns a key that is equal for identical ACL bindings. */
+const bindingKey = (acl: Omit<Acl, "id">) =>
   JSON.stringify([
     acl.resourceType,
     acl.resourceName,
@@ -43,49 +43,55 @@ const contentOf = (acl: Omit<Acl, "id">) =>
     acl.permissionType,
   ]);
 
-/** Whether a code is one of an enumeration's. */
-const isOf = (codes: Readonly<Record<string, number>>, code: number) =>
+const isEnumValue = (codes: Readonly<Record<string, number>>, code: number) =>
   Object.values(codes).includes(code);
 
-/** What is wrong with an ACL, if anything. */
-function problemOf(creation: Creation): string | null {
+/** Returns the validation error for an ACL, or null if it is valid. */
+function validateAcl(creation: Creation): string | null {
   const { resourceType, resourceName, resourcePatternType, operation, permissionType, principal } =
     creation;
   if (resourceType === ResourceType.CLUSTER && resourceName !== CLUSTER_NAME) {
     return `The only valid name for the CLUSTER resource is ${CLUSTER_NAME}`;
   }
-  if (resourceName === "") return "Invalid empty resource name";
+  if (resourceName === "") return "Resource name should not be empty";
   if (resourceType === ResourceType.ANY) return "Invalid resourceType ANY";
-  if (!isOf(ResourceType, resourceType)) return `Invalid resourceType ${resourceType}`;
+  if (!isEnumValue(ResourceType, resourceType)) return `Invalid resourceType ${resourceType}`;
   if (resourcePatternType !== PatternType.LITERAL && resourcePatternType !== PatternType.PREFIXED) {
-    return `Invalid patternType ${resourcePatternType}, neither LITERAL nor PREFIXED`;
+    return `Invalid patternType ${resourcePatternType}: expected LITERAL or PREFIXED`;
   }
   if (operation === AclOperation.ANY) return "Invalid operation ANY";
-  if (!isOf(AclOperation, operation)) return `Invalid operation ${operation}`;
+  if (!isEnumValue(AclOperation, operation)) return `Invalid operation ${operation}`;
   if (permissionType === PermissionType.ANY) return "Invalid permissionType ANY";
-  if (!isOf(PermissionType, permissionType)) return `Invalid permissionType ${permissionType}`;
-  if (!principal.includes(":")) return `A principal is like User:name, not ${principal}`;
+  if (!isEnumValue(PermissionType, permissionType)) {
+    return `Invalid permissionType ${permissionType}`;
+  }
+  if (!principal.includes(":")) {
+    return `Could not parse principal from \`${principal}\` (no colon is present separating the ` +
+      "principal type from the principal name)";
+  }
   return null;
 }
 
-/** What Kafka says of an ACL that is there now. */
-const MADE: ApiError = { errorCode: 0, errorMessage: "" };
+/** Kafka returns an empty message, not null, on success. */
+const CREATED: ApiError = { errorCode: 0, errorMessage: "" };
 
-/** Decides CreateAcls: each by itself. One that is there already makes no record. */
+/**
+ * Handles CreateAcls. Each ACL succeeds or fails independently. An existing ACL produces no record.
+ */
 export function* createAcls(
   { creations }: CreateAclsRequest,
   { image, random }: ControllerContext,
 ): Steps<Decision<CreateAclsResponse>> {
   const records: MetadataRecord[] = [];
-  const known = yield* setInSteps(yield* mapInSteps(image.acls.values(), contentOf));
+  const existing = yield* setInSteps(yield* mapInSteps(image.acls.values(), bindingKey));
   const results = yield* mapInSteps(creations, (creation): ApiError => {
-    const problem = problemOf(creation);
+    const problem = validateAcl(creation);
     if (problem !== null) return apiError("INVALID_REQUEST", problem);
     const { resourcePatternType: patternType, ...rest } = creation;
     const acl = { ...rest, patternType };
-    const content = contentOf(acl);
-    if (!known.has(content)) {
-      known.add(content);
+    const content = bindingKey(acl);
+    if (!existing.has(content)) {
+      existing.add(content);
       const { resourceType, resourceName, principal, host, operation, permissionType } = acl;
       records.push(metadataRecord("AccessControlEntryRecord", 0, {
         id: randomUuid(random),
@@ -98,19 +104,21 @@ export function* createAcls(
         permissionType,
       }));
     }
-    return MADE;
+    return CREATED;
   });
   requireBounded(records);
   return { records, response: { results } };
 }
 
-/** What is wrong with a filter, if anything: codes that nothing has. */
-function filterProblem(filter: DeleteAclsRequest["filters"][number]): string | null {
+/** Returns an error message if the filter contains an unknown code, otherwise null. */
+function validateFilter(filter: DeleteAclsRequest["filters"][number]): string | null {
   const { resourceTypeFilter, patternTypeFilter, operation, permissionType } = filter;
-  if (!isOf(ResourceType, resourceTypeFilter) || !isOf(PatternType, patternTypeFilter)) {
+  if (
+    !isEnumValue(ResourceType, resourceTypeFilter) || !isEnumValue(PatternType, patternTypeFilter)
+  ) {
     return `Unknown patternFilter: type ${resourceTypeFilter}, pattern ${patternTypeFilter}`;
   }
-  if (!isOf(AclOperation, operation) || !isOf(PermissionType, permissionType)) {
+  if (!isEnumValue(AclOperation, operation) || !isEnumValue(PermissionType, permissionType)) {
     return `Unknown entryFilter: operation ${operation}, permission ${permissionType}`;
   }
   return null;
@@ -119,7 +127,7 @@ function filterProblem(filter: DeleteAclsRequest["filters"][number]): string | n
 /** The response lists an ACL once for every filter that matches it. */
 const MATCHES_PER_REQUEST_MAX = 200_000;
 
-/** Decides DeleteAcls: whatever matches one of the filters. */
+/** Handles DeleteAcls: deletes every ACL that matches any filter. */
 export function* deleteAcls(
   { filters }: DeleteAclsRequest,
   { image }: ControllerContext,
@@ -129,7 +137,7 @@ export function* deleteAcls(
   let matches = 0;
   for (const filter of filters) {
     yield;
-    const problem = filterProblem(filter);
+    const problem = validateFilter(filter);
     if (problem !== null) {
       filterResults.push(apiError("INVALID_REQUEST", problem));
       continue;
@@ -138,7 +146,8 @@ export function* deleteAcls(
     if ((matches += matching.length) > MATCHES_PER_REQUEST_MAX) {
       throw new KafkaError(
         "POLICY_VIOLATION",
-        `The filters of one request may not have more than ${MATCHES_PER_REQUEST_MAX} matches; send fewer filters`,
+        `The filters in one request cannot have more than ${MATCHES_PER_REQUEST_MAX} ` +
+          "matches; send fewer filters",
       );
     }
     const matchingAcls = yield* mapInSteps(matching, ({ id, ...acl }) => {

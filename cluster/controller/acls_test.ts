@@ -6,34 +6,34 @@ import { makeAcl } from "../../security/testing/acls.ts";
 import { requestOf, TestCluster } from "../testing/test_cluster.ts";
 import { createAcls, deleteAcls } from "./acls.ts";
 
-/** Codes after the last one of each enumeration. */
-const NONE_OF = { resourceType: 8, resourcePatternType: 5, operation: 16, permissionType: 4 };
+/** The first unused code of each enum. */
+const UNKNOWN_CODES = { resourceType: 8, resourcePatternType: 5, operation: 16, permissionType: 4 };
 
 const ANY = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 };
 
-Deno.test("acls: what no code stands for is refused, beside ACLs that are made", () => {
+Deno.test("CreateAcls: rejects ACLs with unknown codes and creates the valid ones", () => {
   const cluster = new TestCluster();
   const { id: _, patternType: resourcePatternType, ...acl } = makeAcl("", {});
-  const good = { ...acl, resourcePatternType };
+  const valid = { ...acl, resourcePatternType };
   const creations = [
-    good,
-    ...Object.entries(NONE_OF).map((odd) => ({
-      ...good,
-      ...Object.fromEntries([odd]),
+    valid,
+    ...Object.entries(UNKNOWN_CODES).map((invalid) => ({
+      ...valid,
+      ...Object.fromEntries([invalid]),
     })),
   ];
   const { results } = cluster.decide((context) =>
     createAcls(requestOf(CreateAclsRequest, { creations }), context)
   );
-  const refused = "INVALID_REQUEST";
+  const rejected = "INVALID_REQUEST";
   assertEquals(
     results!.map(({ errorCode }) => errorName(errorCode!)),
-    ["NONE", refused, refused, refused, refused],
+    ["NONE", rejected, rejected, rejected, rejected],
   );
   assertEquals(cluster.image.acls.size, 1);
 });
 
-Deno.test("acls: a filter with a code that there is not is refused, and the others delete", () => {
+Deno.test("DeleteAcls: rejects filters with unknown codes and applies the valid ones", () => {
   const cluster = new TestCluster();
   const { id: _, patternType: resourcePatternType, ...acl } = makeAcl("", {});
   const creations = [{ ...acl, resourcePatternType }];

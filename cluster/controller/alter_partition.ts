@@ -1,6 +1,6 @@
 /**
- * AlterPartition (56) as the controller decides it: a leader proposes who is in sync with it (KIP-497).
- * Whoever is fenced, stopping, or an earlier incarnation of a broker gets in by no leader's word
+ * Controller operation for AlterPartition (56), in which a leader proposes a new ISR (KIP-497). A
+ * broker cannot join the ISR if it is fenced, is in controlled shutdown or has a stale broker epoch
  * (KIP-841, KIP-903).
  */
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
@@ -26,9 +26,9 @@ import type { ControllerContext, Decision } from "./operation.ts";
 import { changeContext } from "./partition_updates.ts";
 import { isUncleanElectionEnabled } from "./topic_config_values.ts";
 
-/** From it on the members of the in-sync set come with their broker epochs (KIP-903). */
+/** First request version in which ISR members carry their broker epochs (KIP-903). */
 const BROKER_EPOCHS_VERSION = 3;
-/** Whichever incarnation of a broker there is. */
+/** Matches any broker epoch. */
 const ANY_EPOCH = -1;
 
 type Proposal = AlterPartitionRequest["topics"][number]["partitions"][number];
@@ -36,15 +36,15 @@ type Result = NonNullable<
   NonNullable<AlterPartitionResponse["topics"]>[number]["partitions"]
 >[number];
 
-/** A replica that is to be in sync. */
+/** A member of the proposed ISR. */
 interface Member {
   readonly brokerId: number;
   readonly brokerEpoch: number;
 }
 
 /**
- * Decides AlterPartition, partition by partition: after the restart of a broker, these may be all that it has.
- * Throws STALE_BROKER_EPOCH.
+ * Handles AlterPartition incrementally, because after a broker restart a request may cover all of
+ * that broker's partitions. Throws STALE_BROKER_EPOCH.
  */
 export function* alterPartition(
   request: AlterPartitionRequest,
@@ -61,7 +61,7 @@ export function* alterPartition(
       const { partitionIndex } = proposal;
       if (topic === undefined) return { partitionIndex, errorCode: ErrorCode.UNKNOWN_TOPIC_ID };
       const members = membersOf(proposal, version);
-      const result = decideOne(brokerId, topic, proposal, members, records, context);
+      const result = alterOnePartition(brokerId, topic, proposal, members, records, context);
       return { partitionIndex, ...result };
     });
     topics.push({ topicId, partitions: results });
@@ -74,7 +74,7 @@ function membersOf({ newIsr, newIsrWithEpochs }: Proposal, version: number): rea
   return newIsr.map((brokerId) => ({ brokerId, brokerEpoch: ANY_EPOCH }));
 }
 
-function decideOne(
+function alterOnePartition(
   brokerId: number,
   topic: TopicImage,
   proposal: Proposal,
@@ -85,7 +85,7 @@ function decideOne(
   const { partitionIndex, leaderRecoveryState } = proposal;
   const partition = topic.partitions[partitionIndex];
   if (partition === undefined) return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION };
-  const problem = problemOf(brokerId, partition, proposal, members, context.image);
+  const problem = validateProposal(brokerId, partition, proposal, members, context.image);
   if (problem !== ErrorCode.NONE) return { errorCode: problem };
   const record = changePartition(partition, {
     isr: members.map((member) => member.brokerId),
@@ -93,27 +93,28 @@ function decideOne(
     election: isUncleanElectionEnabled(topic.name, context) ? "unclean" : "online",
   }, changeContext(topic, partitionIndex, context));
   if (record !== null) records.push(record);
-  const now = record === null ? partition : changedPartition(partition, record.data);
-  // It nominated another replica, or completed a reassignment that removes it: it has to learn the rest from the metadata.
-  if (now.leader !== brokerId) return { errorCode: ErrorCode.NEW_LEADER_ELECTED };
+  const updated = record === null ? partition : changedPartition(partition, record.data);
+  // The sender nominated another replica or completed a reassignment that removes it. It learns the
+  // new state from the metadata log.
+  if (updated.leader !== brokerId) return { errorCode: ErrorCode.NEW_LEADER_ELECTED };
   return {
-    leaderId: now.leader,
-    leaderEpoch: now.leaderEpoch,
-    isr: now.isr,
-    leaderRecoveryState: now.leaderRecoveryState,
-    partitionEpoch: now.partitionEpoch,
+    leaderId: updated.leader,
+    leaderEpoch: updated.leaderEpoch,
+    isr: updated.isr,
+    leaderRecoveryState: updated.leaderRecoveryState,
+    partitionEpoch: updated.partitionEpoch,
   };
 }
 
-/** Why a proposal is refused, or NONE. */
-function problemOf(
+/** Returns the error code for an invalid proposal, or NONE. */
+function validateProposal(
   brokerId: number,
   partition: PartitionImage,
   { leaderEpoch, partitionEpoch, leaderRecoveryState }: Proposal,
   members: readonly Member[],
   image: MetadataImage,
 ): number {
-  // The leader knows more than this controller, which then is no longer the active one.
+  // The leader has newer state than this controller, so this controller is no longer active.
   if (leaderEpoch > partition.leaderEpoch || partitionEpoch > partition.partitionEpoch) {
     return ErrorCode.NOT_CONTROLLER;
   }
@@ -123,8 +124,8 @@ function problemOf(
   if (brokerId !== partition.leader && !isNomination) return ErrorCode.INVALID_REQUEST;
   if (partitionEpoch < partition.partitionEpoch) return ErrorCode.INVALID_UPDATE_VERSION;
   const ids = new Set(members.map((member) => member.brokerId));
-  const isSet = ids.size === members.length && ids.isSubsetOf(new Set(partition.replicas));
-  if (!isSet || !(isNomination || ids.has(brokerId))) return ErrorCode.INVALID_REQUEST;
+  const isValidIsr = ids.size === members.length && ids.isSubsetOf(new Set(partition.replicas));
+  if (!isValidIsr || !(isNomination || ids.has(brokerId))) return ErrorCode.INVALID_REQUEST;
   if (isNomination && !isInOnlineDirectory(image, partition, members[0].brokerId)) {
     return ErrorCode.INELIGIBLE_REPLICA;
   }
@@ -132,7 +133,7 @@ function problemOf(
     const mayRecover = partition.leaderRecoveryState === LeaderRecoveryState.RECOVERING;
     if (!mayRecover || ids.size > 1) return ErrorCode.INVALID_REQUEST;
   }
-  // What the leader has seen fetching must be the broker that the controller knows to live.
+  // The follower that the leader saw fetching must be the currently registered, active incarnation.
   return members.every((member) => mayBeInSync(image, member.brokerId, member.brokerEpoch))
     ? ErrorCode.NONE
     : ErrorCode.INELIGIBLE_REPLICA;

@@ -11,28 +11,28 @@ import { alterPartition } from "./alter_partition.ts";
 import { alterPartitionReassignments, electLeaders } from "./partitions.ts";
 
 interface Proposal {
-  /** Who proposes; the leader unless given. */
+  /** The sender (default: the leader). */
   readonly by?: number;
   readonly brokerEpoch?: number;
   readonly leaderEpoch?: number;
   readonly partitionEpoch?: number;
   readonly recovery?: number;
-  /** The epoch of a member as the leader has seen it; that of its registration unless given. */
+  /** Broker epochs as seen by the leader (default: the registered epochs). */
   readonly epochs?: Readonly<Record<number, number>>;
   readonly version?: number;
 }
 
-/** Proposes an in-sync set for t-0. Returns the answer's error, and its fields where there is none. */
+/** Proposes an ISR for t-0. Returns the error name and the other response fields. */
 function propose(cluster: TestCluster, isr: readonly number[], proposal: Proposal = {}) {
   const { leader, leaderEpoch, partitionEpoch } = cluster.partition("t");
-  const { by = leader, epochs = {}, recovery = 0, version = 3 } = proposal;
+  const { by: sender = leader, epochs = {}, recovery = 0, version = 3 } = proposal;
   const epochOf = (id: number) => epochs[id] ?? cluster.image.brokers.get(id)?.epoch ?? -1;
   const members = version >= 3
     ? { newIsrWithEpochs: isr.map((id) => ({ brokerId: id, brokerEpoch: epochOf(id) })) }
     : { newIsr: isr };
   const request = requestOf(AlterPartitionRequest, {
-    brokerId: by,
-    brokerEpoch: proposal.brokerEpoch ?? epochOf(by),
+    brokerId: sender,
+    brokerEpoch: proposal.brokerEpoch ?? epochOf(sender),
     topics: [{
       topicId: cluster.image.topicsByName.get("t")!.id,
       partitions: [{
@@ -49,7 +49,7 @@ function propose(cluster: TestCluster, isr: readonly number[], proposal: Proposa
   return { error: errorName(errorCode), answer };
 }
 
-/** Three brokers; t-0 is led by 1. */
+/** Creates a cluster in which t-0 has three replicas and leader 1. */
 function clusterOf(options: TestClusterOptions = {}): TestCluster {
   const cluster = new TestCluster({ brokers: [1, 2, 3, 4], ...options });
   cluster.createTopic("t", [[1, 2, 3]], { "min.insync.replicas": "2" });
@@ -58,7 +58,7 @@ function clusterOf(options: TestClusterOptions = {}): TestCluster {
 
 const inSync = ({ leader, isr, elr }: PartitionImage) => ({ leader, isr, elr });
 
-Deno.test("alter partition: a leader has replicas leave the in-sync set and come back", () => {
+Deno.test("AlterPartition: a leader shrinks and expands the ISR", () => {
   const cluster = clusterOf();
   for (const version of [2, 3]) {
     assertEquals(propose(cluster, [1, 2], { version }).answer.isr, [1, 2]);
@@ -77,14 +77,14 @@ Deno.test("alter partition: a leader has replicas leave the in-sync set and come
   }
 });
 
-Deno.test("alter partition: what is so already is answered, and writes nothing", () => {
+Deno.test("AlterPartition: an unchanged ISR succeeds without writing a record", () => {
   const cluster = clusterOf();
   const before = cluster.records.length;
   assertEquals(propose(cluster, [1, 2, 3]).error, "NONE");
   assertEquals(cluster.records.length, before);
 });
 
-Deno.test("alter partition: below the minimum, who leaves stays eligible to lead (KIP-966)", () => {
+Deno.test("AlterPartition: replicas that leave an ISR below min ISR join the ELR (KIP-966)", () => {
   const cluster = clusterOf();
   propose(cluster, [1]);
   assertEquals(inSync(cluster.partition("t")), { leader: 1, isr: [1], elr: [2, 3] });
@@ -92,7 +92,7 @@ Deno.test("alter partition: below the minimum, who leaves stays eligible to lead
   assertEquals(inSync(cluster.partition("t")), { leader: 1, isr: [1, 2], elr: [] });
 });
 
-Deno.test("alter partition: what the leader bases it on must be the present state", () => {
+Deno.test("AlterPartition: rejects mismatched epochs and non-leaders", () => {
   const cases: [Proposal, ErrorName][] = [
     [{ leaderEpoch: 5 }, "NOT_CONTROLLER"],
     [{ partitionEpoch: 5 }, "NOT_CONTROLLER"],
@@ -101,7 +101,7 @@ Deno.test("alter partition: what the leader bases it on must be the present stat
     [{ by: 2 }, "INVALID_REQUEST"],
   ];
   const cluster = clusterOf();
-  // Broker 1 is gone and comes back: 2 leads, then 1 again.
+  // Leadership moves from 1 to 2 and back.
   cluster.fence(1);
   cluster.heartbeat(1);
   propose(cluster, [1, 2, 3]);
@@ -111,11 +111,15 @@ Deno.test("alter partition: what the leader bases it on must be the present stat
   for (const [proposal, error] of cases) {
     assertEquals(propose(cluster, [1], proposal).error, error, JSON.stringify(proposal));
   }
-  assertThrows(() => propose(cluster, [1], { brokerEpoch: 3 }), KafkaError, "Epoch 3 of broker 1");
+  assertThrows(
+    () => propose(cluster, [1], { brokerEpoch: 3 }),
+    KafkaError,
+    "but got broker epoch 3",
+  );
   assertEquals(cluster.records.length, before);
 });
 
-Deno.test("alter partition: sets that make no sense are refused", () => {
+Deno.test("AlterPartition: rejects an invalid ISR", () => {
   const cluster = clusterOf();
   for (const isr of [[], [2, 3], [1, 1], [1, 4], [1, 99], [1, -1]]) {
     assertEquals(propose(cluster, isr).error, "INVALID_REQUEST", `${isr}`);
@@ -125,11 +129,11 @@ Deno.test("alter partition: sets that make no sense are refused", () => {
   assertEquals(cluster.partition("t").isr, [1, 2, 3]);
 });
 
-Deno.test("alter partition: fenced and stopping brokers do not get in (KIP-841)", () => {
+Deno.test("AlterPartition: fenced and shutting-down brokers cannot join the ISR (KIP-841)", () => {
   const cluster = clusterOf();
   cluster.createTopic("other", [[3]]);
   cluster.fence(2);
-  // It leads `other`, so it is in controlled shutdown and not gone yet.
+  // Broker 3 leads `other`, so it enters controlled shutdown instead of being fenced.
   cluster.heartbeat(3, { wantShutDown: true });
   assertEquals(cluster.partition("t").isr, [1]);
   for (const version of [2, 3]) {
@@ -139,7 +143,7 @@ Deno.test("alter partition: fenced and stopping brokers do not get in (KIP-841)"
   assertEquals(cluster.partition("t").isr, [1]);
 });
 
-Deno.test("alter partition: a late proposal does not let in a broker that came back empty (KIP-903)", () => {
+Deno.test("AlterPartition: a delayed request cannot add a broker that restarted with an empty disk (KIP-903)", () => {
   const cluster = clusterOf();
   propose(cluster, [1, 3]);
   const before = cluster.image.brokers.get(2)!.epoch;
@@ -149,7 +153,7 @@ Deno.test("alter partition: a late proposal does not let in a broker that came b
   assertEquals(propose(cluster, [1, 2, 3]).error, "NONE");
 });
 
-Deno.test("alter partition: a leader from outside the in-sync set says when it has recovered", () => {
+Deno.test("AlterPartition: an uncleanly elected leader reports that it has recovered", () => {
   const cluster = clusterOf({ elr: false });
   propose(cluster, [1]);
   cluster.fence(1);
@@ -166,7 +170,7 @@ Deno.test("alter partition: a leader from outside the in-sync set says when it h
   assertEquals(cluster.partition("t").leaderRecoveryState, LeaderRecoveryState.RECOVERED);
 });
 
-Deno.test("alter partition: a reassignment is complete once those that were added are in sync", () => {
+Deno.test("AlterPartition: a reassignment completes once the adding replicas join the ISR", () => {
   const cluster = clusterOf();
   const request = requestOf(AlterPartitionReassignmentsRequest, {
     topics: [{ name: "t", partitions: [{ partitionIndex: 0, replicas: [4, 2] }] }],

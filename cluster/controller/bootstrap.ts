@@ -1,4 +1,7 @@
-/** The first records of a new cluster, as Kafka writes them when its first controller takes over. */
+/**
+ * The initial metadata records of a new cluster, identical to those Kafka's first controller
+ * writes.
+ */
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import {
   areTransactionsSupported,
@@ -8,7 +11,7 @@ import {
 } from "../features.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";
 
-/** The records of `bootstrap.checkpoint`: the feature levels that the cluster begins with. */
+/** Returns the contents of `bootstrap.checkpoint`: the initial feature levels. */
 export function bootstrapRecords(): MetadataRecord[] {
   return BOOTSTRAP_FEATURES.map(([name, featureLevel]) =>
     metadataRecord("FeatureLevelRecord", 0, { name, featureLevel })
@@ -25,9 +28,9 @@ function levelOf(records: readonly MetadataRecord[], feature: string): number {
 }
 
 /**
- * What the first controller writes into an empty log: the bootstrap records, in a transaction where
- * the cluster's metadata version has such, and with eligible leader replicas the minimum of in-sync
- * replicas for the cluster, which these ask for.
+ * Returns the records that the first controller writes to an empty log: the bootstrap records and,
+ * if ELR is enabled, the cluster-level `min.insync.replicas` that it requires. They are wrapped in
+ * a transaction if the metadata version supports it.
  */
 export function activationRecords(
   bootstrap: readonly MetadataRecord[],

@@ -10,7 +10,7 @@ import { activationRecords, bootstrapRecords } from "./bootstrap.ts";
 
 const ARCHIVE = await readTestArchive("kafka_4_3_1/logs.tar.gz");
 
-/** The values of the records that are not control records, in hexadecimal. */
+/** Returns the hex-encoded values of the non-control records. */
 function valuesIn(path: string): string[] {
   return [...batchesOf(ARCHIVE.get(`kafka/${path}`)!)].filter((batch) => !batch.isControl)
     .flatMap((batch) => readRecords(batch)).map(({ value }) => value!.toHex());
@@ -24,16 +24,16 @@ const levels = (all: Record<string, number>) =>
     metadataRecord("FeatureLevelRecord", 0, { name, featureLevel })
   );
 
-Deno.test("a new cluster begins with the levels that Apache Kafka formats a folder with", () => {
+Deno.test("bootstrapRecords: matches the feature levels that Apache Kafka formats a directory with", () => {
   assertEquals(encoded(bootstrapRecords()), valuesIn("bootstrap.checkpoint"));
 });
 
-Deno.test("the first controller writes what Apache Kafka's writes", () => {
+Deno.test("activationRecords: matches the records of Apache Kafka's first controller", () => {
   const first = valuesIn("__cluster_metadata-0/00000000000000000000.log").slice(0, 9);
   assertEquals(encoded(activationRecords(bootstrapRecords(), 1)), first);
 });
 
-Deno.test("a minimum of in-sync replicas is only set where ELR asks for it", () => {
+Deno.test("activationRecords: sets min.insync.replicas only if ELR is enabled", () => {
   const types = (records: MetadataRecord[]) =>
     activationRecords(records, 2).map(({ type }) => type).join();
   const [begin, level, config, end] = [
@@ -54,7 +54,7 @@ Deno.test("a minimum of in-sync replicas is only set where ELR asks for it", () 
   );
 });
 
-Deno.test("before metadata.version 3.6-IV1 there are no transactions", () => {
+Deno.test("activationRecords: uses no transaction before metadata.version 3.6-IV1", () => {
   const lengths = [12, 13].map((version) =>
     activationRecords(levels({ "metadata.version": version }), 1).length
   );

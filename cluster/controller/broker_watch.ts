@@ -1,8 +1,11 @@
 /**
- * Which brokers live, as the active controller sees it (`BrokerHeartbeatManager` in Kafka). Who sends no
- * heartbeat for the time of a session is fenced. Few need that time: where the connection of the heartbeats
- * breaks and nobody listens at the broker's address any more, its process is gone, and it is fenced at once. One
- * that sends nothing at all and answers nothing hangs or is cut off, and is fenced soon.
+ * Tracks broker liveness on the active controller (`BrokerHeartbeatManager` in Kafka). A broker is
+ * fenced if it sends no heartbeat within the session timeout. Two common failures are detected
+ * sooner:
+ * - If the heartbeat connection closes and the broker's address refuses connections, the process is
+ *   dead and is fenced immediately.
+ * - If a broker sends nothing and does not respond to probes, it is hung or isolated and is fenced
+ *   after a short timeout.
  */
 import { type Clock, every, pause, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -14,26 +17,26 @@ import { fenceBroker } from "./brokers.ts";
 import type { Controller } from "./controller.ts";
 
 /**
- * When a broker whose connection broke is looked for, in milliseconds after the last time. A process that is
- * being killed may close its listeners last.
+ * Delays between connection probes after a broker disconnects. One probe is not enough, because a
+ * process that is being killed may close its listeners last.
  */
-const LOOK_DELAYS_MS = [0, 20, 50, 100, 200, 500];
+const PROBE_DELAYS_MS = [0, 20, 50, 100, 200, 500];
 
-/** How often sessions are looked after, in milliseconds. */
-const CHECK_MS = 500;
+/** Interval between session expiration checks. */
+const CHECK_INTERVAL_MS = 500;
 
-/** When fencing is tried again that has failed, in milliseconds. */
-const RETRY_MS = 1_000;
+/** Backoff after a failed attempt to fence a broker. */
+const RETRY_BACKOFF_MS = 1_000;
 
 interface Session {
   readonly epoch: number;
-  /** When the broker was last heard, on the monotonic clock. */
+  /** Monotonic time of the last heartbeat. */
   heardMs: number;
-  /** Whether the connection on which it sends heartbeats to this controller is open. */
+  /** Whether the broker's heartbeat connection to this controller is open. */
   isConnected: boolean;
-  /** Whether this controller has ever had a heartbeat of it. */
+  /** Whether this controller has received a heartbeat from the broker. */
   isKnown: boolean;
-  /** Whether it fetches the metadata log here. */
+  /** Whether the broker fetches the metadata log from this node. */
   isFollowing: boolean;
 }
 
@@ -44,18 +47,21 @@ export interface BrokerWatchOptions {
   readonly logger: LogOutput;
   /** `broker.session.timeout.ms`. */
   readonly sessionMs: () => number;
-  /** Whether the machine of a broker says that nobody listens at its address. */
+  /** Resolves to true if the broker's address refuses connections. */
   readonly isRefused: (brokerId: number) => Promise<boolean>;
-  /** Asks a broker whatever it can answer at once. */
+  /** Sends a request to which a healthy broker responds immediately. */
   readonly askBroker: (brokerId: number) => Promise<unknown>;
-  /** The other node that led the metadata log last, and when this one heard it last; null for none. */
+  /**
+   * Returns the previous metadata log leader and the time of its last contact, or null if there was
+   * none.
+   */
   readonly lastLeader: () => HeardLeader | null;
 }
 
 export class BrokerWatch implements RaftListener {
   private readonly sessions = new Map<number, Session>();
   private timer: Timer | null = null;
-  /** When the sessions were last looked after. */
+  /** Time of the last session check. */
   private checkedMs = 0;
   private readonly silence: Silence;
 
@@ -73,11 +79,14 @@ export class BrokerWatch implements RaftListener {
     return this.options.controller.ask(({ image }) => image);
   }
 
-  /** Called after the controller was told. A new active one gives all brokers a fresh session. */
+  /**
+   * Must be called after the controller's own listener. A newly active controller starts a fresh
+   * session for every broker.
+   */
   handleLeaderChange(_leader: LeaderAndEpoch): void {
     this.stop();
     if (!this.options.controller.isActive) return;
-    // A leader that hangs has lost the lead by that.
+    // The previous leader may have lost leadership because it hung, so count from its last contact.
     const last = this.options.lastLeader();
     for (const { id, epoch, fenced } of this.image.brokers.values()) {
       if (fenced || id === this.options.nodeId) continue;
@@ -88,8 +97,8 @@ export class BrokerWatch implements RaftListener {
   }
 
   /**
-   * A broker has sent a heartbeat. Its own node's needs no session: the process that would end it is the one
-   * that hears it.
+   * Records a heartbeat. The local broker needs no session, because it runs in the controller's
+   * process.
    */
   heard(id: number, epoch: number): void {
     const { nodeId, controller } = this.options;
@@ -97,7 +106,8 @@ export class BrokerWatch implements RaftListener {
       return;
     }
     const session = this.sessions.get(id);
-    // One that hears nothing still sends its next heartbeat. A fetch follows an answer, and so says more.
+    // A broker that can no longer receive still sends its next heartbeat. A fetch is stronger
+    // evidence, because it follows a response.
     if (session?.epoch !== epoch || !session.isFollowing) this.silence.heard(id);
     if (session?.epoch === epoch) {
       session.heardMs = this.nowMs;
@@ -108,7 +118,7 @@ export class BrokerWatch implements RaftListener {
     this.begin(id, epoch, true);
   }
 
-  /** A broker follows the metadata log: it lives, but that alone does not keep its session. */
+  /** Records a metadata fetch. It shows that the broker is alive but does not renew its session. */
   fetched(id: number): void {
     const session = this.sessions.get(id);
     if (session === undefined) return;
@@ -116,7 +126,7 @@ export class BrokerWatch implements RaftListener {
     this.silence.heard(id);
   }
 
-  /** The connection on which the broker sent its heartbeats has ended. */
+  /** Handles the loss of a broker's heartbeat connection. */
   connectionLost(id: number, epoch: number): void {
     const session = this.sessions.get(id);
     if (session?.epoch !== epoch) return;
@@ -125,9 +135,10 @@ export class BrokerWatch implements RaftListener {
   }
 
   /**
-   * Whether the broker's present incarnation lives, so that no other may take its place. One that was
-   * restarted need not wait for the session of the one before. A process with other `logDirs` may be a duplicate
-   * instead, so the registered broker first gets time to reconnect, for example after a controller failover.
+   * Returns true if the registered incarnation is alive, in which case no other may register. A
+   * restarted broker does not have to wait for its previous session to expire. A process with
+   * different `logDirs` may be a duplicate, so the registered broker first gets time to reconnect,
+   * for example after a controller failover.
    */
   isAlive(id: number, logDirs: readonly string[] = []): boolean {
     const session = this.sessions.get(id);
@@ -141,45 +152,49 @@ export class BrokerWatch implements RaftListener {
   }
 
   /**
-   * Fences a broker that hangs or is cut off. A new controller first hears all others: some may have lost what the
-   * silent one has, and not have said so yet.
+   * Fences a hung or isolated broker. A new controller first waits for a heartbeat from every other
+   * broker, because one of them may have lost data that the unresponsive broker still has, and not
+   * have reported it yet.
    */
   private fenceSilent(id: number): boolean {
     const session = this.sessions.get(id);
     if (session === undefined) return true;
     const areOthersKnown = this.sessions.values().every((each) => each === session || each.isKnown);
-    if (areOthersKnown) void this.fence(id, session, "it is silent and does not answer");
+    if (areOthersKnown) void this.fence(id, session, "broker is unresponsive");
     return areOthersKnown;
   }
 
-  /** Looks several times whether a broker is gone that has no connection, until it is heard again. */
+  /** Probes a disconnected broker until it reconnects, is found dead, or the attempts run out. */
   private async lookFor(id: number): Promise<void> {
     const session = this.sessions.get(id);
-    const isMissed = () =>
+    const isStillDisconnected = () =>
       session !== undefined && this.sessions.get(id) === session &&
       !session.isConnected;
-    for (const delayMs of LOOK_DELAYS_MS) {
+    for (const delayMs of PROBE_DELAYS_MS) {
       if (delayMs > 0) await pause(this.options.clock, delayMs);
-      if (!isMissed()) return;
-      const isGone = await this.options.isRefused(id);
-      if (!isMissed()) return;
-      if (isGone) return await this.fence(id, session!, "its process is gone");
+      if (!isStillDisconnected()) return;
+      const isDead = await this.options.isRefused(id);
+      if (!isStillDisconnected()) return;
+      if (isDead) {
+        return await this.fence(id, session!, "broker process is dead (connection refused)");
+      }
     }
   }
 
-  /** Looks after the sessions, as long as there are any. */
+  /** Fences brokers whose sessions have expired, and stops the timer if no sessions remain. */
   private check(): void {
     const { sessions, nowMs } = this;
-    // Time in which this node itself was paused counts for nobody: what was sent then has yet to be read.
-    const pausedMs = nowMs - this.checkedMs - CHECK_MS;
-    if (pausedMs > CHECK_MS) {
+    // Exclude time during which this process was paused: heartbeats sent in that time have not been
+    // read yet.
+    const pausedMs = nowMs - this.checkedMs - CHECK_INTERVAL_MS;
+    if (pausedMs > CHECK_INTERVAL_MS) {
       for (const session of sessions.values()) session.heardMs += pausedMs;
     }
     this.checkedMs = nowMs;
     const endMs = nowMs - this.options.sessionMs();
     for (const [id, session] of sessions) {
       if (session.heardMs > endMs) continue;
-      void this.fence(id, session, "it has sent no heartbeat for the time of a session");
+      void this.fence(id, session, "broker session timed out");
     }
     if (sessions.size === 0) this.stop();
   }
@@ -195,7 +210,7 @@ export class BrokerWatch implements RaftListener {
     });
     if (this.timer !== null) return;
     this.checkedMs = this.nowMs;
-    this.timer = every(this.options.clock, CHECK_MS, () => this.check());
+    this.timer = every(this.options.clock, CHECK_INTERVAL_MS, () => this.check());
   }
 
   private async fence(id: number, session: Session, why: string): Promise<void> {
@@ -204,13 +219,13 @@ export class BrokerWatch implements RaftListener {
     this.sessions.delete(id);
     this.silence.forget(id);
     try {
-      const isNews = await controller.decide((context) => fenceBroker(id, epoch, context));
-      if (isNews) logger.warn("a broker is fenced", { broker: id, epoch, why });
+      const wasFenced = await controller.decide((context) => fenceBroker(id, epoch, context));
+      if (wasFenced) logger.warn("fenced broker", { broker: id, epoch, why });
     } catch (error) {
-      // The next controller has sessions of its own.
+      // The next controller starts new sessions.
       if (error instanceof KafkaError && error.code === ErrorCode.NOT_CONTROLLER) return;
-      logger.error("a broker cannot be fenced", { broker: id, epoch, error: String(error) });
-      clock.schedule(RETRY_MS, () => {
+      logger.error("failed to fence broker", { broker: id, epoch, error: String(error) });
+      clock.schedule(RETRY_BACKOFF_MS, () => {
         if (controller.isActive && !this.sessions.has(id)) void this.fence(id, session, why);
       });
     }

@@ -10,23 +10,23 @@ import type { Decide } from "./operation.ts";
 
 const SESSION_MS = 9_000;
 
-/** The active controller is node 1; brokers 2 and 3 are elsewhere. */
-class Watched {
+/** Node 1 is the active controller; brokers 2 and 3 are remote. */
+class Fixture {
   readonly clock = new ManualClock();
   readonly cluster = new TestCluster({ brokers: [1, 2, 3] });
-  /** At whose addresses nobody listens. */
+  /** Brokers whose addresses refuse connections. */
   readonly refused = new Set<number>();
-  /** Who answers nothing. */
+  /** Brokers that never respond. */
   readonly hanging = new Set<number>();
   lastLeader: HeardLeader | null = null;
-  /** What decisions fail with, until it is null. */
+  /** If set, controller operations fail with this error. */
   failure: Error | null = null;
   readonly watch = new BrokerWatch({
     nodeId: 1,
     controller: {
       isActive: true,
-      ask: (question) => question(this.cluster.context),
-      decide: (decide) => this.decide(decide),
+      ask: (query) => query(this.cluster.context),
+      decide: (operation) => this.decide(operation),
     },
     clock: this.clock,
     logger: silentLog,
@@ -36,12 +36,12 @@ class Watched {
     lastLeader: () => this.lastLeader,
   });
 
-  private decide<R>(decide: Decide<R>): Promise<R> {
+  private decide<R>(operation: Decide<R>): Promise<R> {
     if (this.failure !== null) return Promise.reject(this.failure);
-    return Promise.resolve(this.cluster.decide(decide));
+    return Promise.resolve(this.cluster.decide(operation));
   }
 
-  /** The node has become the active controller. */
+  /** Makes this node the active controller. */
   async begin(): Promise<this> {
     this.watch.handleLeaderChange({ leaderId: 1, epoch: 1 });
     await this.pass(800);
@@ -56,7 +56,7 @@ class Watched {
     return this.cluster.image.brokers.get(id)!.epoch;
   }
 
-  /** Lets time go on in small steps, and all that follows from it. */
+  /** Advances the clock in small increments and runs pending callbacks. */
   async pass(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += 100) {
       this.clock.advance(Math.min(100, ms - passed));
@@ -69,97 +69,97 @@ class Watched {
   }
 }
 
-Deno.test("broker watch: who is silent for the time of a session is fenced, who is heard is not", async () => {
-  const watched = await new Watched().begin();
-  watched.cluster.createTopic("t", [[2, 3]]);
+Deno.test("BrokerHeartbeatManager: fences only brokers whose session timed out", async () => {
+  const fixture = await new Fixture().begin();
+  fixture.cluster.createTopic("t", [[2, 3]]);
   for (let i = 0; i < 6; i++) {
-    watched.hear(3);
-    await watched.pass(2_000);
+    fixture.hear(3);
+    await fixture.pass(2_000);
   }
-  assertEquals(watched.fenced, [2]);
-  assertEquals(watched.cluster.partition("t").leader, 3);
-  await watched.pass(SESSION_MS);
-  assertEquals(watched.fenced, [2, 3], "the controller's own broker needs no session");
+  assertEquals(fixture.fenced, [2]);
+  assertEquals(fixture.cluster.partition("t").leader, 3);
+  await fixture.pass(SESSION_MS);
+  assertEquals(fixture.fenced, [2, 3], "the controller's local broker needs no session");
 });
 
-Deno.test("broker watch: whoever was fenced is watched again once it is heard", async () => {
-  const watched = await new Watched().begin();
-  await watched.pass(SESSION_MS);
-  assertEquals(watched.fenced, [2, 3]);
-  watched.hear(2);
-  watched.cluster.heartbeat(2);
-  assertEquals(watched.fenced, [3]);
-  await watched.pass(SESSION_MS);
-  assertEquals(watched.fenced, [2, 3]);
+Deno.test("BrokerHeartbeatManager: a fenced broker gets a new session with its next heartbeat", async () => {
+  const fixture = await new Fixture().begin();
+  await fixture.pass(SESSION_MS);
+  assertEquals(fixture.fenced, [2, 3]);
+  fixture.hear(2);
+  fixture.cluster.heartbeat(2);
+  assertEquals(fixture.fenced, [3]);
+  await fixture.pass(SESSION_MS);
+  assertEquals(fixture.fenced, [2, 3]);
 });
 
-Deno.test("broker watch: a process that is gone is fenced as soon as its connection breaks", async () => {
-  const watched = await new Watched().begin();
-  watched.hear(2);
-  watched.hear(3);
-  watched.watch.connectionLost(3, watched.epochOf(3));
-  // Its listener is closed a little later than the connection.
-  await watched.pass(100);
-  watched.refused.add(3);
-  await watched.pass(300);
-  assertEquals(watched.fenced, [3]);
+Deno.test("BrokerHeartbeatManager: fences a dead process as soon as its connection closes", async () => {
+  const fixture = await new Fixture().begin();
+  fixture.hear(2);
+  fixture.hear(3);
+  fixture.watch.connectionLost(3, fixture.epochOf(3));
+  // The listener closes shortly after the connection.
+  await fixture.pass(100);
+  fixture.refused.add(3);
+  await fixture.pass(300);
+  assertEquals(fixture.fenced, [3]);
 });
 
-Deno.test("broker watch: one that is there still, or connects anew, has the time of its session", async () => {
-  const watched = await new Watched().begin();
-  watched.hear(2);
-  watched.hear(3);
-  for (const id of [2, 3]) watched.watch.connectionLost(id, watched.epochOf(id));
-  await watched.pass(100);
-  watched.hear(3);
-  watched.refused.add(3);
-  await watched.pass(1_000);
-  assertEquals(watched.fenced, []);
-  watched.watch.connectionLost(3, watched.epochOf(3) - 1);
-  await watched.pass(1_000);
-  assertEquals(watched.fenced, [], "an earlier incarnation's connection says nothing");
+Deno.test("BrokerHeartbeatManager: a broker that still listens or reconnects keeps its session", async () => {
+  const fixture = await new Fixture().begin();
+  fixture.hear(2);
+  fixture.hear(3);
+  for (const id of [2, 3]) fixture.watch.connectionLost(id, fixture.epochOf(id));
+  await fixture.pass(100);
+  fixture.hear(3);
+  fixture.refused.add(3);
+  await fixture.pass(1_000);
+  assertEquals(fixture.fenced, []);
+  fixture.watch.connectionLost(3, fixture.epochOf(3) - 1);
+  await fixture.pass(1_000);
+  assertEquals(fixture.fenced, [], "a previous incarnation's connection is ignored");
 });
 
-Deno.test("broker watch: a new controller finds out at once whose process has gone with the old one", async () => {
-  const watched = new Watched();
-  watched.refused.add(2);
-  await watched.begin();
-  assertEquals(watched.fenced, [2]);
+Deno.test("BrokerHeartbeatManager: a new controller immediately fences a broker that died with the old one", async () => {
+  const fixture = new Fixture();
+  fixture.refused.add(2);
+  await fixture.begin();
+  assertEquals(fixture.fenced, [2]);
 });
 
-Deno.test("broker watch: time in which the controller was paused itself counts for nobody", async () => {
-  const watched = await new Watched().begin();
-  watched.hear(2);
-  watched.hear(3);
-  watched.clock.jump(60_000);
-  await watched.pass(1_000);
-  assertEquals(watched.fenced, []);
-  await watched.pass(SESSION_MS);
-  assertEquals(watched.fenced, [2, 3]);
+Deno.test("BrokerHeartbeatManager: a controller pause does not count against sessions", async () => {
+  const fixture = await new Fixture().begin();
+  fixture.hear(2);
+  fixture.hear(3);
+  fixture.clock.jump(60_000);
+  await fixture.pass(1_000);
+  assertEquals(fixture.fenced, []);
+  await fixture.pass(SESSION_MS);
+  assertEquals(fixture.fenced, [2, 3]);
 });
 
-Deno.test("broker watch: while a broker's connection is open, no other takes its place", async () => {
-  const watched = await new Watched().begin();
-  assertEquals(watched.watch.isAlive(2), false, "it was not heard yet");
-  watched.hear(2);
-  assertEquals(watched.watch.isAlive(2), true);
-  watched.watch.connectionLost(2, watched.epochOf(2));
-  assertEquals(watched.watch.isAlive(2), false);
-  watched.hear(2);
-  await watched.pass(SESSION_MS);
-  assertEquals(watched.watch.isAlive(2), false);
+Deno.test("BrokerHeartbeatManager: a broker is alive while it is connected and its session is valid", async () => {
+  const fixture = await new Fixture().begin();
+  assertEquals(fixture.watch.isAlive(2), false, "no heartbeat received yet");
+  fixture.hear(2);
+  assertEquals(fixture.watch.isAlive(2), true);
+  fixture.watch.connectionLost(2, fixture.epochOf(2));
+  assertEquals(fixture.watch.isAlive(2), false);
+  fixture.hear(2);
+  await fixture.pass(SESSION_MS);
+  assertEquals(fixture.watch.isAlive(2), false);
 });
 
-Deno.test("broker watch: fencing that fails is tried again, but not by who leads no more", async () => {
-  const watched = await new Watched().begin();
-  watched.failure = new Error("no space");
-  await watched.pass(SESSION_MS);
-  assertEquals(watched.fenced, []);
-  watched.failure = null;
-  await watched.pass(1_000);
-  assertEquals(watched.fenced, [2, 3]);
+Deno.test("BrokerHeartbeatManager: retries failed fencing unless leadership was lost", async () => {
+  const fixture = await new Fixture().begin();
+  fixture.failure = new Error("no space");
+  await fixture.pass(SESSION_MS);
+  assertEquals(fixture.fenced, []);
+  fixture.failure = null;
+  await fixture.pass(1_000);
+  assertEquals(fixture.fenced, [2, 3]);
 
-  const former = await new Watched().begin();
+  const former = await new Fixture().begin();
   former.failure = new KafkaError("NOT_CONTROLLER");
   await former.pass(SESSION_MS);
   former.failure = null;
@@ -167,39 +167,39 @@ Deno.test("broker watch: fencing that fails is tried again, but not by who leads
   assertEquals(former.fenced, []);
 });
 
-Deno.test("broker watch: one that is silent and does not answer is fenced soon", async () => {
-  const watched = await new Watched().begin();
+Deno.test("BrokerHeartbeatManager: fences an unresponsive broker before its session times out", async () => {
+  const fixture = await new Fixture().begin();
   for (const id of [2, 3]) {
-    watched.hear(id);
-    watched.hanging.add(id);
+    fixture.hear(id);
+    fixture.hanging.add(id);
   }
   for (let i = 0; i < 5; i++) {
-    watched.watch.fetched(3);
-    await watched.pass(500);
+    fixture.watch.fetched(3);
+    await fixture.pass(500);
   }
-  assertEquals(watched.fenced, [2]);
+  assertEquals(fixture.fenced, [2]);
 });
 
-Deno.test("broker watch: the last heartbeat of one that hears nothing any more gains it no time", async () => {
-  const watched = await new Watched().begin();
+Deno.test("BrokerHeartbeatManager: a heartbeat from a broker that cannot receive does not delay fencing", async () => {
+  const fixture = await new Fixture().begin();
   for (const id of [2, 3]) {
-    watched.hear(id);
-    watched.watch.fetched(id);
+    fixture.hear(id);
+    fixture.watch.fetched(id);
   }
-  watched.hanging.add(2);
-  await watched.pass(1_200);
-  watched.hear(2);
-  await watched.pass(1_000);
-  assertEquals(watched.fenced, [2]);
+  fixture.hanging.add(2);
+  await fixture.pass(1_200);
+  fixture.hear(2);
+  await fixture.pass(1_000);
+  assertEquals(fixture.fenced, [2]);
 });
 
-Deno.test("broker watch: a leader that hangs has been silent for long once there is another", async () => {
-  const watched = new Watched();
-  watched.hanging.add(2);
-  watched.lastLeader = { leaderId: 2, heardMs: watched.clock.monotonic() - 2_000 };
-  await watched.begin();
-  assertEquals(watched.fenced, [], "3 may have lost what 2 has");
-  watched.hear(3);
-  await watched.pass(300);
-  assertEquals(watched.fenced, [2]);
+Deno.test("BrokerHeartbeatManager: a hung former leader's timeout counts from its last contact", async () => {
+  const fixture = new Fixture();
+  fixture.hanging.add(2);
+  fixture.lastLeader = { leaderId: 2, heardMs: fixture.clock.monotonic() - 2_000 };
+  await fixture.begin();
+  assertEquals(fixture.fenced, [], "3 may have lost data that 2 has");
+  fixture.hear(3);
+  await fixture.pass(300);
+  assertEquals(fixture.fenced, [2]);
 });

@@ -1,6 +1,6 @@
 /**
- * The life of brokers and controllers as the controller decides it: BrokerRegistration (62),
- * BrokerHeartbeat (63), UnregisterBroker (64), ControllerRegistration (70).
+ * Controller operations for the broker and controller lifecycle: BrokerRegistration (62),
+ * BrokerHeartbeat (63), UnregisterBroker (64) and ControllerRegistration (70).
  */
 import type { Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -23,12 +23,12 @@ import { isReservedDirectory, LOST_DIRECTORY } from "../directory_ids.ts";
 import { offlineDirectoryRecords } from "./offline_directories.ts";
 import { type BrokerTransition, partitionsOf, partitionUpdates } from "./partition_updates.ts";
 
-/** The metadata version from which controllers register themselves (3.7-IV0). */
+/** First metadata version that supports controller registration (3.7-IV0). */
 const CONTROLLER_REGISTRATION_VERSION = 15;
 
 /**
- * Decides a broker's registration. `brokerEpoch` is the offset that the registration's record will
- * have; `hasSession` says whether an earlier incarnation of the broker still lives.
+ * Handles BrokerRegistration. `brokerEpoch` is the offset at which the records will be appended.
+ * `hasSession` is true if a previous incarnation of the broker is still alive.
  */
 export function* registerBroker(
   request: BrokerRegistrationRequest,
@@ -42,14 +42,17 @@ export function* registerBroker(
   if (request.clusterId !== clusterId) {
     throw new KafkaError(
       "INCONSISTENT_CLUSTER_ID",
-      `This is cluster ${clusterId}, not ${request.clusterId}`,
+      `Expected cluster ID ${clusterId}, but got cluster ID ${request.clusterId}`,
     );
   }
   const existing = image.brokers.get(brokerId);
   const isNew = existing?.incarnationId !== incarnationId;
   if (hasSession && isNew) throw new KafkaError("DUPLICATE_BROKER_REGISTRATION");
   if (request.isMigratingZkBroker) {
-    throw new KafkaError("BROKER_ID_NOT_REGISTERED", "ZooKeeper brokers cannot register");
+    throw new KafkaError(
+      "BROKER_ID_NOT_REGISTERED",
+      "Controller does not support registering ZK brokers.",
+    );
   }
   if (areDirectoriesAssigned(image)) checkDirectories(request, context);
   checkFeatures(request, context);
@@ -76,38 +79,50 @@ export function* registerBroker(
   return { records, response: { brokerEpoch: epoch } };
 }
 
-/** Every broker names its directories, which are no other broker's. */
+/** A broker must list its log directories, and no other broker may have registered them. */
 function checkDirectories(
   { brokerId, logDirs }: BrokerRegistrationRequest,
   { image }: ControllerContext,
 ): void {
-  const refuse = (why: string): never => {
-    throw new KafkaError("INVALID_REGISTRATION", why);
+  const reject = (message: string): never => {
+    throw new KafkaError("INVALID_REGISTRATION", message);
   };
-  if (logDirs.length === 0) refuse("No directories specified in request");
-  if (logDirs.some(isReservedDirectory)) refuse("Reserved directory ID in request");
-  if (new Set(logDirs).size !== logDirs.length) refuse("Duplicate directory ID in request");
+  if (logDirs.length === 0) reject("No directories specified in request");
+  if (logDirs.some(isReservedDirectory)) reject("Reserved directory ID in request");
+  if (new Set(logDirs).size !== logDirs.length) reject("Duplicate directory ID in request");
   for (const { id, directories } of image.brokers.values()) {
-    const taken = id === brokerId ? undefined : logDirs.find((dir) => directories.includes(dir));
-    if (taken !== undefined) refuse(`Broker ${id} is already registered with directory ${taken}`);
+    const duplicate = id === brokerId
+      ? undefined
+      : logDirs.find((dir) => directories.includes(dir));
+    if (duplicate !== undefined) {
+      reject(`Broker ${id} is already registered with directory ${duplicate}`);
+    }
   }
 }
 
-/** A broker supports the finalised level of every feature; 0 is that of the others. */
+/**
+ * A broker must support the finalized level of every feature. Features that are not finalized have
+ * level 0.
+ */
 function checkFeatures(request: BrokerRegistrationRequest, { image }: ControllerContext): void {
   const supported = new Map(request.features.map((feature) => [feature.name, feature]));
   if (!supported.has(METADATA_VERSION)) {
-    throw new KafkaError("INVALID_REGISTRATION", `The broker does not name ${METADATA_VERSION}`);
+    throw new KafkaError(
+      "INVALID_REGISTRATION",
+      `Request features do not contain '${METADATA_VERSION}'`,
+    );
   }
   for (const name of new Set([...supported.keys(), ...image.features.keys()])) {
     const level = image.features.get(name) ?? 0;
     const range = supported.get(name);
-    const fits = range !== undefined && level >= range.minSupportedVersion &&
+    const isSupported = range !== undefined && level >= range.minSupportedVersion &&
       level <= range.maxSupportedVersion;
-    if (fits) continue;
+    if (isSupported) continue;
     throw new KafkaError(
       "UNSUPPORTED_VERSION",
-      `Broker ${request.brokerId} does not support level ${level} of ${name}`,
+      `Unable to register because the broker does not support finalized version ${level} of ` +
+        `${name}. The broker wants a version between ${range?.minSupportedVersion ?? 0} and ` +
+        `${range?.maxSupportedVersion ?? 0}, inclusive.`,
     );
   }
 }
@@ -122,7 +137,8 @@ function endPreviousIncarnation(
   }
   const known = context.image.brokers.get(brokerId)?.directories ?? [];
   const hasNewDisk = logDirs.some((directory) => !known.includes(directory));
-  // It must not lead by itself, and have others cut their older copies. An only replica begins anew.
+  // A replica that lost its disk must not be elected automatically, or the other replicas would
+  // truncate their logs. A sole replica restarts with an empty log.
   const hasLost = ({ replicas, directories }: PartitionImage) => {
     const directory = directories[replicas.indexOf(brokerId)];
     return hasNewDisk && replicas.length > 1 && directory !== undefined &&
@@ -136,38 +152,40 @@ function endPreviousIncarnation(
   );
 }
 
-/** What a heartbeat is answered with. */
 export interface HeartbeatReply {
   readonly isCaughtUp: boolean;
   readonly isFenced: boolean;
   readonly shouldShutDown: boolean;
 }
 
-/** What the controller knows of a broker besides the metadata. */
+/** Broker state that the controller tracks outside the metadata image. */
 export interface BrokerProgress {
-  /** Where its registration stands in the metadata log. */
+  /** Offset of the broker's registration record. */
   readonly registrationOffset: number;
-  /** Whether the others know that they lead what it led, once it wants to stop. */
+  /**
+   * During controlled shutdown, returns true once the other brokers have fetched the leadership
+   * changes.
+   */
   readonly isSucceeded: () => boolean;
 }
 
 /**
- * Decides a heartbeat: a broker is unfenced once it has seen its own registration, and shut down
- * once others lead what it led; replicas in directories that it has lost lead no more.
+ * Handles BrokerHeartbeat. A broker is unfenced once it has replayed its own registration, and may
+ * shut down once its leaderships have moved. Replicas in offline directories lose leadership.
  */
 export function* processHeartbeat(
   request: BrokerHeartbeatRequest,
-  { registrationOffset, isSucceeded }: BrokerProgress,
+  { registrationOffset, isSucceeded: isHandoffComplete }: BrokerProgress,
   context: ControllerContext,
 ): Steps<Decision<HeartbeatReply>> {
   const broker = requireBroker(request.brokerId, request.brokerEpoch, context);
   const isCaughtUp = request.currentMetadataOffset >= registrationOffset;
-  const state = nextState(broker, request, { isCaughtUp, isSucceeded }, context);
+  const state = nextState(broker, request, { isCaughtUp, isSucceeded: isHandoffComplete }, context);
   const records: MetadataRecord[] = [];
   if (state.becomes === "unfenced") records.push(...yield* unfence(broker, context));
   else if (state.becomes === "fenced") records.push(...yield* fence(broker, context));
   else if (state.becomes === "shutting down") {
-    records.push(...yield* beginShutdown(broker, context));
+    records.push(...yield* startControlledShutdown(broker, context));
   }
   records.push(...yield* offlineDirectoryRecords(broker, request.offlineLogDirs, context));
   const cordoned = request.cordonedLogDirs;
@@ -178,7 +196,10 @@ export function* processHeartbeat(
   return { records, response: { isCaughtUp, isFenced, shouldShutDown: state.shouldShutDown } };
 }
 
-/** A new incarnation says which directories are cordoned, be it none; then changes (KIP-1066). */
+/**
+ * A new incarnation reports its cordoned directories once, even if there are none, and then on
+ * every change (KIP-1066).
+ */
 function cordonRecords(broker: BrokerImage, cordonedLogDirs: string[]): MetadataRecord[] {
   const known = broker.cordonedDirectories;
   const same = known !== null &&
@@ -201,15 +222,18 @@ interface NextState {
 function nextState(
   broker: BrokerImage,
   request: BrokerHeartbeatRequest,
-  { isCaughtUp, isSucceeded }: { isCaughtUp: boolean; isSucceeded: () => boolean },
+  { isCaughtUp, isSucceeded: isHandoffComplete }: {
+    isCaughtUp: boolean;
+    isSucceeded: () => boolean;
+  },
   { image }: ControllerContext,
 ): NextState {
-  const leads = () => {
+  const hasLeaderships = () => {
     for (const [, , { leader }] of partitionsOf(image)) if (leader === broker.id) return true;
     return false;
   };
   if (broker.inControlledShutdown) {
-    const done = !leads() && isSucceeded();
+    const done = !hasLeaderships() && isHandoffComplete();
     return { becomes: done && !broker.fenced ? "fenced" : null, shouldShutDown: done };
   }
   if (broker.fenced) {
@@ -221,12 +245,15 @@ function nextState(
     return { becomes: "fenced", shouldShutDown: request.wantShutDown };
   }
   if (!request.wantShutDown) return { becomes: null, shouldShutDown: false };
-  return leads()
+  return hasLeaderships()
     ? { becomes: "shutting down", shouldShutDown: false }
     : { becomes: "fenced", shouldShutDown: true };
 }
 
-/** The broker in its present incarnation. Throws STALE_BROKER_EPOCH. */
+/**
+ * Returns the broker's registration. Throws STALE_BROKER_EPOCH if it is missing or has a different
+ * epoch.
+ */
 export function requireBroker(
   id: number,
   epoch: number,
@@ -236,7 +263,9 @@ export function requireBroker(
   if (broker !== undefined && broker.epoch === epoch) return broker;
   throw new KafkaError(
     "STALE_BROKER_EPOCH",
-    `Epoch ${epoch} of broker ${id} is not its present one`,
+    broker === undefined
+      ? `No broker registration found for broker id ${id}`
+      : `Expected broker epoch ${broker.epoch}, but got broker epoch ${epoch}`,
   );
 }
 
@@ -261,19 +290,19 @@ function* unfence(broker: BrokerImage, context: ControllerContext): Steps<Metada
   return [registrationChange(broker, 0, { fenced: -1 }), ...updates];
 }
 
-function leaveInSyncSets(transition: BrokerTransition, context: ControllerContext) {
+function removeFromIsrs(transition: BrokerTransition, context: ControllerContext) {
   const { removed } = transition;
   return partitionUpdates(transition, ({ isr }) => isr.includes(removed!), context);
 }
 
 function* fence(broker: BrokerImage, context: ControllerContext): Steps<MetadataRecord[]> {
-  const updates = yield* leaveInSyncSets({ removed: broker.id }, context);
+  const updates = yield* removeFromIsrs({ removed: broker.id }, context);
   return [...updates, registrationChange(broker, 0, { fenced: 1 })];
 }
 
 /**
- * Decides that a broker is fenced which is silent or gone. Answers whether that is news: it may have been
- * fenced before, or another incarnation of it live.
+ * Fences a dead or unresponsive broker. The response is false if the broker is already fenced or
+ * has registered with a new epoch.
  */
 export function* fenceBroker(
   brokerId: number,
@@ -281,16 +310,22 @@ export function* fenceBroker(
   context: ControllerContext,
 ): Steps<Decision<boolean>> {
   const broker = context.image.brokers.get(brokerId);
-  const isNews = broker?.epoch === brokerEpoch && !broker.fenced;
-  return { records: isNews ? yield* fence(broker, context) : [], response: isNews };
+  const shouldFence = broker?.epoch === brokerEpoch && !broker.fenced;
+  return { records: shouldFence ? yield* fence(broker, context) : [], response: shouldFence };
 }
 
-function* beginShutdown(broker: BrokerImage, context: ControllerContext): Steps<MetadataRecord[]> {
-  const updates = yield* leaveInSyncSets({ removed: broker.id }, context);
+function* startControlledShutdown(
+  broker: BrokerImage,
+  context: ControllerContext,
+): Steps<MetadataRecord[]> {
+  const updates = yield* removeFromIsrs({ removed: broker.id }, context);
   return [registrationChange(broker, 1, { inControlledShutdown: 1 }), ...updates];
 }
 
-/** Decides UnregisterBroker: the broker leaves all in-sync sets and is forgotten. */
+/**
+ * Handles UnregisterBroker: removes the broker from every ISR and ELR, and deletes its
+ * registration.
+ */
 export function* unregisterBroker(
   brokerId: number,
   context: ControllerContext,
@@ -311,7 +346,7 @@ export function* unregisterBroker(
   return { records: [...updates, end], response: null };
 }
 
-/** Decides a controller's registration. */
+/** Handles ControllerRegistration. */
 export function registerController(
   request: ControllerRegistrationRequest,
   { image }: ControllerContext,

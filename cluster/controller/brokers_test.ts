@@ -17,7 +17,7 @@ import { LOST_DIRECTORY, MIGRATING_DIRECTORY, UNASSIGNED_DIRECTORY } from "../di
 
 const errorOf = (run: () => unknown): ErrorName => assertThrows(run, KafkaError).errorName;
 
-/** The records that something leads to, by type. */
+/** Returns the records written during `run`. */
 function written(cluster: TestCluster, run: () => unknown): MetadataRecord[] {
   const before = cluster.records.length;
   run();
@@ -51,13 +51,13 @@ Deno.test("registration: a new broker is fenced, and its epoch is the record's o
   assertEquals(isActive(cluster.image, 5), false);
 });
 
-Deno.test("registration: brokers of another cluster are refused", () => {
+Deno.test("registration: rejects a broker with a different cluster ID", () => {
   const cluster = new TestCluster();
   const register = () => cluster.register(2, { clusterId: "another" });
   assertEquals(errorOf(register), "INCONSISTENT_CLUSTER_ID");
 });
 
-Deno.test("registration: while a broker lives, no other takes its id", () => {
+Deno.test("registration: rejects a duplicate ID while the registered broker is alive", () => {
   const cluster = new TestCluster();
   assertEquals(errorOf(() => cluster.register(1, {}, true)), "DUPLICATE_BROKER_REGISTRATION");
   const epoch = cluster.image.brokers.get(1)!.epoch;
@@ -65,7 +65,7 @@ Deno.test("registration: while a broker lives, no other takes its id", () => {
   assertEquals(cluster.image.brokers.get(1)!.epoch > epoch, true);
 });
 
-Deno.test("registration: an incarnation that registers again keeps epoch and state", () => {
+Deno.test("registration: re-registering the same incarnation keeps its epoch and state", () => {
   const cluster = new TestCluster();
   const before = cluster.image.brokers.get(1)!;
   const { incarnationId } = before;
@@ -74,7 +74,7 @@ Deno.test("registration: an incarnation that registers again keeps epoch and sta
   assertEquals([after.rack, after.fenced, after.epoch], ["moved", false, before.epoch]);
 });
 
-Deno.test("registration: a broker supports the level of every feature", () => {
+Deno.test("registration: a broker must support every finalized feature level", () => {
   const cluster = new TestCluster({ brokers: [] });
   const register = (name: string, min: number, max: number) => () =>
     cluster.register(1, {
@@ -93,34 +93,34 @@ Deno.test("registration: a broker supports the level of every feature", () => {
   register("new.version", 0, 2)();
 });
 
-Deno.test("registration: directories are named once, by one broker", () => {
+Deno.test("registration: rejects missing, reserved and duplicate directory IDs", () => {
   const cluster = new TestCluster({ brokers: [1] });
-  const refused = (...logDirs: string[]) =>
+  const assertRejected = (...logDirs: string[]) =>
     assertEquals(errorOf(() => cluster.register(2, { logDirs })), "INVALID_REGISTRATION");
-  refused();
-  for (const id of [MIGRATING_DIRECTORY, UNASSIGNED_DIRECTORY, LOST_DIRECTORY]) refused(id);
-  refused(idOf(5), idOf(5));
-  refused(idOf(5), directoryOf(1));
+  assertRejected();
+  for (const id of [MIGRATING_DIRECTORY, UNASSIGNED_DIRECTORY, LOST_DIRECTORY]) assertRejected(id);
+  assertRejected(idOf(5), idOf(5));
+  assertRejected(idOf(5), directoryOf(1));
   cluster.register(2, { logDirs: [idOf(5), idOf(6)] });
   cluster.register(1);
   const older = new TestCluster({ brokers: [], metadataVersion: 16, elr: false });
   older.register(1, { logDirs: [] });
 });
 
-Deno.test("registration: there are no ZooKeeper brokers any more", () => {
+Deno.test("registration: rejects ZooKeeper brokers", () => {
   const cluster = new TestCluster({ brokers: [] });
   const register = () => cluster.register(1, { isMigratingZkBroker: true });
   assertEquals(errorOf(register), "BROKER_ID_NOT_REGISTERED");
 });
 
-Deno.test("registration: records are of the version that the cluster has agreed on", () => {
+Deno.test("registration: the record version follows metadata.version", () => {
   const versionAt = (metadataVersion: number) =>
     new TestCluster({ metadataVersion, elr: false }).records
       .find(({ type }) => type === "RegisterBrokerRecord")!.version;
   assertEquals([7, 8, 16, 17, 29, 30].map(versionAt), [1, 2, 2, 3, 3, 4]);
 });
 
-Deno.test("registration: replicas that come back with empty disks do not lead, whoever else is gone", () => {
+Deno.test("registration: replicas that restart with empty disks are never elected", () => {
   const cluster = new TestCluster({ brokers: [1, 2, 3] });
   cluster.createTopic("t", [[1, 2, 3]], { "min.insync.replicas": "2" });
   for (const id of [1, 2, 3]) cluster.fence(id);
@@ -132,20 +132,20 @@ Deno.test("registration: replicas that come back with empty disks do not lead, w
   assertEquals([leader, isr, elr, lastKnownElr], [-1, [], [], []]);
 });
 
-Deno.test("registration: after a crash a broker is no longer eligible for what it led", () => {
+Deno.test("registration: an unclean shutdown removes the broker from the ELR", () => {
   const cluster = new TestCluster();
   cluster.createTopic("t");
   const records = written(cluster, () => cluster.register(1));
   assertEquals(typesOf(records), ["PartitionChangeRecord", "RegisterBrokerRecord"]);
   const { isr, elr, leader, lastKnownElr } = cluster.partition("t");
   assertEquals([isr, elr, leader, lastKnownElr], [[], [], -1, [1]]);
-  // Nobody else has the data: the last known leader may go on, but has to recover.
+  // No other replica has the data, so the last known leader is elected in the RECOVERING state.
   cluster.heartbeat(1);
   const again = cluster.partition("t");
   assertEquals([again.leader, again.isr, again.leaderRecoveryState], [1, [1], 1]);
 });
 
-Deno.test("registration: after an orderly stop a broker stays eligible", () => {
+Deno.test("registration: a broker stays in the ELR after a clean shutdown", () => {
   const cluster = new TestCluster();
   cluster.createTopic("t");
   const { epoch } = cluster.image.brokers.get(1)!;
@@ -158,7 +158,7 @@ Deno.test("registration: after an orderly stop a broker stays eligible", () => {
   assertEquals([leader, isr, leaderRecoveryState], [1, [1], 0]);
 });
 
-Deno.test("registration: other replicas take over from an incarnation that is gone", () => {
+Deno.test("registration: the previous incarnation's partitions fail over to other replicas", () => {
   const cluster = new TestCluster({ brokers: [1, 2], elr: false });
   cluster.createTopic("t", [[1, 2]]);
   cluster.register(1);
@@ -166,10 +166,10 @@ Deno.test("registration: other replicas take over from an incarnation that is go
   assertEquals([leader, isr], [2, [2]]);
 });
 
-Deno.test("heartbeat: a broker is let in once it has seen its registration", () => {
+Deno.test("heartbeat: a broker is unfenced once it has replayed its registration", () => {
   const cluster = new TestCluster({ brokers: [] });
   const offset = cluster.register(1);
-  const beat = (currentMetadataOffset: number) => {
+  const heartbeat = (currentMetadataOffset: number) => {
     const request = requestOf(BrokerHeartbeatRequest, {
       brokerId: 1,
       brokerEpoch: offset,
@@ -179,21 +179,21 @@ Deno.test("heartbeat: a broker is let in once it has seen its registration", () 
     const progress = { registrationOffset: offset, isSucceeded: () => true };
     return cluster.decide((context) => processHeartbeat(request, progress, context));
   };
-  assertEquals(beat(offset - 1), { isCaughtUp: false, isFenced: true, shouldShutDown: false });
-  assertEquals(beat(offset), { isCaughtUp: true, isFenced: false, shouldShutDown: false });
+  assertEquals(heartbeat(offset - 1), { isCaughtUp: false, isFenced: true, shouldShutDown: false });
+  assertEquals(heartbeat(offset), { isCaughtUp: true, isFenced: false, shouldShutDown: false });
   assertEquals(isActive(cluster.image, 1), true);
-  const more = written(cluster, () => beat(offset));
+  const more = written(cluster, () => heartbeat(offset));
   assertEquals(more, []);
 });
 
-Deno.test("heartbeat: a broker that wants to stay out stays out", () => {
+Deno.test("heartbeat: a broker that sets wantFence stays fenced", () => {
   const cluster = new TestCluster({ brokers: [] });
   cluster.register(1);
   assertEquals(cluster.heartbeat(1, { wantFence: true }).isFenced, true);
   assertEquals(isActive(cluster.image, 1), false);
 });
 
-Deno.test("heartbeat: an earlier incarnation, or nobody, has no say", () => {
+Deno.test("heartbeat: rejects a stale epoch and an unregistered broker", () => {
   const cluster = new TestCluster();
   const stale = cluster.image.brokers.get(1)!.epoch;
   cluster.register(1);
@@ -201,25 +201,25 @@ Deno.test("heartbeat: an earlier incarnation, or nobody, has no say", () => {
   assertEquals(errorOf(() => cluster.heartbeat(9)), "STALE_BROKER_EPOCH");
 });
 
-Deno.test("heartbeat: which directories are cordoned is noted once, and when it changes", () => {
+Deno.test("heartbeat: cordoned directories are recorded initially and on change", () => {
   const cluster = new TestCluster({ brokers: [] });
   cluster.register(1, { logDirs: [idOf(1), idOf(2)] });
-  const beat = (cordonedLogDirs: string[] | null) =>
+  const heartbeat = (cordonedLogDirs: string[] | null) =>
     written(cluster, () => cluster.heartbeat(1, { cordonedLogDirs, wantFence: true }))
       .map(({ type, version }) => `${type} ${version}`);
   const change = ["BrokerRegistrationChangeRecord 3"];
-  assertEquals(beat(null), []);
-  assertEquals(beat([]), change);
+  assertEquals(heartbeat(null), []);
+  assertEquals(heartbeat([]), change);
   assertEquals(cluster.image.brokers.get(1)!.cordonedDirectories, []);
-  assertEquals(beat([]), []);
-  assertEquals(beat([idOf(2), idOf(1)]), change);
-  assertEquals(beat([idOf(1), idOf(2)]), []);
-  assertEquals(beat([idOf(1)]), change);
+  assertEquals(heartbeat([]), []);
+  assertEquals(heartbeat([idOf(2), idOf(1)]), change);
+  assertEquals(heartbeat([idOf(1), idOf(2)]), []);
+  assertEquals(heartbeat([idOf(1)]), change);
   const older = new TestCluster({ metadataVersion: 29 });
   assertEquals(written(older, () => older.heartbeat(1, { cordonedLogDirs: [idOf(1)] })), []);
 });
 
-Deno.test("heartbeat: what a broker may lead gets a leader when it is let in", () => {
+Deno.test("heartbeat: unfencing a broker elects it for its leaderless partitions", () => {
   const cluster = new TestCluster({ brokers: [1, 2] });
   cluster.createTopic("a", [[1], [2]]);
   cluster.createTopic("b", [[2, 1]]);
@@ -235,7 +235,7 @@ Deno.test("heartbeat: what a broker may lead gets a leader when it is let in", (
   assertEquals(leaders(), [1, 2, 2]);
 });
 
-Deno.test("heartbeat: a fenced broker leaves the in-sync sets before it is fenced", () => {
+Deno.test("heartbeat: a broker leaves every ISR before it is fenced", () => {
   const cluster = new TestCluster({ brokers: [1, 2] });
   cluster.createTopic("t", [[1, 2]]);
   cluster.createTopic("other", [[2]]);
@@ -245,7 +245,7 @@ Deno.test("heartbeat: a fenced broker leaves the in-sync sets before it is fence
   assertEquals([isr, leader, leaderEpoch, partitionEpoch], [[2], 2, 1, 1]);
 });
 
-Deno.test("shutdown: a broker that leads nothing may stop at once", () => {
+Deno.test("shutdown: a broker without leaderships may stop immediately", () => {
   const cluster = new TestCluster();
   assertEquals(cluster.heartbeat(1, { wantShutDown: true }), {
     isCaughtUp: true,
@@ -255,7 +255,7 @@ Deno.test("shutdown: a broker that leads nothing may stop at once", () => {
   assertEquals(cluster.heartbeat(1, { wantShutDown: true }).shouldShutDown, true);
 });
 
-Deno.test("shutdown: a broker hands over what it leads, then stops", () => {
+Deno.test("shutdown: a broker hands off its leaderships before it stops", () => {
   const cluster = new TestCluster({ brokers: [1, 2] });
   cluster.createTopic("t", [[1, 2]]);
   const records = written(cluster, () => {
@@ -272,7 +272,7 @@ Deno.test("shutdown: a broker hands over what it leads, then stops", () => {
   assertEquals([reply.isFenced, reply.shouldShutDown], [true, true]);
 });
 
-Deno.test("shutdown: it waits for those who take over to know of it", () => {
+Deno.test("shutdown: waits until the new leaders have fetched the change", () => {
   const cluster = new TestCluster({ brokers: [1, 2] });
   cluster.createTopic("t", [[1, 2]]);
   cluster.heartbeat(1, { wantShutDown: true });
@@ -282,7 +282,7 @@ Deno.test("shutdown: it waits for those who take over to know of it", () => {
   assertEquals(cluster.heartbeat(1, { wantShutDown: true }).shouldShutDown, true);
 });
 
-Deno.test("shutdown: with ELR the last broker leaves partitions without a leader, and stops", () => {
+Deno.test("shutdown: with ELR, the last broker stops and leaves its partitions leaderless", () => {
   const cluster = new TestCluster();
   cluster.createTopic("t");
   assertEquals(cluster.heartbeat(1, { wantShutDown: true }).shouldShutDown, false);
@@ -290,14 +290,14 @@ Deno.test("shutdown: with ELR the last broker leaves partitions without a leader
   assertEquals(cluster.heartbeat(1, { wantShutDown: true }).shouldShutDown, true);
 });
 
-Deno.test("shutdown: a fenced broker may stop at once", () => {
+Deno.test("shutdown: a fenced broker may stop immediately", () => {
   const cluster = new TestCluster({ brokers: [] });
   cluster.register(1);
   assertEquals(cluster.heartbeat(1, { wantShutDown: true }).shouldShutDown, true);
   assertEquals(cluster.image.brokers.get(1)!.fenced, true);
 });
 
-Deno.test("shutdown: a broker that wants it at once is fenced at once", () => {
+Deno.test("shutdown: wantFence skips controlled shutdown", () => {
   const cluster = new TestCluster();
   cluster.createTopic("t");
   const reply = cluster.heartbeat(1, { wantShutDown: true, wantFence: true });
@@ -305,7 +305,7 @@ Deno.test("shutdown: a broker that wants it at once is fenced at once", () => {
   assertEquals(cluster.image.brokers.get(1)!.inControlledShutdown, false);
 });
 
-Deno.test("unclean elections happen where the topic allows them", () => {
+Deno.test("heartbeat: unclean election happens only if the topic enables it", () => {
   const cluster = new TestCluster({ brokers: [1, 2], elr: false });
   cluster.createTopic("safe", [[1, 2]]);
   cluster.createTopic("fast", [[1, 2]], { "unclean.leader.election.enable": "true" });
@@ -317,8 +317,8 @@ Deno.test("unclean elections happen where the topic allows them", () => {
   assertEquals(cluster.partition("fast").leaderRecoveryState, 1);
 });
 
-// An empty log in place of the lost one would be taken for the partition's.
-Deno.test("a broker that comes back without a directory does not lead what lay there", () => {
+// Otherwise an empty log would replace the lost one as the partition's contents.
+Deno.test("registration: a broker does not lead partitions whose log directory is missing", () => {
   const cluster = new TestCluster({ brokers: [] });
   cluster.addBroker(1, { logDirs: [idOf(1)] });
   cluster.createTopic("t");
@@ -335,7 +335,7 @@ Deno.test("a broker that comes back without a directory does not lead what lay t
   assertEquals(cluster.partition("t").leader, 1);
 });
 
-Deno.test("unregistering: a broker leaves its partitions and is forgotten", () => {
+Deno.test("UnregisterBroker: removes the broker from the ISR and deletes its registration", () => {
   const cluster = new TestCluster({ brokers: [1, 2] });
   cluster.createTopic("t", [[2, 1]]);
   const records = cluster.recordsOf((context) => unregisterBroker(2, context));
@@ -346,7 +346,7 @@ Deno.test("unregistering: a broker leaves its partitions and is forgotten", () =
   assertEquals(errorOf(again), "BROKER_ID_NOT_REGISTERED");
 });
 
-Deno.test("controllers register from metadata.version 3.7 on", () => {
+Deno.test("ControllerRegistration: is recorded from metadata.version 3.7", () => {
   const request = requestOf(ControllerRegistrationRequest, {
     controllerId: 3,
     incarnationId: idOf(9),
@@ -367,7 +367,7 @@ Deno.test("controllers register from metadata.version 3.7 on", () => {
   assertEquals(controller.features.length, FEATURES.length);
 });
 
-Deno.test("fewer replicas than the minimum lets the last ones be eligible", () => {
+Deno.test("fencing: replicas join the ELR only once the ISR is below min ISR", () => {
   const cluster = new TestCluster({ brokers: [1, 2, 3] });
   cluster.apply([metadataRecord("ConfigRecord", 0, {
     resourceType: ConfigResourceType.BROKER,

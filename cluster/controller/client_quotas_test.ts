@@ -42,8 +42,8 @@ function alter(cluster: TestCluster, parts: Parts, values: Values): [ErrorName, 
 
 type Filter = [type: string, matchType: number, match: string | null][];
 
-/** The entities that a filter finds, as text, sorted. */
-function found(cluster: TestCluster, filter: Filter, strict = false): string[] {
+/** Returns the entities that match a filter, as sorted strings. */
+function describe(cluster: TestCluster, filter: Filter, strict = false): string[] {
   const request = requestOf(DescribeClientQuotasRequest, {
     components: filter.map(([entityType, matchType, match]) => ({ entityType, matchType, match })),
     strict,
@@ -55,26 +55,26 @@ function found(cluster: TestCluster, filter: Filter, strict = false): string[] {
   }).sort();
 }
 
-Deno.test("client quotas: what is set is there, what is removed is not, and nothing is written twice", () => {
+Deno.test("client quotas: sets and removes values, and writes no record for a no-op", () => {
   const cluster = new TestCluster();
   const before = cluster.records.length;
   assertEquals(alter(cluster, ALICE, { producer_byte_rate: 1024, request_percentage: 12.5 }), [
     "NONE",
     null,
   ]);
-  assertEquals(found(cluster, []), [
+  assertEquals(describe(cluster, []), [
     "user=alice producer_byte_rate:1024 request_percentage:12.5",
   ]);
   assertEquals(cluster.records.length, before + 2);
   alter(cluster, ALICE, { producer_byte_rate: 1024, consumer_byte_rate: null });
   assertEquals(cluster.records.length, before + 2, "nothing has changed");
   alter(cluster, ALICE, { producer_byte_rate: null, request_percentage: 7 });
-  assertEquals(found(cluster, []), ["user=alice request_percentage:7"]);
+  assertEquals(describe(cluster, []), ["user=alice request_percentage:7"]);
   alter(cluster, ALICE, { request_percentage: null });
-  assertEquals(found(cluster, []), []);
+  assertEquals(describe(cluster, []), []);
 });
 
-Deno.test("client quotas: only validated, nothing is written", () => {
+Deno.test("client quotas: validateOnly writes no records", () => {
   const cluster = new TestCluster();
   const before = cluster.records.length;
   const entries = [entryOf(ALICE, { producer_byte_rate: 1 }), entryOf([], {})];
@@ -83,7 +83,7 @@ Deno.test("client quotas: only validated, nothing is written", () => {
   assertEquals(cluster.records.length, before);
 });
 
-Deno.test("client quotas: what is no entity is refused", () => {
+Deno.test("client quotas: rejects an invalid entity", () => {
   const cluster = new TestCluster();
   const cases: [Parts, RegExp][] = [
     [[], /empty client quota entity/],
@@ -94,14 +94,14 @@ Deno.test("client quotas: what is no entity is refused", () => {
     [[["ip", "10.0.0.1"], ["client-id", null]], /IP entity should not be combined/],
     [[["ip", "not.an.address"]], /not a valid IP/],
   ];
-  for (const [parts, why] of cases) {
+  for (const [parts, pattern] of cases) {
     const [error, text] = alter(cluster, parts, { producer_byte_rate: 1 });
     assertEquals(error, "INVALID_REQUEST");
-    assertMatch(text!, why);
+    assertMatch(text!, pattern);
   }
 });
 
-Deno.test("client quotas: a key must be one of its entity, and have a value that it may have", () => {
+Deno.test("client quotas: validates keys and values for the entity type", () => {
   const cluster = new TestCluster();
   const ip: Parts = [["ip", null]];
   const cases: [Parts, string, number, RegExp | null][] = [
@@ -119,42 +119,42 @@ Deno.test("client quotas: a key must be one of its entity, and have a value that
     [ALICE, "controller_mutation_rate", 0.25, null],
     [ALICE, "request_percentage", Infinity, null],
   ];
-  for (const [parts, key, value, why] of cases) {
+  for (const [parts, key, value, pattern] of cases) {
     const [error, text] = alter(cluster, parts, { [key]: value });
-    assertEquals(error, why === null ? "NONE" : "INVALID_REQUEST", `${key}=${value}`);
-    if (why !== null) assertMatch(text!, why);
+    assertEquals(error, pattern === null ? "NONE" : "INVALID_REQUEST", `${key}=${value}`);
+    if (pattern !== null) assertMatch(text!, pattern);
   }
 });
 
-Deno.test("client quotas: of an entity with one wrong key nothing is changed, others are", () => {
+Deno.test("client quotas: an invalid key fails only its own entity", () => {
   const cluster = new TestCluster();
   const errors = alterAll(cluster, [
     entryOf(ALICE, { producer_byte_rate: 5, consumer_byte_rate: -5 }),
     entryOf([["user", "bob"]], { producer_byte_rate: 6 }),
   ]).map(([error]) => error);
   assertEquals(errors, ["INVALID_REQUEST", "NONE"]);
-  assertEquals(found(cluster, []), ["user=bob producer_byte_rate:6"]);
+  assertEquals(describe(cluster, []), ["user=bob producer_byte_rate:6"]);
 });
 
-Deno.test("client quotas: an entity that is named twice is told to have failed, though it was changed", () => {
+Deno.test("client quotas: a duplicate entity is applied once but reported as failed", () => {
   const cluster = new TestCluster();
   const both: Parts = [["user", "a"], ["client-id", "b"]];
-  const answer = alterAll(cluster, [
+  const results = alterAll(cluster, [
     entryOf(both, { producer_byte_rate: 5 }),
     entryOf(both.toReversed(), { producer_byte_rate: 6 }),
   ]);
-  assertEquals(answer.map(([error]) => error), ["INVALID_REQUEST"]);
-  assertEquals(found(cluster, []), ["user=a,client-id=b producer_byte_rate:5"]);
+  assertEquals(results.map(([error]) => error), ["INVALID_REQUEST"]);
+  assertEquals(describe(cluster, []), ["user=a,client-id=b producer_byte_rate:5"]);
 });
 
-Deno.test("client quotas: a key that is named twice changes nothing", () => {
+Deno.test("client quotas: a duplicate key fails the entity", () => {
   const cluster = new TestCluster();
   const entry = entryOf(ALICE, { producer_byte_rate: 5 });
   const [[error]] = alterAll(cluster, [{ ...entry, ops: [...entry.ops, ...entry.ops] }]);
-  assertEquals([error, found(cluster, [])], ["INVALID_REQUEST", []]);
+  assertEquals([error, describe(cluster, [])], ["INVALID_REQUEST", []]);
 });
 
-Deno.test("client quotas: no request leads to more records than one may", () => {
+Deno.test("client quotas: rejects a request that exceeds the record limit", () => {
   const cluster = new TestCluster();
   const entries = Array.from(
     { length: 10_001 },
@@ -183,10 +183,10 @@ function clusterWithQuotas(): TestCluster {
   return cluster;
 }
 
-Deno.test("client quotas: a filter finds the entities that have all of its parts", () => {
+Deno.test("client quotas: a filter matches entities that have all of its components", () => {
   const cluster = clusterWithQuotas();
   const names = (filter: Filter, strict: boolean) =>
-    found(cluster, filter, strict).map((line) => line.split(" ")[0]);
+    describe(cluster, filter, strict).map((line) => line.split(" ")[0]);
   assertEquals(names([], false).length, 7);
   assertEquals(names([], true), []);
   assertEquals(names([["user", EXACT, "a"]], false), [
@@ -205,7 +205,7 @@ Deno.test("client quotas: a filter finds the entities that have all of its parts
   assertEquals(names([["user", EXACT, "nobody"]], false), []);
 });
 
-Deno.test("client quotas: what is no filter is refused", () => {
+Deno.test("client quotas: rejects an invalid filter", () => {
   const cluster = clusterWithQuotas();
   const cases: [Filter, ErrorName][] = [
     [[["", EXACT, "a"]], "INVALID_REQUEST"],
@@ -218,7 +218,7 @@ Deno.test("client quotas: what is no filter is refused", () => {
     [[["ip", SPECIFIED, null], ["user", SPECIFIED, null]], "INVALID_REQUEST"],
   ];
   for (const [filter, code] of cases) {
-    const error = assertThrows(() => found(cluster, filter), KafkaError);
+    const error = assertThrows(() => describe(cluster, filter), KafkaError);
     assertEquals(errorName(error.code), code, JSON.stringify(filter));
   }
 });

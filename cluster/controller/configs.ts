@@ -1,6 +1,6 @@
 /**
- * Altering configs: IncrementalAlterConfigs (44) and AlterConfigs (33) as the controller decides
- * them. What only the addressed broker can check (its own dynamic configs) it has checked before.
+ * Controller operations for IncrementalAlterConfigs (44) and AlterConfigs (33). The target broker
+ * has already validated its own dynamic configs.
  */
 import { checkClientMetricsConfigs } from "../../config/client_metrics_config.ts";
 import { checkGroupConfigs } from "../../config/group_config.ts";
@@ -25,7 +25,7 @@ import {
 import { internalConfigValue } from "./internal_topics.ts";
 import { minIsrChangeRecords } from "./min_isr_change.ts";
 
-/** What a client wants of one key. */
+/** An operation on one config key. */
 export type ConfigOperation =
   | { readonly set: string }
   | { readonly delete: true }
@@ -37,7 +37,7 @@ export interface ConfigResource {
   readonly name: string;
 }
 
-/** The wanted operations on one resource, by key. */
+/** The operations requested for one resource, by key. */
 export interface ResourceChange {
   readonly resource: ConfigResource;
   readonly operations: ReadonlyMap<string, ConfigOperation>;
@@ -47,44 +47,44 @@ export interface ResourceResult extends ApiError {
   readonly resource: ConfigResource;
 }
 
-/** A value longer than this cannot be written (int16 length). */
+/** ConfigRecord values are limited to an int16 length. */
 const VALUE_BYTES_MAX = 32767;
 const MIN_ISR = "min.insync.replicas";
 const CORDONED_LOG_DIRS = "cordoned.log.dirs";
 
-/** Decides incremental changes; resources are decided one by one, what is right is applied. */
+/** Handles IncrementalAlterConfigs. Each resource succeeds or fails independently. */
 export function incrementalAlterConfigs(
   changes: readonly ResourceChange[],
   context: ControllerContext,
 ): Steps<Decision<ResourceResult[]>> {
-  return decideAll(
+  return alterResources(
     changes,
     context,
     ({ resource, operations }) => decideConfigChange(resource, operations, [], context, false),
   );
 }
 
-/** Decides complete replacements: keys that are not given are removed. */
+/** Handles AlterConfigs, which replaces all configs of a resource: omitted keys are deleted. */
 export function legacyAlterConfigs(
   changes: readonly ResourceChange[],
   context: ControllerContext,
 ): Steps<Decision<ResourceResult[]>> {
-  return decideAll(changes, context, ({ resource, operations }) => {
-    const present = configsOf(context.image, resource.type, resource.name);
-    const removed = [...present.keys()].filter((name) => !operations.has(name));
+  return alterResources(changes, context, ({ resource, operations }) => {
+    const existing = configsOf(context.image, resource.type, resource.name);
+    const removed = [...existing.keys()].filter((name) => !operations.has(name));
     return decideConfigChange(resource, operations, removed, context, false);
   });
 }
 
-function* decideAll(
+function* alterResources(
   changes: readonly ResourceChange[],
   context: ControllerContext,
-  decide: (change: ResourceChange) => MetadataRecord[],
+  alterResource: (change: ResourceChange) => MetadataRecord[],
 ): Steps<Decision<ResourceResult[]>> {
   const records: MetadataRecord[] = [];
   const response = yield* mapInSteps(changes, (change): ResourceResult => {
     try {
-      records.push(...decide(change));
+      records.push(...alterResource(change));
       return { resource: change.resource, ...NO_ERROR };
     } catch (error) {
       return { resource: change.resource, ...apiErrorOf(error) };
@@ -96,8 +96,8 @@ function* decideAll(
 }
 
 /**
- * The records for one resource. Throws `KafkaError` or `ConfigError` where the change, or what the
- * resource's configs would come to, is not acceptable. `isNew` stands for a topic being made.
+ * Returns the records for one resource. Throws `KafkaError` or `ConfigError` if the change or the
+ * resulting configuration is invalid. `isNew` is true for a topic that is being created.
  */
 export function decideConfigChange(
   resource: ConfigResource,
@@ -106,57 +106,64 @@ export function decideConfigChange(
   context: ControllerContext,
   isNew: boolean,
 ): MetadataRecord[] {
-  const present = configsOf(context.image, resource.type, resource.name);
-  const all = new Map<string, string>(present);
+  const existing = configsOf(context.image, resource.type, resource.name);
+  const all = new Map<string, string>(existing);
   const records: MetadataRecord[] = [];
   const put = (name: string, requested: string | null) => {
     const value = resource.type === ConfigResourceType.TOPIC
       ? internalConfigValue(resource.name, name, requested, context)
       : requested;
-    refuseForbidden(resource, name, value, context);
+    checkAllowed(resource, name, value, context);
     if (value === null) all.delete(name);
     else all.set(name, value);
     const { type: resourceType, name: resourceName } = resource;
     records.push(metadataRecord("ConfigRecord", 0, { resourceType, resourceName, name, value }));
   };
   for (const [name, operation] of operations) {
-    const current = present.get(name) ?? null;
+    const current = existing.get(name) ?? null;
     const value = valueAfter(resource, name, current, operation);
-    // A broker's record is written even where nothing changes: it makes the broker reload files.
+    // Broker configs are written even if unchanged, because the record makes the broker reload
+    // files.
     const changes = value !== current || resource.type === ConfigResourceType.BROKER;
     if (changes) put(name, value);
   }
   for (const name of removed) put(name, null);
-  checkAll(resource, all, present, context);
+  validateConfigs(resource, all, existing, context);
   if (!isNew) requireExists(resource, context);
   return records;
 }
 
-function refuseForbidden(
+function checkAllowed(
   resource: ConfigResource,
   name: string,
   value: string | null,
   { image, config }: ControllerContext,
 ): void {
-  const refuse = (why: string): never => {
-    throw new KafkaError("INVALID_CONFIG", why);
+  const reject = (message: string): never => {
+    throw new KafkaError("INVALID_CONFIG", message);
   };
-  const ofBroker = resource.type === ConfigResourceType.BROKER;
-  if (name === MIN_ISR && ofBroker && isElrEnabled(image)) {
+  const isBrokerResource = resource.type === ConfigResourceType.BROKER;
+  if (name === MIN_ISR && isBrokerResource && isElrEnabled(image)) {
     if (resource.name !== "") {
-      refuse(`Broker-level ${MIN_ISR} cannot be altered while ELR is enabled.`);
+      reject(`Broker-level ${MIN_ISR} cannot be altered while ELR is enabled.`);
     }
-    if (value === null) refuse(`Cluster-level ${MIN_ISR} cannot be removed while ELR is enabled.`);
+    if (value === null) reject(`Cluster-level ${MIN_ISR} cannot be removed while ELR is enabled.`);
   }
-  if (name === CORDONED_LOG_DIRS && ofBroker && !isCordoningSupported(image)) {
-    refuse(`${CORDONED_LOG_DIRS} needs metadata.version 4.3 or later.`);
+  if (name === CORDONED_LOG_DIRS && isBrokerResource && !isCordoningSupported(image)) {
+    reject(
+      `The ${CORDONED_LOG_DIRS} configuration value cannot be set because it requires ` +
+        "metadata.version >= 4.3-IV0",
+    );
   }
   if (name === ENCRYPTION && resource.type === ConfigResourceType.TOPIC && value !== null) {
     const problem = encryptionProblem(resource.name, value, config);
-    if (problem !== null) refuse(problem);
+    if (problem !== null) reject(problem);
   }
   if (value !== null && new TextEncoder().encode(value).length > VALUE_BYTES_MAX) {
-    refuse(`A value may have at most ${VALUE_BYTES_MAX} bytes.`);
+    reject(
+      "The configuration value cannot be added because it exceeds the maximum value size of " +
+        `${VALUE_BYTES_MAX} bytes.`,
+    );
   }
 }
 
@@ -176,7 +183,11 @@ function valueAfter(
   if ("delete" in operation) return null;
   const key = keyOf(resource, name);
   if (key?.type !== "list") {
-    throw new KafkaError("INVALID_CONFIG", `Only lists can be appended to; ${name} is none`);
+    throw new KafkaError(
+      "INVALID_CONFIG",
+      `Can't ${"append" in operation ? "APPEND" : "SUBTRACT"} to key ${name} because its type ` +
+        "is not LIST.",
+    );
   }
   const fallback = typeof key.default === "string" ? key.default : "";
   const values = listOf(current ?? fallback).filter((value) => value !== "");
@@ -193,16 +204,16 @@ function valueAfter(
   return values.join(",");
 }
 
-function checkAll(
+function validateConfigs(
   { type, name }: ConfigResource,
   all: ReadonlyMap<string, string>,
-  present: ReadonlyMap<string, string>,
+  existing: ReadonlyMap<string, string>,
   { config }: ControllerContext,
 ): void {
   switch (type) {
     case ConfigResourceType.TOPIC:
       requireTopicName(name);
-      return checkTopicConfigs(all, present, config);
+      return checkTopicConfigs(all, existing, config);
     case ConfigResourceType.BROKER:
       return requireBrokerName(name);
     case ConfigResourceType.CLIENT_METRICS:
@@ -236,13 +247,15 @@ function requireBrokerName(name: string): void {
   if (id < 0) invalidRequest("Invalid negative broker ID.");
 }
 
-/** Configs are kept for topics and brokers that exist; groups and subscriptions need not. */
+/**
+ * Topics and brokers must exist to have configs; groups and client metrics subscriptions need not.
+ */
 function requireExists({ type, name }: ConfigResource, { image, nodeId }: ControllerContext): void {
   if (type === ConfigResourceType.TOPIC && !image.topicsByName.has(name)) {
-    throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", "This server does not host this topic");
+    throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `The topic '${name}' does not exist.`);
   }
   if (type !== ConfigResourceType.BROKER || name === "") return;
   const id = Number(name);
   if (id === nodeId || image.brokers.has(id) || image.controllers.has(id)) return;
-  throw new KafkaError("BROKER_ID_NOT_REGISTERED", `No node with id ${id} is registered.`);
+  throw new KafkaError("BROKER_ID_NOT_REGISTERED", `No node with id ${id} found.`);
 }

@@ -18,25 +18,25 @@ const broker = (name: string): ConfigResource => ({ type: BROKER, name });
 
 type Operations = Record<string, ConfigOperation>;
 
-const answerOf = ({ errorCode, errorMessage }: ResourceResult): [ErrorName, string | null] => [
+const errorOf = ({ errorCode, errorMessage }: ResourceResult): [ErrorName, string | null] => [
   errorName(errorCode),
   errorMessage,
 ];
 
-/** Alters one resource key by key. */
+/** Sends IncrementalAlterConfigs for one resource. */
 function alter(cluster: TestCluster, resource: ConfigResource, operations: Operations) {
   const change = { resource, operations: new Map(Object.entries(operations)) };
-  return answerOf(cluster.decide((context) => incrementalAlterConfigs([change], context))[0]);
+  return errorOf(cluster.decide((context) => incrementalAlterConfigs([change], context))[0]);
 }
 
-/** Sets one resource's configs as a whole. */
+/** Sends AlterConfigs for one resource. */
 function replace(cluster: TestCluster, resource: ConfigResource, values: Record<string, string>) {
   const operations = new Map(Object.entries(values).map(([name, set]) => [name, { set }]));
   const change = { resource, operations };
-  return answerOf(cluster.decide((context) => legacyAlterConfigs([change], context))[0]);
+  return errorOf(cluster.decide((context) => legacyAlterConfigs([change], context))[0]);
 }
 
-function assertRefused(
+function assertRejected(
   cluster: TestCluster,
   resource: ConfigResource,
   operations: Operations,
@@ -59,7 +59,7 @@ function clusterWithTopic(): TestCluster {
   return cluster;
 }
 
-Deno.test("configs: keys are set and removed one by one, the others stay", () => {
+Deno.test("configs: setting or deleting a key leaves other keys unchanged", () => {
   const cluster = clusterWithTopic();
   const set = { "retention.ms": { set: "1" }, "segment.ms": { set: "2" } };
   assertEquals(alter(cluster, topic("t"), set), ["NONE", null]);
@@ -70,26 +70,26 @@ Deno.test("configs: keys are set and removed one by one, the others stay", () =>
   assertEquals(dataOf(cluster.records, "ConfigRecord").at(-2)!.value, null);
 });
 
-Deno.test("configs: what does not change is not written, but for a broker's", () => {
+Deno.test("configs: an unchanged value is written only for a broker resource", () => {
   const cluster = clusterWithTopic();
   alter(cluster, topic("t"), { "retention.ms": { set: "1" } });
   const before = cluster.records.length;
   alter(cluster, topic("t"), { "retention.ms": { set: "1" }, "flush.ms": { delete: true } });
   assertEquals(cluster.records.length, before);
-  // A broker reads the files again that a value names.
+  // The record makes the broker reload the file.
   for (let i = 1; i <= 2; i++) {
     alter(cluster, broker("1"), { "ssl.keystore.location": { set: "/ks" } });
     assertEquals(cluster.records.length, before + i);
   }
 });
 
-Deno.test("configs: values are added to a list and taken from it", () => {
+Deno.test("configs: APPEND and SUBTRACT modify a list", () => {
   const cluster = clusterWithTopic();
   const policy = (operation: ConfigOperation) => {
     assertEquals(alter(cluster, topic("t"), { "cleanup.policy": operation })[0], "NONE");
     return stored(cluster, topic("t"))["cleanup.policy"];
   };
-  // The default is what there is to begin with.
+  // The list starts from the default value.
   assertEquals(policy({ append: "compact" }), "delete,compact");
   assertEquals(policy({ append: "compact,delete" }), "delete,compact");
   assertEquals(policy({ subtract: "delete" }), "compact");
@@ -98,45 +98,54 @@ Deno.test("configs: values are added to a list and taken from it", () => {
   assertEquals(policy({ append: "delete" }), "delete");
 });
 
-Deno.test("configs: values are only added to lists", () => {
+Deno.test("configs: APPEND and SUBTRACT are rejected for non-list keys", () => {
   const cluster = clusterWithTopic();
-  const message = /Only lists can be appended to; retention\.ms is none/;
+  const message = /Can't (APPEND|SUBTRACT) to key retention\.ms because its type is not LIST/;
   for (const operation of [{ append: "1" }, { subtract: "1" }]) {
     const operations = { "retention.ms": operation };
-    assertRefused(cluster, topic("t"), operations, "INVALID_CONFIG", message);
+    assertRejected(cluster, topic("t"), operations, "INVALID_CONFIG", message);
   }
   const group = { type: GROUP, name: "g" };
-  assertRefused(cluster, group, { "no.such.list": { append: "1" } }, "INVALID_CONFIG", /is none/);
+  assertRejected(
+    cluster,
+    group,
+    { "no.such.list": { append: "1" } },
+    "INVALID_CONFIG",
+    /is not LIST/,
+  );
 });
 
-Deno.test("configs: a value has at most 32767 bytes", () => {
+Deno.test("configs: rejects a value larger than 32767 bytes", () => {
   const cluster = clusterWithTopic();
   const name = "leader.replication.throttled.replicas";
   const half = Array(4000).fill("1:1").join(",");
   assertEquals(alter(cluster, topic("t"), { [name]: { set: half } })[0], "NONE");
   const more = { [name]: { append: Array.from({ length: 5000 }, (_, i) => `2:${i}`).join(",") } };
-  assertRefused(cluster, topic("t"), more, "INVALID_CONFIG", /at most 32767 bytes/);
+  assertRejected(cluster, topic("t"), more, "INVALID_CONFIG", /maximum value size of 32767 bytes/);
 });
 
-Deno.test("configs: what a topic's would come to is checked as a whole", () => {
+Deno.test("configs: validates the resulting topic configuration as a whole", () => {
   const cluster = clusterWithTopic();
   const set = (name: string, value: string): Operations => ({ [name]: { set: value } });
-  const refused = (operations: Operations, message: RegExp) =>
-    assertRefused(cluster, topic("t"), operations, "INVALID_CONFIG", message);
-  refused(set("no.such.key", "1"), /Unknown topic config name: no\.such\.key/);
-  refused(set("retention.ms", "-2"), /at least -1/);
+  const expectRejection = (operations: Operations, message: RegExp) =>
+    assertRejected(cluster, topic("t"), operations, "INVALID_CONFIG", message);
+  expectRejection(set("no.such.key", "1"), /Unknown topic config name: no\.such\.key/);
+  expectRejection(set("retention.ms", "-2"), /at least -1/);
   alter(cluster, topic("t"), set("max.compaction.lag.ms", "10"));
-  refused(set("min.compaction.lag.ms", "11"), /min\.compaction\.lag\.ms must not be larger/);
+  expectRejection(
+    set("min.compaction.lag.ms", "11"),
+    /min\.compaction\.lag\.ms must not be larger/,
+  );
 });
 
-Deno.test("configs: of a resource nothing is changed where one key is wrong", () => {
+Deno.test("configs: one invalid key fails the whole resource", () => {
   const cluster = clusterWithTopic();
   const operations = { "retention.ms": { set: "1" }, "segment.ms": { set: "soon" } };
-  assertRefused(cluster, topic("t"), operations, "INVALID_CONFIG", /segment\.ms/);
+  assertRejected(cluster, topic("t"), operations, "INVALID_CONFIG", /segment\.ms/);
   assertEquals(stored(cluster, topic("t")), {});
 });
 
-Deno.test("configs: resources are decided one by one", () => {
+Deno.test("configs: resources succeed or fail independently", () => {
   const cluster = clusterWithTopic();
   const operations = new Map([["retention.ms", { set: "1" }]]);
   const changes = ["none", "t", "bad name"].map((name) => ({ resource: topic(name), operations }));
@@ -152,17 +161,17 @@ Deno.test("configs: resources are decided one by one", () => {
 Deno.test("configs: topics and nodes must exist, groups and subscriptions need not", () => {
   const cluster = new TestCluster({ brokers: [1, 2] });
   const retention = { "retention.ms": { set: "1" } };
-  assertRefused(cluster, topic("none"), retention, "UNKNOWN_TOPIC_OR_PARTITION");
-  assertRefused(cluster, topic(""), retention, "INVALID_REQUEST", /Default topic resources/);
+  assertRejected(cluster, topic("none"), retention, "UNKNOWN_TOPIC_OR_PARTITION");
+  assertRejected(cluster, topic(""), retention, "INVALID_REQUEST", /Default topic resources/);
   const threads = { "num.io.threads": { set: "9" } };
   for (const name of ["", "1", "2"]) {
     assertEquals(alter(cluster, broker(name), threads)[0], "NONE", name);
   }
-  assertRefused(cluster, broker("3"), threads, "BROKER_ID_NOT_REGISTERED", /No node with id 3/);
+  assertRejected(cluster, broker("3"), threads, "BROKER_ID_NOT_REGISTERED", /No node with id 3/);
   cluster.apply([metadataRecord("RegisterControllerRecord", 0, { controllerId: 3 })]);
   assertEquals(alter(cluster, broker("3"), threads)[0], "NONE");
   for (const name of ["one", "1.5", "2147483648", "-1"]) {
-    assertRefused(cluster, broker(name), threads, "INVALID_REQUEST");
+    assertRejected(cluster, broker(name), threads, "INVALID_REQUEST");
   }
   const group = { type: GROUP, name: "g" };
   assertEquals(
@@ -173,50 +182,56 @@ Deno.test("configs: topics and nodes must exist, groups and subscriptions need n
   assertEquals(alter(cluster, metrics, { "interval.ms": { set: "1000" } })[0], "NONE");
 });
 
-Deno.test("configs: a group's are held to the broker's bounds", () => {
+Deno.test("configs: group configs must be within the broker's bounds", () => {
   const cluster = new TestCluster();
   const group = { type: GROUP, name: "g" };
   const name = "consumer.session.timeout.ms";
   const low = { [name]: { set: "1" } };
-  assertRefused(
+  assertRejected(
     cluster,
     group,
     low,
     "INVALID_CONFIG",
     /group\.consumer\.min\.session\.timeout\.ms/,
   );
-  assertRefused(cluster, group, { "no.such.key": { set: "1" } }, "INVALID_CONFIG", /Unknown group/);
+  assertRejected(
+    cluster,
+    group,
+    { "no.such.key": { set: "1" } },
+    "INVALID_CONFIG",
+    /Unknown group/,
+  );
   const unnamed = { type: GROUP, name: "" };
-  assertRefused(cluster, unnamed, low, "INVALID_REQUEST", /Default group resources/);
+  assertRejected(cluster, unnamed, low, "INVALID_REQUEST", /Default group resources/);
 });
 
-Deno.test("configs: a subscription's are checked", () => {
+Deno.test("configs: validates client metrics subscription configs", () => {
   const cluster = new TestCluster();
   const metrics = { type: CLIENT_METRICS, name: "m" };
-  const refused = (name: string, value: string, error: ErrorName) =>
-    assertRefused(cluster, metrics, { [name]: { set: value } }, error);
-  refused("no.such.key", "1", "INVALID_REQUEST");
-  refused("interval.ms", "99", "INVALID_REQUEST");
-  refused("interval.ms", "often", "INVALID_CONFIG");
-  refused("match", "client=a", "INVALID_CONFIG");
+  const expectRejection = (name: string, value: string, error: ErrorName) =>
+    assertRejected(cluster, metrics, { [name]: { set: value } }, error);
+  expectRejection("no.such.key", "1", "INVALID_REQUEST");
+  expectRejection("interval.ms", "99", "INVALID_REQUEST");
+  expectRejection("interval.ms", "often", "INVALID_CONFIG");
+  expectRejection("match", "client=a", "INVALID_CONFIG");
   const unnamed = { type: CLIENT_METRICS, name: "" };
-  assertRefused(cluster, unnamed, { "interval.ms": { set: "100" } }, "INVALID_REQUEST", /empty/);
+  assertRejected(cluster, unnamed, { "interval.ms": { set: "100" } }, "INVALID_REQUEST", /empty/);
 });
 
-Deno.test("configs: other kinds of resources have no stored configs", () => {
+Deno.test("configs: rejects other resource types", () => {
   for (const type of [ConfigResourceType.UNKNOWN, BROKER_LOGGER, 3]) {
-    assertRefused(new TestCluster(), { type, name: "1" }, { a: { set: "b" } }, "INVALID_REQUEST");
+    assertRejected(new TestCluster(), { type, name: "1" }, { a: { set: "b" } }, "INVALID_REQUEST");
   }
 });
 
-Deno.test("configs: with ELR only the cluster says how many replicas must be in sync", () => {
+Deno.test("configs: with ELR, min.insync.replicas must be set for the cluster and not per broker", () => {
   const cluster = clusterWithTopic();
   const name = "min.insync.replicas";
   const set = { [name]: { set: "2" } };
   assertEquals(alter(cluster, broker(""), set)[0], "NONE");
   const removal = { [name]: { delete: true } } as const;
-  assertRefused(cluster, broker(""), removal, "INVALID_CONFIG", /Cluster-level .* removed/);
-  assertRefused(cluster, broker("1"), set, "INVALID_CONFIG", /Broker-level .* altered/);
+  assertRejected(cluster, broker(""), removal, "INVALID_CONFIG", /Cluster-level .* removed/);
+  assertRejected(cluster, broker("1"), set, "INVALID_CONFIG", /Broker-level .* altered/);
   const [error, message] = replace(cluster, broker(""), {});
   assertEquals(error, "INVALID_CONFIG");
   assertMatch(message!, /Cluster-level/);
@@ -247,14 +262,14 @@ Deno.test("configs: a lower min.insync.replicas clears the ELR of the topics tha
   assertEquals(dataOf(without.records, "ClearElrRecord"), []);
 });
 
-Deno.test("configs: directories are cordoned from metadata.version 4.3 on", () => {
+Deno.test("configs: cordoned.log.dirs requires metadata.version 4.3", () => {
   const operations = { "cordoned.log.dirs": { set: "/a" } };
   assertEquals(alter(new TestCluster(), broker("1"), operations)[0], "NONE");
   const older = new TestCluster({ metadataVersion: 29 });
-  assertRefused(older, broker("1"), operations, "INVALID_CONFIG", /metadata\.version 4\.3/);
+  assertRejected(older, broker("1"), operations, "INVALID_CONFIG", /metadata\.version >= 4\.3/);
 });
 
-Deno.test("configs: altered as a whole, keys that are not given go", () => {
+Deno.test("configs: AlterConfigs deletes omitted keys", () => {
   const cluster = clusterWithTopic();
   alter(cluster, topic("t"), { "retention.ms": { set: "1" }, "segment.ms": { set: "2" } });
   const before = cluster.records.length;
@@ -269,8 +284,8 @@ Deno.test("configs: altered as a whole, keys that are not given go", () => {
   assertEquals(replace(cluster, topic("t"), { "no.such.key": "1" })[0], "INVALID_CONFIG");
 });
 
-// An older Kafka wrote it; since it is gone, it may not stand in the way of other changes.
-Deno.test("configs: a stored config that there is no more is passed over", () => {
+// A removed config that an older Kafka version wrote must not block other changes.
+Deno.test("configs: a stored config that is no longer supported is ignored", () => {
   const cluster = clusterWithTopic();
   cluster.apply([metadataRecord("ConfigRecord", 0, {
     resourceType: TOPIC,
@@ -283,12 +298,12 @@ Deno.test("configs: a stored config that there is no more is passed over", () =>
   assertEquals(replace(cluster, topic("t"), { "retention.ms": "2" }), ["NONE", null]);
 });
 
-Deno.test("configs: a request leads to at most 10 000 records", () => {
+Deno.test("configs: rejects a request that produces more than 10,000 records", () => {
   const cluster = new TestCluster();
   const operations = new Map(
     Array.from({ length: 5001 }, (_, i) => [`listener.name.l${i}.max.connections`, { set: "1" }]),
   );
   const changes = ["", "1"].map((name) => ({ resource: broker(name), operations }));
-  const decide = () => cluster.decide((context) => incrementalAlterConfigs(changes, context));
-  assertEquals(assertThrows(decide, KafkaError).errorName, "POLICY_VIOLATION");
+  const alterAll = () => cluster.decide((context) => incrementalAlterConfigs(changes, context));
+  assertEquals(assertThrows(alterAll, KafkaError).errorName, "POLICY_VIOLATION");
 });

@@ -1,13 +1,13 @@
 /**
- * The controller: takes decisions on the metadata while its node leads the quorum, appends them to
- * the metadata log, and answers once they are committed.
+ * The KRaft controller. While this node leads the metadata quorum, it runs operations, appends
+ * their records to the metadata log, and responds once they are committed.
  *
- * A decision is taken on what was decided before it, committed or not, since the log keeps that order. When
- * the lead is lost, what was not committed may never be: it is forgotten, and what the log has at these
- * offsets counts. A decision that takes long is taken in steps; the next one waits for it.
+ * Each operation sees the results of all earlier ones, committed or not, because the log preserves
+ * their order. If leadership is lost, uncommitted state is discarded and the log's contents apply.
+ * Long operations run incrementally and block the next operation.
  *
- * An operation that writes no records, including one that fails, still depends on uncommitted state and on
- * this node being the leader. Its response waits until both are confirmed (ADR 13).
+ * An operation that writes no records, including one that fails, still depends on uncommitted state
+ * and on this node being the leader. Its response waits until both are confirmed (ADR 13).
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -42,25 +42,28 @@ export interface ControllerOptions {
   readonly clusterId: string;
   readonly random: Random;
   readonly logger: LogOutput;
-  /** Absent: what takes long is done at once. */
+  /** If omitted, long operations run to completion without yielding. */
   readonly pacer?: Pacer;
-  /** What a new cluster begins with. */
+  /** The initial records of a new cluster. */
   readonly bootstrap: readonly MetadataRecord[];
   /** Called if the controller was elected but cannot activate. */
   readonly onFatal?: (error: unknown) => void;
 }
 
-/** What the log comes to at an offset. */
-interface Known {
+/** The controller's state at one metadata log offset. */
+interface ControllerState {
   readonly image: MetadataImage;
-  /** By broker, the offset of its last registration: who has read that far may be let in. */
+  /**
+   * Offset of each broker's latest registration. A broker can be unfenced once it has replayed that
+   * offset.
+   */
   readonly registrationOffsets: ReadonlyMap<number, number>;
 }
 
-/** What a decision is taken on. */
-interface Basis {
-  readonly latest: Known;
-  /** In which this controller leads. */
+/** The state on which an operation runs. */
+interface BaseState {
+  readonly latest: ControllerState;
+  /** This controller's leader epoch. */
   readonly epoch: number;
 }
 
@@ -75,18 +78,20 @@ interface Outcome<R> {
   readonly committed: Promise<void>;
 }
 
-const NOTHING_KNOWN: Known = { image: EMPTY_IMAGE, registrationOffsets: new Map() };
+const EMPTY_STATE: ControllerState = { image: EMPTY_IMAGE, registrationOffsets: new Map() };
 
 export class Controller implements RaftListener {
-  private committed = NOTHING_KNOWN;
-  /** What each decision of this controller leads to that is not committed yet, in their order. */
-  private decided: Known[] = [];
-  /** The metadata transaction that the committed records have begun and not ended. */
+  private committed = EMPTY_STATE;
+  /** The state after each appended but uncommitted batch, in log order. */
+  private decided: ControllerState[] = [];
+  /** Tracks the open metadata transaction in the committed log. */
   private transaction = new MetadataTransaction();
   private active = false;
-  /** By broker that wants to stop, the end of the metadata log when others were made to take over. */
+  /**
+   * For each broker in controlled shutdown, the log end offset after its leaderships were moved.
+   */
   private readonly farewells = new Map<number, number>();
-  /** Settles when the decision that is being taken in steps is appended, or has failed. */
+  /** Settles once the current incremental operation has been appended or has failed. */
   private underWay: Promise<void> | null = null;
   /** Resolves once the last batch appended in this epoch is committed. */
   private lastCommit = Promise.resolve();
@@ -100,13 +105,13 @@ export class Controller implements RaftListener {
     return this.active;
   }
 
-  /** With everything that was decided, committed or not. */
-  private get latest(): Known {
+  /** The latest state, including uncommitted records. */
+  private get latest(): ControllerState {
     return this.decided.at(-1) ?? this.committed;
   }
 
   handleSnapshot(id: SnapshotId, values: readonly Uint8Array[]): void {
-    this.committed = NOTHING_KNOWN;
+    this.committed = EMPTY_STATE;
     this.transaction = new MetadataTransaction();
     this.follow(values.map(decodeMetadataRecord), id.endOffset - 1, id.epoch);
   }
@@ -118,11 +123,11 @@ export class Controller implements RaftListener {
     }
     this.committed = next;
     this.decided.shift();
-    // The first that a controller writes ends what the one before has left open.
+    // A new controller's first batch aborts any transaction that its predecessor left open.
     if (this.transaction.isOpen) this.transaction = new MetadataTransaction();
   }
 
-  /** Takes in committed records that this controller did not write, or not in this epoch. */
+  /** Replays committed records that this controller did not write in the current epoch. */
   private follow(records: readonly MetadataRecord[], lastOffset: number, epoch: number): void {
     const { image, registrationOffsets } = this.committed;
     const settled = this.transaction.settle(records);
@@ -139,7 +144,7 @@ export class Controller implements RaftListener {
     this.active = leaderId === this.options.nodeId;
     if (!this.active) return;
     this.takeOver().catch((error) => {
-      this.options.logger.error("controller cannot take over", { error: String(error) });
+      this.options.logger.error("failed to activate controller", { error: String(error) });
       const hasLostLeadership = error instanceof KafkaError && error.errorName === "NOT_CONTROLLER";
       if (!hasLostLeadership) this.options.onFatal?.(error);
     });
@@ -148,7 +153,8 @@ export class Controller implements RaftListener {
   private async takeOver(): Promise<void> {
     const { config, bootstrap } = this.options;
     const records: MetadataRecord[] = [];
-    // What the controller before did not finish must not be finished by what this one writes.
+    // Abort the previous controller's open transaction so that new records do not become part of
+    // it.
     if (this.transaction.isOpen) {
       const reason = "Another controller has taken over";
       records.push(metadataRecord("AbortTransactionRecord", 0, { reason }));
@@ -164,17 +170,18 @@ export class Controller implements RaftListener {
     return { image: this.latest.image, config, nodeId, random };
   }
 
-  private get basis(): Basis {
+  private get basis(): BaseState {
     return { latest: this.latest, epoch: this.options.raft.leaderAndEpoch.epoch };
   }
 
   /**
-   * Appends records that were decided on `basis`, and applies them. Returns what fulfils once they are
-   * committed. Throws NOT_CONTROLLER where the lead was lost meanwhile, even if this node has it again.
+   * Appends and applies records that were generated from the given state. Returns a promise that
+   * resolves once they are committed. Throws NOT_CONTROLLER if leadership was lost in the meantime,
+   * even if it was regained.
    */
   private *append(
     records: readonly MetadataRecord[],
-    { latest, epoch }: Basis,
+    { latest, epoch }: BaseState,
   ): Steps<Promise<void>> {
     const { raft } = this.options;
     const values = yield* mapInSteps(records, encodeMetadataRecord);
@@ -190,23 +197,23 @@ export class Controller implements RaftListener {
     return this.lastCommit = committed;
   }
 
-  /** Takes a decision, appends its records and applies them. */
-  private *take<R>(decide: Decide<R>): Steps<Outcome<R>> {
-    const { basis, basis: { epoch }, lastCommit } = this;
+  /** Runs an operation, then appends and applies its records. */
+  private *take<R>(operation: Decide<R>): Steps<Outcome<R>> {
+    const { basis: baseState, basis: { epoch }, lastCommit } = this;
     const withoutRecords = { epoch, hasRecords: false, committed: lastCommit };
-    let decision: Decision<R>;
+    let operationResult: Decision<R>;
     try {
-      decision = yield* decideInSteps(decide, this.context);
+      operationResult = yield* decideInSteps(operation, this.context);
     } catch (error) {
       const result = () => {
         throw error;
       };
       return { ...withoutRecords, result };
     }
-    const { records, response } = decision;
+    const { records, response } = operationResult;
     const result = () => response;
     if (records.length === 0) return { ...withoutRecords, result };
-    return { epoch, hasRecords: true, committed: yield* this.append(records, basis), result };
+    return { epoch, hasRecords: true, committed: yield* this.append(records, baseState), result };
   }
 
   private requireActive(): void {
@@ -214,31 +221,31 @@ export class Controller implements RaftListener {
   }
 
   /**
-   * Takes a decision; answers once its records are committed. Throws NOT_CONTROLLER, and
-   * REQUEST_TIMED_OUT where the asker gives it no time at all: Kafka's controller begins no work
-   * whose deadline has passed. A decision waits for nothing else that a longer time could bound.
+   * Runs an operation and resolves once its records are committed. Throws NOT_CONTROLLER, or
+   * REQUEST_TIMED_OUT if `timeoutMs` is not positive, because Kafka's controller does not start an
+   * event after its deadline. A positive timeout is not enforced.
    */
-  async decide<R>(decide: Decide<R>, timeoutMs = Infinity): Promise<R> {
+  async decide<R>(operation: Decide<R>, timeoutMs = Infinity): Promise<R> {
     this.requireActive();
     if (timeoutMs <= 0) throw new KafkaError("REQUEST_TIMED_OUT");
     const { appendCount } = this;
-    const outcome = await this.execute(decide);
+    const outcome = await this.execute(operation);
     if (!outcome.hasRecords) await this.confirmLeadership(outcome.epoch, appendCount);
     return outcome.result();
   }
 
   /** Runs an operation after all earlier ones, and waits until the state it was based on is committed. */
-  private async execute<R>(decide: Decide<R>): Promise<Outcome<R>> {
+  private async execute<R>(operation: Decide<R>): Promise<Outcome<R>> {
     while (this.underWay !== null) await this.underWay;
     this.requireActive();
     const { pacer } = this.options;
-    const steps = this.take(decide);
-    const taken = pacer === undefined ? atOnce(steps) : pacer.run(steps);
-    if (taken instanceof Promise) {
+    const steps = this.take(operation);
+    const pending = pacer === undefined ? atOnce(steps) : pacer.run(steps);
+    if (pending instanceof Promise) {
       const end = () => void (this.underWay = null);
-      this.underWay = taken.then(end, end);
+      this.underWay = pending.then(end, end);
     }
-    const outcome = await taken;
+    const outcome = await pending;
     await this.awaitCommit(outcome);
     return outcome;
   }
@@ -271,14 +278,14 @@ export class Controller implements RaftListener {
    * Inspects the latest image, which may be uncommitted or stale, so the result must not reach a
    * client: use `read` for that. Throws NOT_CONTROLLER.
    */
-  ask<R>(question: (context: ControllerContext) => R): R {
+  ask<R>(query: (context: ControllerContext) => R): R {
     this.requireActive();
-    return question(this.context);
+    return query(this.context);
   }
 
   /**
-   * Registers a broker. `hasSession` says whether an earlier incarnation of it may still live; of
-   * the controller's own node the lock on its folder has shown that none does.
+   * Registers a broker. `hasSession` is true if a previous incarnation may still be alive. For the
+   * local broker, the directory lock rules that out.
    */
   async registerBroker(
     request: BrokerRegistrationRequest,
@@ -290,7 +297,7 @@ export class Controller implements RaftListener {
     );
   }
 
-  /** Takes in a broker's heartbeat. Throws STALE_BROKER_EPOCH for an earlier incarnation's. */
+  /** Handles a broker heartbeat. Throws STALE_BROKER_EPOCH if it is from a previous incarnation. */
   async heartbeat(request: BrokerHeartbeatRequest): Promise<HeartbeatReply> {
     const { brokerId } = request;
     const registrationOffset = this.latest.registrationOffsets.get(brokerId) ?? Infinity;
@@ -300,33 +307,38 @@ export class Controller implements RaftListener {
       processHeartbeat(request, { registrationOffset, isSucceeded }, context)
     );
     const reply = outcome.result();
-    const isLeaving = this.latest.image.brokers.get(brokerId)?.inControlledShutdown === true;
-    if (!isLeaving) this.farewells.delete(brokerId);
+    const isShuttingDown = this.latest.image.brokers.get(brokerId)?.inControlledShutdown === true;
+    if (!isShuttingDown) this.farewells.delete(brokerId);
     else if (!this.farewells.has(brokerId)) {
       this.farewells.set(brokerId, this.options.raft.logEndOffset);
     }
     return reply;
   }
 
-  /** Whether all brokers but one have fetched the metadata log up to an offset. */
+  /**
+   * Returns true if every active broker other than `except` has fetched the metadata log up to
+   * `endOffset`.
+   */
   private isKnown(endOffset: number, except: number): boolean {
     const { raft, nodeId } = this.options;
     const { voters = [], observers = [] } = raft.describe() ?? {};
     const replicas = [...voters, ...observers];
     // A broker whose disk was replaced is also listed with its old directory, which never fetches again.
-    const informed = new Set(
+    const caughtUp = new Set(
       replicas.filter((each) => each.logEndOffset >= endOffset).map((each) => each.replicaId),
     );
     return replicas.every(({ replicaId }) =>
-      informed.has(replicaId) || replicaId === except || replicaId === nodeId ||
+      caughtUp.has(replicaId) || replicaId === except || replicaId === nodeId ||
       !isActive(this.latest.image, replicaId)
     );
   }
 }
 
-/** The offsets of all registrations, once these records are there too, the last of them at `lastOffset`. */
+/**
+ * Returns the registration offsets updated with `records`, the last of which is at `lastOffset`.
+ */
 function withRegistrations(
-  known: ReadonlyMap<number, number>,
+  offsets: ReadonlyMap<number, number>,
   records: readonly MetadataRecord[],
   lastOffset: number,
 ): ReadonlyMap<number, number> {
@@ -334,5 +346,5 @@ function withRegistrations(
   const registered = records.flatMap(({ type, data }, i): [number, number][] =>
     type === "RegisterBrokerRecord" ? [[data.brokerId, baseOffset + i]] : []
   );
-  return registered.length === 0 ? known : new Map([...known, ...registered]);
+  return registered.length === 0 ? offsets : new Map([...offsets, ...registered]);
 }

@@ -21,7 +21,7 @@ import { bootstrapRecords } from "./bootstrap.ts";
 import { Controller } from "./controller.ts";
 import type { Decision } from "./operation.ts";
 
-/** A controller over a quorum of its own node, with the image of what is committed. */
+/** A controller on a single-voter quorum, with a loader for the committed image. */
 class TestController {
   readonly voter: TestVoter;
   readonly controller: Controller;
@@ -53,8 +53,8 @@ class TestController {
   ): Promise<TestController> {
     const test = new TestController(files, pacer);
     await test.voter.node.start();
-    // Whatever the controller writes when it takes over stands before this.
-    await test.controller.decide(() => decisionOf(metadataRecord("NoOpRecord", 0, {})));
+    // The activation records precede this one.
+    await test.controller.decide(() => resultOf(metadataRecord("NoOpRecord", 0, {})));
     return test;
   }
 
@@ -75,7 +75,7 @@ class TestController {
     );
   }
 
-  /** The records that the log has, committed, by type. */
+  /** The types of the committed records. */
   get types(): string[] {
     return this.voter.told.flatMap((each) =>
       "commit" in each ? each.values.map((value) => TYPES.get(value.charCodeAt(1)) ?? "?") : []
@@ -87,7 +87,7 @@ class TestController {
   }
 }
 
-/** Names of record types by their key in the frame. */
+/** Record type names by API key. */
 const TYPES = new Map([
   [0, "RegisterBroker"],
   [4, "Config"],
@@ -99,7 +99,7 @@ const TYPES = new Map([
   [25, "Abort"],
 ]);
 
-const decisionOf = (...records: MetadataRecord[]): Decision<string> => ({
+const resultOf = (...records: MetadataRecord[]): Decision<string> => ({
   records,
   response: "done",
 });
@@ -109,7 +109,7 @@ const feature = (featureLevel: number) =>
 
 const BEGIN = metadataRecord("BeginTransactionRecord", 0, { name: "open" });
 
-Deno.test("controller: the first one sets the cluster up, a later one finds it", async () => {
+Deno.test("controller: only the first activation bootstraps the cluster", async () => {
   const first = await TestController.started();
   assertEquals(first.types, [
     "Begin",
@@ -125,7 +125,7 @@ Deno.test("controller: the first one sets the cluster up, a later one finds it",
   second.voter.node.abandon();
 });
 
-Deno.test("controller: a long decision gives others their turn, and the next one waits for it", async () => {
+Deno.test("controller: a long operation yields to the event loop and blocks the next operation", async () => {
   const later: (() => void)[] = [];
   const { voter, loader, controller } = await TestController.started(
     undefined,
@@ -136,24 +136,24 @@ Deno.test("controller: a long decision gives others their turn, and the next one
       voter.clock.advance(1);
       yield;
     }
-    return decisionOf(feature(0));
+    return resultOf(feature(0));
   }
   const first = controller.decide(long);
   const second = controller.decide(({ image }) => ({
     records: [],
     response: image.features.get("group.version"),
   }));
-  let turns = 0;
-  for (; later.length > 0; turns++) {
+  let iterations = 0;
+  for (; later.length > 0; iterations++) {
     assertEquals(loader.image.features.get("group.version"), 1);
     later.shift()!();
   }
-  assert(turns > 5, `${turns} turns`);
+  assert(iterations > 5, `${iterations} event loop iterations`);
   assertEquals([await first, await second], ["done", undefined]);
   voter.node.abandon();
 });
 
-Deno.test("controller: a decision is answered once it is committed", async () => {
+Deno.test("controller: responds after the records are committed", async () => {
   const { controller, voter, level } = await TestController.started();
   const order: string[] = [];
   voter.node.addListener({
@@ -161,31 +161,31 @@ Deno.test("controller: a decision is answered once it is committed", async () =>
     handleCommit: () => void order.push("committed"),
     handleLeaderChange() {},
   });
-  const answer = controller.decide(() => decisionOf(feature(1)));
-  answer.then(() => order.push("answered"));
-  assertEquals(await answer, "done");
+  const response = controller.decide(() => resultOf(feature(1)));
+  response.then(() => order.push("answered"));
+  assertEquals(await response, "done");
   assertEquals(order, ["committed", "answered"]);
   assertEquals(level.length, 0);
   voter.node.abandon();
 });
 
-Deno.test("controller: a decision sees what was decided before it, committed or not", async () => {
+Deno.test("controller: an operation sees earlier uncommitted changes", async () => {
   const test = await TestController.started();
   const seen: (number | undefined)[] = [];
-  const decide = (level: number) =>
+  const setLevel = (level: number) =>
     test.controller.decide(({ image }) => {
       seen.push(image.features.get("group.version"), test.level());
-      return decisionOf(feature(level));
+      return resultOf(feature(level));
     });
-  await Promise.all([decide(5), decide(6), decide(7)]);
+  await Promise.all([setLevel(5), setLevel(6), setLevel(7)]);
   assertEquals(seen, [1, 1, 5, 1, 6, 1]);
   assertEquals(test.level(), 7);
-  const asked = test.controller.ask(({ image }) => image.features.get("group.version"));
-  assertEquals(asked, 7);
+  const inspected = test.controller.ask(({ image }) => image.features.get("group.version"));
+  assertEquals(inspected, 7);
   test.voter.node.abandon();
 });
 
-Deno.test("controller: its own image and that of what is committed are the same", async () => {
+Deno.test("controller: its image equals the committed image", async () => {
   const test = await TestController.started();
   const { brokerEpoch } = await test.register();
   await test.heartbeat(brokerEpoch, test.voter.node.highWatermark - 1);
@@ -193,80 +193,79 @@ Deno.test("controller: its own image and that of what is committed are the same"
   test.voter.node.abandon();
 });
 
-Deno.test("controller: a decision without records is answered, and writes nothing", async () => {
+Deno.test("controller: an operation without records responds without writing", async () => {
   const { controller, voter } = await TestController.started();
   const end = voter.node.logEndOffset;
-  assertEquals(await controller.decide(() => decisionOf()), "done");
+  assertEquals(await controller.decide(() => resultOf()), "done");
   assertEquals(voter.node.logEndOffset, end);
   voter.node.abandon();
 });
 
-Deno.test("controller: a decision that is refused changes nothing", async () => {
+Deno.test("controller: a rejected operation changes nothing", async () => {
   const { controller, voter } = await TestController.started();
   const end = voter.node.logEndOffset;
-  const refuse = () => {
+  const reject = () => {
     throw new KafkaError("POLICY_VIOLATION");
   };
-  const error = await assertRejects(() => controller.decide(refuse), KafkaError);
+  const error = await assertRejects(() => controller.decide(reject), KafkaError);
   assertEquals(error.errorName, "POLICY_VIOLATION");
   assertEquals(voter.node.logEndOffset, end);
   voter.node.abandon();
 });
 
-Deno.test("controller: who has no time left is not served", async () => {
+Deno.test("controller: a zero timeout fails with REQUEST_TIMED_OUT", async () => {
   const { controller, voter } = await TestController.started();
-  const late = () => controller.decide(() => decisionOf(feature(5)), 0);
+  const late = () => controller.decide(() => resultOf(feature(5)), 0);
   assertEquals((await assertRejects(late, KafkaError)).errorName, "REQUEST_TIMED_OUT");
-  assertEquals(await controller.decide(() => decisionOf(), 1), "done");
+  assertEquals(await controller.decide(() => resultOf(), 1), "done");
   voter.node.abandon();
 });
 
-Deno.test("controller: a node that does not lead decides nothing", async () => {
+Deno.test("controller: a non-leader rejects every operation", async () => {
   const test = new TestController();
   const { controller } = test;
-  const refused = async () => {
+  const assertNotController = async () => {
     assertEquals(controller.isActive, false);
     const errors = [
       assertThrows(() => controller.ask(() => 0), KafkaError),
-      await assertRejects(() => controller.decide(() => decisionOf()), KafkaError),
+      await assertRejects(() => controller.decide(() => resultOf()), KafkaError),
       await assertRejects(() => test.register(), KafkaError),
       await assertRejects(() => test.heartbeat(0, 0), KafkaError),
     ];
     assertEquals(new Set(errors.map(({ errorName }) => errorName)), new Set(["NOT_CONTROLLER"]));
   };
-  await refused();
-  // The disk fails as soon as the controller has taken over.
+  await assertNotController();
+  // The disk fails as soon as the controller becomes active.
   let wasActive = false;
   test.voter.node.addListener({
     handleSnapshot() {},
     handleCommit() {},
     handleLeaderChange() {
       wasActive ||= controller.isActive;
-      test.files.failure = (operation) =>
-        operation === "sync" ? new Error("the disk is gone") : null;
+      test.files.failure = (operation) => operation === "sync" ? new Error("disk failure") : null;
     },
   });
   await Promise.allSettled([test.voter.node.start()]);
   assertEquals(wasActive, true);
-  await assertRejects(() => controller.decide(() => decisionOf(feature(5))), KafkaError);
-  await refused();
+  await assertRejects(() => controller.decide(() => resultOf(feature(5))), KafkaError);
+  await assertNotController();
   assertEquals(test.level(), undefined);
   assertEquals(test.errors, ["controller cannot take over"]);
   test.voter.node.abandon();
 });
 
-Deno.test("controller: a registration's epoch is where its records begin", async () => {
+Deno.test("controller: the broker epoch is the base offset of the registration batch", async () => {
   const test = await TestController.started();
   const end = test.voter.node.logEndOffset;
   assertEquals(await test.register(), { brokerEpoch: end });
   const again = await test.register(2);
   assertEquals(again.brokerEpoch, end + 1);
-  const taken = await assertRejects(() => test.register(3, true), KafkaError);
-  assertEquals(taken.errorName, "DUPLICATE_BROKER_REGISTRATION");
+  const duplicate = await assertRejects(() => test.register(3, true), KafkaError);
+  assertEquals(duplicate.errorName, "DUPLICATE_BROKER_REGISTRATION");
   test.voter.node.abandon();
 });
 
-Deno.test("controller: a broker is let in once it has read as far as its registration", async () => {
+Deno.test("controller: a broker is unfenced once it has replayed its registration", async () => {
   const test = await TestController.started();
   const { brokerEpoch } = await test.register();
   const behind = await test.heartbeat(brokerEpoch, brokerEpoch - 1);
@@ -277,7 +276,7 @@ Deno.test("controller: a broker is let in once it has read as far as its registr
   test.voter.node.abandon();
 });
 
-Deno.test("controller: one that takes over knows who registered with the one before", async () => {
+Deno.test("controller: registrations survive a failover", async () => {
   const first = await TestController.started();
   const { brokerEpoch } = await first.register();
   await first.voter.node.close();
@@ -289,21 +288,21 @@ Deno.test("controller: one that takes over knows who registered with the one bef
   second.voter.node.abandon();
 });
 
-Deno.test("controller: one that takes over ends what the one before left open", async () => {
+Deno.test("controller: activation aborts the previous controller's open transaction", async () => {
   const first = await TestController.started();
-  await first.controller.decide(() => decisionOf(BEGIN, feature(9)));
+  await first.controller.decide(() => resultOf(BEGIN, feature(9)));
   assertEquals(first.level(), 1);
   await first.voter.node.close();
   const second = await TestController.started(first.files);
   assertEquals(second.types.slice(-4), ["Begin", "FeatureLevel", "Abort", "NoOp"]);
   assertEquals(second.level(), 1);
   second.controller.ask(({ image }) => assertEquals(image.features.get("group.version"), 1));
-  await second.controller.decide(() => decisionOf(feature(2)));
+  await second.controller.decide(() => resultOf(feature(2)));
   assertEquals(second.level(), 2);
   second.voter.node.abandon();
 });
 
-Deno.test("controller: one that takes over sets up a cluster of which only the beginning is there", async () => {
+Deno.test("controller: activation restarts an incomplete bootstrap", async () => {
   const files = new MemoryFiles();
   const voter = await TestVoter.started(files);
   const values = [BEGIN, feature(9)].map(encodeMetadataRecord);
@@ -315,7 +314,7 @@ Deno.test("controller: one that takes over sets up a cluster of which only the b
   test.voter.node.abandon();
 });
 
-Deno.test("controller: a snapshot stands for the log before it", async () => {
+Deno.test("controller: loads its state from a snapshot", async () => {
   const files = new MemoryFiles();
   const values = [...bootstrapRecords(), feature(4)].map(encodeMetadataRecord);
   const path = snapshotPath(METADATA_DIRECTORY, { endOffset: 50, epoch: 3 });

@@ -4,13 +4,13 @@ import { CreatePartitionsRequest } from "../../protocol/messages/37_create_parti
 import { directoryOf, requestOf, TestCluster } from "../testing/test_cluster.ts";
 import { createPartitions } from "./topics.ts";
 
-interface Wanted {
+interface TopicRequest {
   readonly name: string;
   readonly count: number;
   readonly assignments?: number[][];
 }
 
-function add(cluster: TestCluster, topics: Wanted[], validateOnly = false) {
+function add(cluster: TestCluster, topics: TopicRequest[], validateOnly = false) {
   const request = requestOf(CreatePartitionsRequest, {
     validateOnly,
     topics: topics.map(({ name, count, assignments }) => ({
@@ -22,19 +22,19 @@ function add(cluster: TestCluster, topics: Wanted[], validateOnly = false) {
   return cluster.decide((context) => createPartitions(request, context)).results!;
 }
 
-function answerTo(cluster: TestCluster, wanted: Wanted): [ErrorName, string | null] {
-  const [{ errorCode, errorMessage }] = add(cluster, [wanted]);
+function errorFor(cluster: TestCluster, requested: TopicRequest): [ErrorName, string | null] {
+  const [{ errorCode, errorMessage }] = add(cluster, [requested]);
   return [errorName(errorCode!), errorMessage ?? null];
 }
 
-function assertRefused(
+function assertRejected(
   cluster: TestCluster,
-  wanted: Wanted,
+  requested: TopicRequest,
   error: ErrorName,
   message: RegExp,
 ): void {
   const written = cluster.records.length;
-  const [name, text] = answerTo(cluster, wanted);
+  const [name, text] = errorFor(cluster, requested);
   assertEquals(name, error, text ?? "");
   assertMatch(text!, message);
   assertEquals(cluster.records.length, written);
@@ -43,11 +43,11 @@ function assertRefused(
 const partitionsOf = (cluster: TestCluster, topic: string) =>
   cluster.image.topicsByName.get(topic)!.partitions;
 
-Deno.test("CreatePartitions: new partitions follow the old ones, with as many replicas", () => {
+Deno.test("CreatePartitions: appends partitions with the existing replication factor", () => {
   const cluster = new TestCluster({ brokers: [1, 2, 3] });
   cluster.createTopic("t", [[1, 2]]);
   const [old] = partitionsOf(cluster, "t");
-  assertEquals(answerTo(cluster, { name: "t", count: 4 }), ["NONE", null]);
+  assertEquals(errorFor(cluster, { name: "t", count: 4 }), ["NONE", null]);
   const partitions = partitionsOf(cluster, "t");
   assertEquals(partitions.map(({ replicas }) => new Set(replicas).size), [2, 2, 2, 2]);
   assertEquals(partitions[0], old);
@@ -56,32 +56,32 @@ Deno.test("CreatePartitions: new partitions follow the old ones, with as many re
   assertEquals(added.directories, added.replicas.map(directoryOf));
 });
 
-Deno.test("CreatePartitions: replicas may be chosen, one list for each new partition", () => {
+Deno.test("CreatePartitions: accepts a manual assignment for each new partition", () => {
   const cluster = new TestCluster({ brokers: [1, 2, 3] });
   cluster.createTopic("t", [[1, 2]]);
   const assignments = [[3, 1], [2, 3]];
-  assertEquals(answerTo(cluster, { name: "t", count: 3, assignments }), ["NONE", null]);
+  assertEquals(errorFor(cluster, { name: "t", count: 3, assignments }), ["NONE", null]);
   assertEquals(partitionsOf(cluster, "t").map(({ replicas }) => replicas), [
     [1, 2],
     ...assignments,
   ]);
 });
 
-Deno.test("CreatePartitions: the number of partitions only grows", () => {
+Deno.test("CreatePartitions: the partition count must increase", () => {
   const cluster = new TestCluster();
   cluster.createTopic("t", [[1], [1]]);
   const of = (count: number) => ({ name: "t", count });
-  assertRefused(cluster, of(2), "INVALID_PARTITIONS", /^Topic already has 2 partition\(s\)\.$/);
-  assertRefused(cluster, of(1), "INVALID_PARTITIONS", /has 2 partition\(s\); 1 would not be/);
-  assertRefused(cluster, of(-1), "INVALID_PARTITIONS", /-1 would not be an increase/);
+  assertRejected(cluster, of(2), "INVALID_PARTITIONS", /^Topic already has 2 partition\(s\)\.$/);
+  assertRejected(cluster, of(1), "INVALID_PARTITIONS", /has 2 partition\(s\); 1 would not be/);
+  assertRejected(cluster, of(-1), "INVALID_PARTITIONS", /-1 would not be an increase/);
 });
 
-Deno.test("CreatePartitions: an unknown topic gets no partitions", () => {
-  const [error] = answerTo(new TestCluster(), { name: "none", count: 2 });
+Deno.test("CreatePartitions: rejects an unknown topic", () => {
+  const [error] = errorFor(new TestCluster(), { name: "none", count: 2 });
   assertEquals(error, "UNKNOWN_TOPIC_OR_PARTITION");
 });
 
-Deno.test("CreatePartitions: badly chosen replicas are refused", () => {
+Deno.test("CreatePartitions: rejects invalid manual assignments", () => {
   const cluster = new TestCluster({ brokers: [1, 2, 3] });
   cluster.createTopic("t", [[1, 2]]);
   cluster.fence(3);
@@ -90,16 +90,16 @@ Deno.test("CreatePartitions: badly chosen replicas are refused", () => {
     [2, [[1, 2], [1, 2]], /add 1 additional partition\(s\), but only 2 assignment/],
     [2, [], /add 1 additional partition\(s\), but only 0 assignment/],
     [2, [[]], /an empty replica list/],
-    [2, [[1, 9]], /broker 9, which is not registered/],
-    [2, [[2, 2]], /a broker more than once/],
-    [2, [[1]], /1 replica\(s\) where others have 2/],
+    [2, [[1, 9]], /broker 9, but no such broker is registered/],
+    [2, [[2, 2]], /the broker 2 more than once/],
+    [2, [[1]], /1 replica\(s\), but .* previous partitions, which have 2/],
   ];
   for (const [count, assignments, message] of cases) {
-    const wanted = { name: "t", count, assignments };
-    assertRefused(cluster, wanted, "INVALID_REPLICA_ASSIGNMENT", message);
+    const requested = { name: "t", count, assignments };
+    assertRejected(cluster, requested, "INVALID_REPLICA_ASSIGNMENT", message);
   }
   cluster.createTopic("single", [[1]]);
-  assertRefused(
+  assertRejected(
     cluster,
     { name: "single", count: 2, assignments: [[3]] },
     "INVALID_REPLICA_ASSIGNMENT",
@@ -107,25 +107,25 @@ Deno.test("CreatePartitions: badly chosen replicas are refused", () => {
   );
 });
 
-Deno.test("CreatePartitions: without an active broker there are no new partitions", () => {
+Deno.test("CreatePartitions: fails if no broker is active", () => {
   const cluster = new TestCluster();
   cluster.createTopic("t");
   cluster.fence(1);
-  assertRefused(cluster, { name: "t", count: 2 }, "INVALID_REPLICATION_FACTOR", /fenced/);
+  assertRejected(cluster, { name: "t", count: 2 }, "INVALID_REPLICATION_FACTOR", /fenced/);
 });
 
-Deno.test("CreatePartitions: a request makes at most 10 000 partitions", () => {
+Deno.test("CreatePartitions: a request creates at most 10,000 partitions", () => {
   const cluster = new TestCluster();
   cluster.createTopic("a");
   cluster.createTopic("b");
   const tooMany = { name: "a", count: 10_002 };
-  assertRefused(cluster, tooMany, "POLICY_VIOLATION", /10001 partitions, 10000 are allowed/);
+  assertRejected(cluster, tooMany, "POLICY_VIOLATION", /10001 requested, the maximum is 10000/);
   const together = [{ name: "a", count: 6000 }, { name: "b", count: 6000 }];
   const error = assertThrows(() => add(cluster, together), KafkaError);
   assertEquals(error.errorName, "POLICY_VIOLATION");
 });
 
-Deno.test("CreatePartitions: a topic named twice is told once, the others grow", () => {
+Deno.test("CreatePartitions: a duplicate topic gets one error and other topics succeed", () => {
   const cluster = new TestCluster();
   cluster.createTopic("a");
   cluster.createTopic("b");
@@ -142,7 +142,7 @@ Deno.test("CreatePartitions: a topic named twice is told once, the others grow",
   assertEquals(["a", "b"].map((name) => partitionsOf(cluster, name).length), [1, 2]);
 });
 
-Deno.test("CreatePartitions: a request that only validates writes nothing", () => {
+Deno.test("CreatePartitions: validateOnly writes no records", () => {
   const cluster = new TestCluster();
   cluster.createTopic("t");
   const before = cluster.records.length;

@@ -19,7 +19,7 @@ type Topic = Draft<typeof CreateTopicsRequest>["topics"] extends readonly (infer
   ? T
   : never;
 
-/** A topic with the defaults of the broker, changed as given. */
+/** Returns a topic that uses the broker defaults, with the given overrides. */
 const topicOf = (name: string, fields: Partial<Topic> = {}): Topic => ({
   name,
   numPartitions: -1,
@@ -27,7 +27,7 @@ const topicOf = (name: string, fields: Partial<Topic> = {}): Topic => ({
   ...fields,
 });
 
-/** Replicas by partition, in the form of the request. */
+/** Converts replica lists to manual assignments. */
 const assigned = (...replicas: number[][]) =>
   replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }));
 
@@ -36,27 +36,27 @@ function create(cluster: TestCluster, topics: Topic[], validateOnly = false) {
   return cluster.decide((context) => createTopics(request, context)).topics!;
 }
 
-/** Asks for one topic and returns how that is answered: the error's name and message. */
-function answerTo(cluster: TestCluster, topic: Topic): [ErrorName, string | null] {
+/** Creates one topic and returns the error name and message. */
+function errorFor(cluster: TestCluster, topic: Topic): [ErrorName, string | null] {
   const [{ errorCode, errorMessage }] = create(cluster, [topic]);
   return [errorName(errorCode!), errorMessage ?? null];
 }
 
-/** The topic is refused, and nothing of it is written. */
-function assertRefused(
+/** Asserts that the topic is rejected and no records are written. */
+function assertRejected(
   topic: Topic,
   error: ErrorName,
   message: RegExp,
   cluster = new TestCluster(),
 ): void {
   const written = cluster.records.length;
-  const [name, text] = answerTo(cluster, topic);
+  const [name, text] = errorFor(cluster, topic);
   assertEquals(name, error, text ?? "");
   assertMatch(text!, message);
   assertEquals(cluster.records.length, written);
 }
 
-Deno.test("CreateTopics: a topic gets an id, its configs and its partitions, in this order", () => {
+Deno.test("CreateTopics: writes topic, config and partition records in that order", () => {
   const cluster = new TestCluster();
   const before = cluster.records.length;
   const configs = [{ name: "retention.ms", value: "1000" }];
@@ -88,7 +88,7 @@ Deno.test("CreateTopics: a topic gets an id, its configs and its partitions, in 
   });
 });
 
-Deno.test("CreateTopics: -1 stands for the broker's defaults", () => {
+Deno.test("CreateTopics: -1 selects the broker defaults", () => {
   const config = { "num.partitions": "3", "default.replication.factor": "2" };
   const cluster = new TestCluster({ brokers: [1, 2, 3], config });
   const [result] = create(cluster, [topicOf("t")]);
@@ -97,34 +97,34 @@ Deno.test("CreateTopics: -1 stands for the broker's defaults", () => {
   assertEquals(partitions.map(({ replicas }) => new Set(replicas).size), [2, 2, 2]);
 });
 
-Deno.test("CreateTopics: a topic's name is checked", () => {
+Deno.test("CreateTopics: validates the topic name", () => {
   for (const name of ["", ".", "..", "a b", "ä", "a/b", "x".repeat(250)]) {
-    assertRefused(topicOf(name), "INVALID_TOPIC_EXCEPTION", /^Topic name is invalid: /);
+    assertRejected(topicOf(name), "INVALID_TOPIC_EXCEPTION", /^Topic name is invalid: /);
   }
   const longest = "x".repeat(249);
-  assertEquals(answerTo(new TestCluster(), topicOf(longest)), ["NONE", null]);
+  assertEquals(errorFor(new TestCluster(), topicOf(longest)), ["NONE", null]);
 });
 
-Deno.test("CreateTopics: names that differ in dots and underscores only collide", () => {
+Deno.test("CreateTopics: names that differ only in dots and underscores collide", () => {
   const cluster = new TestCluster();
   cluster.createTopic("a.b_c");
   for (const name of ["a_b_c", "a.b.c", "a_b.c"]) {
     const message = new RegExp(`'${name}' collides with existing topic: a.b_c$`);
-    assertRefused(topicOf(name), "INVALID_TOPIC_EXCEPTION", message, cluster);
+    assertRejected(topicOf(name), "INVALID_TOPIC_EXCEPTION", message, cluster);
   }
   for (const name of ["a-b_c", "a.b_d", "abc", "a.b"]) {
-    assertEquals(answerTo(cluster, topicOf(name)), ["NONE", null], name);
+    assertEquals(errorFor(cluster, topicOf(name)), ["NONE", null], name);
   }
 });
 
-Deno.test("CreateTopics: a topic that exists is not made again", () => {
+Deno.test("CreateTopics: rejects an existing topic", () => {
   const cluster = new TestCluster();
   cluster.createTopic("a.b");
   const message = /^Topic 'a.b' already exists/;
-  assertRefused(topicOf("a.b"), "TOPIC_ALREADY_EXISTS", message, cluster);
+  assertRejected(topicOf("a.b"), "TOPIC_ALREADY_EXISTS", message, cluster);
 });
 
-Deno.test("CreateTopics: a topic named twice is told once, the others are made", () => {
+Deno.test("CreateTopics: a duplicate topic gets one error and other topics are created", () => {
   const cluster = new TestCluster();
   const results = create(cluster, [topicOf("twice"), topicOf("once"), topicOf("twice")]);
   assertEquals(results.map(({ name, errorCode }) => [name, errorName(errorCode!)]), [
@@ -135,16 +135,20 @@ Deno.test("CreateTopics: a topic named twice is told once, the others are made",
   assertEquals([...cluster.image.topicsByName.keys()], ["once"]);
 });
 
-Deno.test("CreateTopics: the metadata log is no topic that can be made", () => {
-  assertRefused(topicOf("__cluster_metadata"), "INVALID_REQUEST", /__cluster_metadata/);
+Deno.test("CreateTopics: rejects __cluster_metadata", () => {
+  assertRejected(topicOf("__cluster_metadata"), "INVALID_REQUEST", /__cluster_metadata/);
 });
 
-Deno.test("CreateTopics: the number of partitions and replicas must be positive", () => {
+Deno.test("CreateTopics: the partition count and replication factor must be positive", () => {
   for (const numPartitions of [0, -2]) {
-    assertRefused(topicOf("t", { numPartitions }), "INVALID_PARTITIONS", /larger than 0/);
+    assertRejected(
+      topicOf("t", { numPartitions }),
+      "INVALID_PARTITIONS",
+      /invalid non-positive value/,
+    );
   }
   for (const replicationFactor of [0, -2]) {
-    assertRefused(
+    assertRejected(
       topicOf("t", { replicationFactor }),
       "INVALID_REPLICATION_FACTOR",
       /larger than 0, or -1/,
@@ -152,35 +156,35 @@ Deno.test("CreateTopics: the number of partitions and replicas must be positive"
   }
 });
 
-Deno.test("CreateTopics: there are no more replicas than brokers", () => {
+Deno.test("CreateTopics: the replication factor cannot exceed the number of brokers", () => {
   const cluster = new TestCluster({ brokers: [1, 2] });
   const topic = topicOf("t", { replicationFactor: 3 });
-  assertRefused(topic, "INVALID_REPLICATION_FACTOR", /3 time\(s\).*only 2 broker/, cluster);
+  assertRejected(topic, "INVALID_REPLICATION_FACTOR", /3 time\(s\).*only 2 broker/, cluster);
 });
 
-Deno.test("CreateTopics: without an active broker no topic is made", () => {
+Deno.test("CreateTopics: fails if no broker is active", () => {
   const cluster = new TestCluster();
   cluster.fence(1);
-  assertRefused(topicOf("t"), "INVALID_REPLICATION_FACTOR", /fenced/, cluster);
+  assertRejected(topicOf("t"), "INVALID_REPLICATION_FACTOR", /fenced/, cluster);
   const shuttingDown = new TestCluster();
   shuttingDown.createTopic("led");
   shuttingDown.heartbeat(1, { wantShutDown: true });
-  assertRefused(topicOf("t"), "INVALID_REPLICATION_FACTOR", /Unable to replicate/, shuttingDown);
+  assertRejected(topicOf("t"), "INVALID_REPLICATION_FACTOR", /Unable to replicate/, shuttingDown);
 });
 
-Deno.test("CreateTopics: a request makes at most 10 000 partitions", () => {
+Deno.test("CreateTopics: a request creates at most 10,000 partitions", () => {
   const cluster = new TestCluster({ config: { "num.partitions": "2" } });
-  const refusal = (topics: Topic[]) =>
+  const rejection = (topics: Topic[]) =>
     assertThrows(() => create(cluster, topics), KafkaError, "10001").errorName;
   const half = topicOf("a", { numPartitions: 5000 });
   const more = topicOf("b", { numPartitions: 5001 });
-  assertEquals(refusal([half, more]), "POLICY_VIOLATION");
+  assertEquals(rejection([half, more]), "POLICY_VIOLATION");
   const rest = topicOf("b", { numPartitions: 4998 });
   assertEquals(
-    refusal([half, rest, topicOf("c"), topicOf("d", { assignments: assigned([1]) })]),
+    rejection([half, rest, topicOf("c"), topicOf("d", { assignments: assigned([1]) })]),
     "POLICY_VIOLATION",
   );
-  // As many records, with the topics' own, are too many for one batch of the log.
+  // With the topic records, 10,000 partitions exceed the record limit of one batch.
   const full = [half, topicOf("b", { numPartitions: 5000 })];
   assertEquals(
     assertThrows(() => create(cluster, full), KafkaError).errorName,
@@ -189,7 +193,7 @@ Deno.test("CreateTopics: a request makes at most 10 000 partitions", () => {
   assertEquals(create(cluster, [topicOf("e", { numPartitions: 9999 })])[0].errorCode, 0);
 });
 
-Deno.test("CreateTopics: replicas that the client chose are taken as they are", () => {
+Deno.test("CreateTopics: uses a manual assignment unchanged", () => {
   const cluster = new TestCluster({ brokers: [1, 2, 3] });
   cluster.fence(3);
   const assignments = assigned([2, 1], [3, 2], [1, 3]).reverse();
@@ -197,46 +201,46 @@ Deno.test("CreateTopics: replicas that the client chose are taken as they are", 
   assertEquals([result.numPartitions, result.replicationFactor], [3, 2]);
   const { partitions } = cluster.image.topicsByName.get("t")!;
   assertEquals(partitions.map(({ replicas }) => replicas), [[2, 1], [3, 2], [1, 3]]);
-  // A fenced broker is neither in sync nor leads.
+  // A fenced broker is neither in the ISR nor the leader.
   assertEquals(partitions.map(({ isr, leader }) => [isr, leader]), [[[2, 1], 2], [[2], 2], [
     [1],
     1,
   ]]);
 });
 
-Deno.test("CreateTopics: replicas that the client chose badly are refused", () => {
+Deno.test("CreateTopics: rejects invalid manual assignments", () => {
   const cluster = new TestCluster({ brokers: [1, 2, 3] });
   cluster.fence(3);
   const cases: [replicas: number[][], message: RegExp][] = [
     [[[]], /an empty replica list/],
-    [[[1, 9]], /broker 9, which is not registered/],
-    [[[1, 1]], /a broker more than once/],
-    [[[1, 2], [1]], /1 replica\(s\) where others have 2/],
+    [[[1, 9]], /broker 9, but no such broker is registered/],
+    [[[1, 1]], /the broker 1 more than once/],
+    [[[1, 2], [1]], /1 replica\(s\), but .* previous partitions, which have 2/],
     [[[3]], /partition 0 are fenced or in controlled shutdown/],
   ];
   for (const [replicas, message] of cases) {
     const topic = topicOf("t", { assignments: assigned(...replicas) });
-    assertRefused(topic, "INVALID_REPLICA_ASSIGNMENT", message, cluster);
+    assertRejected(topic, "INVALID_REPLICA_ASSIGNMENT", message, cluster);
   }
   const at = (...indexes: number[]) =>
     topicOf("t", {
       assignments: indexes.map((partitionIndex) => ({ partitionIndex, brokerIds: [1] })),
     });
   const consecutive = /consecutive 0-based/;
-  assertRefused(at(1), "INVALID_REPLICA_ASSIGNMENT", consecutive, cluster);
-  assertRefused(at(0, 2), "INVALID_REPLICA_ASSIGNMENT", consecutive, cluster);
-  assertRefused(at(-1, 0), "INVALID_REPLICA_ASSIGNMENT", consecutive, cluster);
-  assertRefused(at(0, 1, 0), "INVALID_REPLICA_ASSIGNMENT", /multiple .* partition 0/, cluster);
+  assertRejected(at(1), "INVALID_REPLICA_ASSIGNMENT", consecutive, cluster);
+  assertRejected(at(0, 2), "INVALID_REPLICA_ASSIGNMENT", consecutive, cluster);
+  assertRejected(at(-1, 0), "INVALID_REPLICA_ASSIGNMENT", consecutive, cluster);
+  assertRejected(at(0, 1, 0), "INVALID_REPLICA_ASSIGNMENT", /multiple .* partition 0/, cluster);
 });
 
-Deno.test("CreateTopics: chosen replicas leave no numbers to choose", () => {
+Deno.test("CreateTopics: a manual assignment requires numPartitions and replicationFactor to be -1", () => {
   const assignments = assigned([1]);
-  const message = /must be -1/;
-  assertRefused(topicOf("t", { assignments, numPartitions: 1 }), "INVALID_REQUEST", message);
-  assertRefused(topicOf("t", { assignments, replicationFactor: 1 }), "INVALID_REQUEST", message);
+  const message = /was not set to -1/;
+  assertRejected(topicOf("t", { assignments, numPartitions: 1 }), "INVALID_REQUEST", message);
+  assertRejected(topicOf("t", { assignments, replicationFactor: 1 }), "INVALID_REQUEST", message);
 });
 
-Deno.test("CreateTopics: configs are checked", () => {
+Deno.test("CreateTopics: validates configs", () => {
   const cases: [name: string, value: string | null, message: RegExp][] = [
     ["no.such.key", "1", /Unknown topic config name: no\.such\.key/],
     ["constructor", "1", /Unknown topic config name: constructor/],
@@ -244,11 +248,11 @@ Deno.test("CreateTopics: configs are checked", () => {
     ["retention.ms", null, /Null value not supported for topic configs: retention\.ms/],
   ];
   for (const [name, value, message] of cases) {
-    assertRefused(topicOf("t", { configs: [{ name, value }] }), "INVALID_CONFIG", message);
+    assertRejected(topicOf("t", { configs: [{ name, value }] }), "INVALID_CONFIG", message);
   }
 });
 
-Deno.test("CreateTopics: of a config that is given twice the last value counts", () => {
+Deno.test("CreateTopics: the last value of a duplicate config wins", () => {
   const cluster = new TestCluster();
   const configs = ["1", "2"].map((value) => ({ name: "retention.ms", value }));
   create(cluster, [topicOf("t", { configs })]);
@@ -256,7 +260,7 @@ Deno.test("CreateTopics: of a config that is given twice the last value counts",
   assertEquals([...stored], [["retention.ms", "2"]]);
 });
 
-Deno.test("CreateTopics: the answer shows every config that will be in force, by name", () => {
+Deno.test("CreateTopics: the response lists every effective config, sorted by name", () => {
   const cluster = new TestCluster({ config: { "log.retention.hours": "2" } });
   const configs = [{ name: "segment.bytes", value: "1048576" }];
   const shown = create(cluster, [topicOf("t", { configs })])[0].configs!;
@@ -271,7 +275,7 @@ Deno.test("CreateTopics: the answer shows every config that will be in force, by
   assertEquals(byName.get("min.insync.replicas"), minIsr);
 });
 
-Deno.test("CreateTopics: a request that only validates answers the same and writes nothing", () => {
+Deno.test("CreateTopics: validateOnly returns the same response and writes no records", () => {
   const cluster = new TestCluster();
   const before = cluster.records.length;
   const results = create(cluster, [topicOf("good"), topicOf("bad name")], true);
@@ -283,7 +287,7 @@ Deno.test("CreateTopics: a request that only validates answers the same and writ
   assertEquals(cluster.records.length, before);
 });
 
-Deno.test("CreateTopics: what is right is made beside what is wrong, in the request's order", () => {
+Deno.test("CreateTopics: topics succeed or fail independently, in request order", () => {
   const cluster = new TestCluster();
   const topics = [topicOf("a"), topicOf("b", { numPartitions: 0 }), topicOf("c")];
   const results = create(cluster, topics);
@@ -295,7 +299,7 @@ Deno.test("CreateTopics: what is right is made beside what is wrong, in the requ
   assertEquals([...cluster.image.topicsByName.keys()].sort(), ["a", "c"]);
 });
 
-Deno.test("CreateTopics: records are of the version that the cluster has agreed on", () => {
+Deno.test("CreateTopics: the record version follows metadata.version", () => {
   const versions = (options: TestClusterOptions) => {
     const cluster = new TestCluster(options);
     cluster.createTopic("t");
@@ -307,7 +311,7 @@ Deno.test("CreateTopics: records are of the version that the cluster has agreed 
   assertEquals(versions({ metadataVersion: 16, elr: false }), [0, []]);
 });
 
-Deno.test("CreateTopics: a broker with several directories chooses one itself", () => {
+Deno.test("CreateTopics: the directory is unassigned if the broker has more than one", () => {
   const cluster = new TestCluster({ brokers: [] });
   cluster.addBroker(1, { logDirs: [directoryOf(1), directoryOf(2)] });
   cluster.createTopic("t");

@@ -1,4 +1,4 @@
-/** Delegation tokens (KIP-48) as the controller decides them: made, renewed, ended, and swept once they expire. */
+/** Controller operations that create, renew, expire and sweep delegation tokens (KIP-48). */
 import { createHmac } from "node:crypto";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
@@ -19,16 +19,16 @@ import { type Principal, principalText } from "../../security/principal.ts";
 import type { DelegationToken } from "../image/access.ts";
 import type { ControllerContext, Decision } from "./operation.ts";
 
-/** Who asks, and when, in milliseconds since 1970. */
+/** The requesting principal and the current Unix time in milliseconds. */
 export interface TokenAsker {
   readonly principal: Principal;
   readonly nowMs: number;
 }
 
-/** Told with every error, where an answer has times. */
+/** The timestamp in error responses. */
 const NO_TIME = -1;
 
-/** What proves that somebody has a token: a signature of its id. */
+/** Returns the HMAC of the token ID, which proves possession of the token. */
 export function tokenHmac(secret: string, tokenId: string): Uint8Array {
   return new Uint8Array(createHmac("sha512", secret).update(tokenId).digest());
 }
@@ -36,14 +36,14 @@ export function tokenHmac(secret: string, tokenId: string): Uint8Array {
 const isExpired = ({ maxTimestamp, expirationTimestamp }: DelegationToken, nowMs: number) =>
   maxTimestamp < nowMs || expirationTimestamp < nowMs;
 
-/** Whose token it will be: the asker's own, unless another owner is named. */
+/** Returns the owner named in the request, or else the requester. */
 export function tokenOwner(
   { ownerPrincipalType, ownerPrincipalName }: CreateDelegationTokenRequest,
-  asker: Principal,
+  requester: Principal,
 ): Principal {
   return ownerPrincipalName
     ? { type: ownerPrincipalType ?? "", name: ownerPrincipalName }
-    : { type: asker.type, name: asker.name };
+    : { type: requester.type, name: requester.name };
 }
 
 export function createToken(
@@ -52,7 +52,7 @@ export function createToken(
   { config, random }: ControllerContext,
 ): Decision<CreateDelegationTokenResponse> {
   const owner = tokenOwner(request, principal);
-  const told = {
+  const principals = {
     principalType: owner.type,
     principalName: owner.name,
     tokenRequesterPrincipalType: principal.type,
@@ -60,17 +60,17 @@ export function createToken(
   };
   const fail = (errorCode: number) => ({
     records: [],
-    response: { ...told, errorCode, ...noToken },
+    response: { ...principals, errorCode, ...noToken },
   });
   const secret = config.text("delegation.token.secret.key");
   if (secret === null) return fail(ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED);
   if (request.renewers.some(({ principalType }) => principalType !== "User")) {
     return fail(ErrorCode.INVALID_PRINCIPAL_TYPE);
   }
-  const longestMs = config.number("delegation.token.max.lifetime.ms");
+  const limitMs = config.number("delegation.token.max.lifetime.ms");
   const { maxLifetimeMs } = request;
   const maxTimestampMs = nowMs +
-    (maxLifetimeMs > 0 ? Math.min(longestMs, maxLifetimeMs) : longestMs);
+    (maxLifetimeMs > 0 ? Math.min(limitMs, maxLifetimeMs) : limitMs);
   const periodMs = config.number("delegation.token.expiry.time.ms");
   const expiryTimestampMs = Math.min(maxTimestampMs, nowMs + periodMs);
   const tokenId = randomUuid(random);
@@ -89,7 +89,7 @@ export function createToken(
   return {
     records: [record],
     response: {
-      ...told,
+      ...principals,
       errorCode: ErrorCode.NONE,
       issueTimestampMs: nowMs,
       expiryTimestampMs,
@@ -100,7 +100,7 @@ export function createToken(
   };
 }
 
-/** What an answer has in place of a token. */
+/** The token fields of an error response. */
 export const noToken = {
   issueTimestampMs: NO_TIME,
   expiryTimestampMs: NO_TIME,
@@ -109,7 +109,10 @@ export const noToken = {
   hmac: new Uint8Array(),
 } as const;
 
-/** The token that somebody has shown, or the error that he gets. */
+/**
+ * Returns the token with this HMAC, or an error code if it is not found or the requester may not
+ * renew it.
+ */
 function findToken(
   hmac: Uint8Array,
   { principal }: TokenAsker,
@@ -117,22 +120,22 @@ function findToken(
 ): DelegationToken | number {
   const secret = config.text("delegation.token.secret.key");
   if (secret === null) return ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED;
-  const shown = hmac.toBase64();
+  const presented = hmac.toBase64();
   const token = [...image.delegationTokens.values()].find(({ tokenId }) =>
-    tokenHmac(secret, tokenId).toBase64() === shown
+    tokenHmac(secret, tokenId).toBase64() === presented
   );
   if (token === undefined) return ErrorCode.DELEGATION_TOKEN_NOT_FOUND;
-  const asker = principalText(principal);
-  const mayRenew = token.owner === asker || token.renewers.includes(asker);
+  const requester = principalText(principal);
+  const mayRenew = token.owner === requester || token.renewers.includes(requester);
   return mayRenew ? token : ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH;
 }
 
-const refused = (errorCode: number) => ({
+const errorResult = (errorCode: number) => ({
   records: [],
   response: { errorCode, expiryTimestampMs: NO_TIME },
 });
 
-/** Has a token expire at another time. */
+/** Updates a token's expiry time, capped at its maximum lifetime. */
 function withExpiry(token: DelegationToken, expiryMs: number) {
   const expiryTimestampMs = Math.min(token.maxTimestamp, expiryMs);
   const data = { ...token, expirationTimestamp: expiryTimestampMs };
@@ -144,25 +147,25 @@ function withExpiry(token: DelegationToken, expiryMs: number) {
 
 export function renewToken(
   { hmac, renewPeriodMs }: RenewDelegationTokenRequest,
-  asker: TokenAsker,
+  requester: TokenAsker,
   context: ControllerContext,
 ): Decision<RenewDelegationTokenResponse> {
-  const token = findToken(hmac, asker, context);
-  if (typeof token === "number") return refused(token);
-  if (isExpired(token, asker.nowMs)) return refused(ErrorCode.DELEGATION_TOKEN_EXPIRED);
-  const longestMs = context.config.number("delegation.token.expiry.time.ms");
-  const periodMs = renewPeriodMs > 0 ? Math.min(longestMs, renewPeriodMs) : longestMs;
-  return withExpiry(token, asker.nowMs + periodMs);
+  const token = findToken(hmac, requester, context);
+  if (typeof token === "number") return errorResult(token);
+  if (isExpired(token, requester.nowMs)) return errorResult(ErrorCode.DELEGATION_TOKEN_EXPIRED);
+  const limitMs = context.config.number("delegation.token.expiry.time.ms");
+  const periodMs = renewPeriodMs > 0 ? Math.min(limitMs, renewPeriodMs) : limitMs;
+  return withExpiry(token, requester.nowMs + periodMs);
 }
 
 export function expireToken(
   { hmac, expiryTimePeriodMs }: ExpireDelegationTokenRequest,
-  asker: TokenAsker,
+  requester: TokenAsker,
   context: ControllerContext,
 ): Decision<ExpireDelegationTokenResponse> {
-  const token = findToken(hmac, asker, context);
-  if (typeof token === "number") return refused(token);
-  const { nowMs } = asker;
+  const token = findToken(hmac, requester, context);
+  if (typeof token === "number") return errorResult(token);
+  const { nowMs } = requester;
   if (expiryTimePeriodMs < 0) {
     const { tokenId } = token;
     return {
@@ -170,7 +173,7 @@ export function expireToken(
       response: { errorCode: ErrorCode.NONE, expiryTimestampMs: nowMs },
     };
   }
-  if (isExpired(token, nowMs)) return refused(ErrorCode.DELEGATION_TOKEN_EXPIRED);
+  if (isExpired(token, nowMs)) return errorResult(ErrorCode.DELEGATION_TOKEN_EXPIRED);
   return withExpiry(token, nowMs + expiryTimePeriodMs);
 }
 

@@ -1,4 +1,4 @@
-/** Removing topics: DeleteTopics (20) as the controller decides it. */
+/** Controller operation for DeleteTopics (20). */
 import type { Steps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import type {
@@ -22,8 +22,8 @@ import { countNames } from "./topics.ts";
 type DeletedTopic = NonNullable<DeleteTopicsResponse["responses"]>[number];
 
 /**
- * Decides DeleteTopics, by name and by id. `mayDelete` authorizes each topic that is found, because the
- * controller can know topics that did not exist yet when the request was first authorized.
+ * Handles DeleteTopics by name and by ID. `mayDelete` authorizes each topic that is found, because
+ * the controller may have topics that did not exist when the request was first authorized.
  */
 export function* deleteTopics(
   request: DeleteTopicsRequest,
@@ -33,55 +33,56 @@ export function* deleteTopics(
 ): Steps<Decision<DeleteTopicsResponse>> {
   const { image } = context;
   const results: DeletedTopic[] = [];
-  const answer = (name: string | null, topicId: string, error: ApiError) =>
+  const addResult = (name: string | null, topicId: string, error: ApiError) =>
     void results.push({ name, topicId, ...error });
   const names: string[] = [...request.topicNames];
   const ids: string[] = [];
   for (const { name, topicId } of request.topics) {
     yield;
     if (name === null && topicId === ZERO_UUID) {
-      const why = "Neither topic name nor id were specified.";
-      answer(null, ZERO_UUID, apiError("INVALID_REQUEST", why));
+      const message = "Neither topic name nor id were specified.";
+      addResult(null, ZERO_UUID, apiError("INVALID_REQUEST", message));
     } else if (name === null) ids.push(topicId);
     else if (topicId === ZERO_UUID) names.push(name);
     else {
-      const why = "You may not specify both topic name and topic id.";
-      answer(name, topicId, apiError("INVALID_REQUEST", why));
+      const message = "You may not specify both topic name and topic id.";
+      addResult(name, topicId, apiError("INVALID_REQUEST", message));
     }
   }
-  const doomed = new Map<string, string>();
+  const toDelete = new Map<string, string>();
   const duplicateIds = new Set<string>();
   for (const [id, count] of yield* countNames(ids)) {
     yield;
     const topic = image.topicsById.get(id);
     if (count > 1) {
       duplicateIds.add(id);
-      answer(null, id, apiError("INVALID_REQUEST", "Duplicate topic id."));
-    } else if (topic === undefined) answer(null, id, apiError("UNKNOWN_TOPIC_ID"));
-    else if (!mayDelete(topic.name)) answer(null, id, apiError("TOPIC_AUTHORIZATION_FAILED"));
-    else doomed.set(id, topic.name);
+      addResult(null, id, apiError("INVALID_REQUEST", "Duplicate topic id."));
+    } else if (topic === undefined) addResult(null, id, apiError("UNKNOWN_TOPIC_ID"));
+    else if (!mayDelete(topic.name)) addResult(null, id, apiError("TOPIC_AUTHORIZATION_FAILED"));
+    else toDelete.set(id, topic.name);
   }
   for (const [name, count] of yield* countNames(names)) {
     yield;
     const topic = image.topicsByName.get(name);
-    if (count > 1) answer(name, ZERO_UUID, apiError("INVALID_REQUEST", "Duplicate topic name."));
-    else if (topic === undefined) answer(name, ZERO_UUID, apiError("UNKNOWN_TOPIC_OR_PARTITION"));
-    else if (!mayDelete(name)) answer(name, ZERO_UUID, apiError("TOPIC_AUTHORIZATION_FAILED"));
-    else if (duplicateIds.has(topic.id) || doomed.has(topic.id)) {
-      doomed.delete(topic.id);
-      const why = "The provided topic name maps to an ID that was already supplied.";
-      answer(name, topic.id, apiError("INVALID_REQUEST", why));
-    } else doomed.set(topic.id, name);
+    if (count > 1) addResult(name, ZERO_UUID, apiError("INVALID_REQUEST", "Duplicate topic name."));
+    else if (topic === undefined) {
+      addResult(name, ZERO_UUID, apiError("UNKNOWN_TOPIC_OR_PARTITION"));
+    } else if (!mayDelete(name)) addResult(name, ZERO_UUID, apiError("TOPIC_AUTHORIZATION_FAILED"));
+    else if (duplicateIds.has(topic.id) || toDelete.has(topic.id)) {
+      toDelete.delete(topic.id);
+      const message = "The provided topic name maps to an ID that was already supplied.";
+      addResult(name, topic.id, apiError("INVALID_REQUEST", message));
+    } else toDelete.set(topic.id, name);
   }
   const records: MetadataRecord[] = [];
-  for (const [topicId, name] of doomed) {
+  for (const [topicId, name] of toDelete) {
     yield;
     try {
       quota(image.topicsById.get(topicId)!.partitions.length);
       records.push(metadataRecord("RemoveTopicRecord", 0, { topicId }));
-      answer(name, topicId, NO_ERROR);
+      addResult(name, topicId, NO_ERROR);
     } catch (error) {
-      answer(name, topicId, apiErrorOf(error));
+      addResult(name, topicId, apiErrorOf(error));
     }
   }
   requireBounded(records);

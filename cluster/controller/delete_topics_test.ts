@@ -6,27 +6,27 @@ import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
 import { idOf, requestOf, TestCluster } from "../testing/test_cluster.ts";
 import { deleteTopics } from "./delete_topics.ts";
 
-interface Doomed {
+interface TopicRef {
   readonly name?: string;
   readonly topicId?: string;
 }
 
-type Answer = [name: string | null, topicId: string, error: ErrorName];
+type Result = [name: string | null, topicId: string, error: ErrorName];
 
-/** Deletes by name and id; answers are sorted, since their order has no meaning. */
-function remove(cluster: TestCluster, ...topics: Doomed[]): Answer[] {
+/** Deletes topics by name or ID. Results are sorted because their order is unspecified. */
+function remove(cluster: TestCluster, ...topics: TopicRef[]): Result[] {
   const request = requestOf(DeleteTopicsRequest, {
     topics: topics.map(({ name = null, topicId = ZERO_UUID }) => ({ name, topicId })),
   });
   const { responses } = cluster.decide((context) => deleteTopics(request, context));
-  return responses!.map(({ name, topicId, errorCode }): Answer => [
+  return responses!.map(({ name, topicId, errorCode }): Result => [
     name ?? null,
     topicId ?? ZERO_UUID,
     errorName(errorCode!),
   ]).sort();
 }
 
-Deno.test("DeleteTopics: topics go by name or by id, with what belongs to them", () => {
+Deno.test("DeleteTopics: deletes topics and their configs by name or ID", () => {
   const cluster = new TestCluster();
   const a = cluster.createTopic("a", [[1]], { "retention.ms": "1" });
   const b = cluster.createTopic("b");
@@ -45,7 +45,7 @@ Deno.test("DeleteTopics: topics go by name or by id, with what belongs to them",
   assertEquals(configsOf(cluster.image, ConfigResourceType.TOPIC, "a").size, 0);
 });
 
-Deno.test("DeleteTopics: older versions give names only", () => {
+Deno.test("DeleteTopics: older request versions contain only names", () => {
   const cluster = new TestCluster();
   const a = cluster.createTopic("a");
   const request = requestOf(DeleteTopicsRequest, { topicNames: ["a", "b"] }, 5);
@@ -56,7 +56,7 @@ Deno.test("DeleteTopics: older versions give names only", () => {
   ]);
 });
 
-Deno.test("DeleteTopics: unknown names and unknown ids have errors of their own", () => {
+Deno.test("DeleteTopics: unknown names and unknown IDs return different errors", () => {
   const cluster = new TestCluster();
   const unknown = idOf(99);
   assertEquals(remove(cluster, { name: "none" }, { topicId: unknown }), [
@@ -65,7 +65,7 @@ Deno.test("DeleteTopics: unknown names and unknown ids have errors of their own"
   ]);
 });
 
-Deno.test("DeleteTopics: a topic is named once, by name or by id", () => {
+Deno.test("DeleteTopics: a topic must be specified exactly once, by name or ID", () => {
   const cluster = new TestCluster();
   const a = cluster.createTopic("a");
   assertEquals(remove(cluster, { name: "a", topicId: a }), [["a", a, "INVALID_REQUEST"]]);
@@ -84,7 +84,7 @@ Deno.test("DeleteTopics: a topic is named once, by name or by id", () => {
   assertEquals([...cluster.image.topicsByName.keys()], ["a"]);
 });
 
-Deno.test("DeleteTopics: what is right is deleted beside what is wrong", () => {
+Deno.test("DeleteTopics: topics succeed or fail independently", () => {
   const cluster = new TestCluster();
   const a = cluster.createTopic("a");
   assertEquals(remove(cluster, { name: "none" }, { name: "a" }), [
@@ -94,7 +94,7 @@ Deno.test("DeleteTopics: what is right is deleted beside what is wrong", () => {
   assertEquals(cluster.image.topicsById.size, 0);
 });
 
-Deno.test("DeleteTopics: a topic that is made again gets another id", () => {
+Deno.test("DeleteTopics: a recreated topic gets a new ID", () => {
   const cluster = new TestCluster();
   const first = cluster.createTopic("a", [[1], [1]], { "retention.ms": "1" });
   remove(cluster, { name: "a" });

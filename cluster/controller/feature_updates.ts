@@ -1,4 +1,6 @@
-/** UpdateFeatures (57) as the controller decides it (`FeatureControlManager`; KIP-584, KIP-1022). */
+/**
+ * Controller operation for UpdateFeatures (57). See `FeatureControlManager`, KIP-584 and KIP-1022.
+ */
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import {
@@ -13,7 +15,7 @@ import {
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
 import type { ControllerContext, Decision } from "./operation.ts";
 
-/** What a request may do to a level (`FeatureUpdate.UpgradeType`). */
+/** Mirrors `FeatureUpdate.UpgradeType`. */
 export const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const;
 
 export interface FeatureUpdate {
@@ -25,8 +27,8 @@ export interface FeatureUpdate {
 const MIN_ISR = "min.insync.replicas";
 
 /**
- * Sets feature levels, all or none. `kraftVersion` is that of the quorum, which its own log keeps.
- * Throws INVALID_UPDATE_VERSION.
+ * Updates feature levels atomically. `kraftVersion` is the quorum's current level, which the Raft
+ * layer stores. Throws INVALID_UPDATE_VERSION.
  */
 export function updateFeatures(
   updates: readonly FeatureUpdate[],
@@ -35,22 +37,22 @@ export function updateFeatures(
   context: ControllerContext,
 ): Decision<void> {
   const { image } = context;
-  const wanted = new Map(updates.map((update) => [update.feature, update]));
+  const requested = new Map(updates.map((update) => [update.feature, update]));
   const proposed = new Map(image.features);
-  for (const { feature, level } of wanted.values()) proposed.set(feature, level);
-  const records = [...wanted.values()].flatMap((update) =>
+  for (const { feature, level } of requested.values()) proposed.set(feature, level);
+  const records = [...requested.values()].flatMap((update) =>
     updateFeature(update, proposed, kraftVersion, context)
   );
   if (validateOnly) return { records: [], response: undefined };
-  const elr = wanted.get(ELR_VERSION)?.level ?? 0;
+  const elr = requested.get(ELR_VERSION)?.level ?? 0;
   const safety = elr > 0 ? elrSafetyRecords(context) : [];
   return { records: [...safety, ...records], response: undefined };
 }
 
-function refuse(feature: string, level: number, why: string): never {
+function reject(feature: string, level: number, reason: string): never {
   throw new KafkaError(
     "INVALID_UPDATE_VERSION",
-    `Invalid update version ${level} for feature ${feature}. ${why}`,
+    `Invalid update version ${level} for feature ${feature}. ${reason}`,
   );
 }
 
@@ -62,74 +64,77 @@ function updateFeature(
 ): MetadataRecord[] {
   const { image } = context;
   if (!Object.values<number>(UpgradeType).includes(upgradeType)) {
-    refuse(feature, level, "The controller does not support the given upgrade type.");
+    reject(feature, level, "The controller does not support the given upgrade type.");
   }
-  if (level < 0) refuse(feature, level, "A feature version cannot be less than 0.");
+  if (level < 0) reject(feature, level, "A feature version cannot be less than 0.");
   requireSupported(feature, level, context);
-  const present = feature === METADATA_VERSION
+  const current = feature === METADATA_VERSION
     ? metadataVersion(image)
     : feature === KRAFT_VERSION
     ? kraftVersion
     : image.features.get(feature) ?? 0;
   const isUpgrade = upgradeType === UpgradeType.UPGRADE;
-  if (level < present && isUpgrade) {
-    refuse(
+  if (level < current && isUpgrade) {
+    reject(
       feature,
       level,
       "Can't downgrade the version of this feature without setting the upgrade type to either " +
         "safe or unsafe downgrade.",
     );
   }
-  if (level > present && !isUpgrade) refuse(feature, level, "Can't downgrade to a newer version.");
-  if (feature === METADATA_VERSION) requireSafe(present, level, upgradeType);
-  else if (feature === KRAFT_VERSION) return updateKraftVersion(level, present, isUpgrade);
+  if (level > current && !isUpgrade) reject(feature, level, "Can't downgrade to a newer version.");
+  if (feature === METADATA_VERSION) requireSafeDowngrade(current, level, upgradeType);
+  else if (feature === KRAFT_VERSION) return updateKraftVersion(level, current, isUpgrade);
   else requireDependencies(feature, level, proposed);
   return [metadataRecord("FeatureLevelRecord", 0, { name: feature, featureLevel: level })];
 }
 
-/** The controller and every broker have to know the level. */
+/** The controller and every broker must support the level. */
 function requireSupported(
   feature: string,
   level: number,
   { image, nodeId }: ControllerContext,
 ): void {
-  const own = SUPPORTED_FEATURES.find(({ name }) => name === feature);
+  const local = SUPPORTED_FEATURES.find(({ name }) => name === feature);
   const nodes = [
-    { who: `Local controller ${nodeId}`, range: own },
+    { who: `Local controller ${nodeId}`, range: local },
     ...Array.from(image.brokers.values(), ({ id, features }) => ({
       who: `Broker ${id}`,
       range: features.find(({ name }) => name === feature),
     })),
   ];
-  for (const { who, range } of nodes) {
+  for (const { who: nodeName, range } of nodes) {
     const max = range?.max ?? 0;
     const min = range?.min ?? 0;
     if (level >= min && level <= max) continue;
-    if (max === 0) refuse(feature, level, `${who} does not support this feature.`);
+    if (max === 0) reject(feature, level, `${nodeName} does not support this feature.`);
     const versions = min === max ? String(min) : `${min}-${max}`;
-    refuse(feature, level, `${who} only supports versions ${versions}`);
+    reject(feature, level, `${nodeName} only supports versions ${versions}`);
   }
 }
 
-function requireSafe(present: number, level: number, upgradeType: number): void {
-  if (level >= present || !isMetadataChangedBetween(level, present)) return;
-  const why = upgradeType === UpgradeType.UNSAFE_DOWNGRADE
+function requireSafeDowngrade(current: number, level: number, upgradeType: number): void {
+  if (level >= current || !isMetadataChangedBetween(level, current)) return;
+  const reason = upgradeType === UpgradeType.UNSAFE_DOWNGRADE
     ? "Unsafe metadata downgrade is not supported in this version."
     : "Refusing to perform the requested downgrade because it might delete metadata information.";
   throw new KafkaError(
     "INVALID_UPDATE_VERSION",
-    `Unsupported metadata.version downgrade from ${present} to ${level}. ${why}`,
+    `Unsupported metadata.version downgrade from ${current} to ${level}. ${reason}`,
   );
 }
 
-/** The level of the quorum's own log, which was raised before if it could be. */
-function updateKraftVersion(level: number, present: number, isUpgrade: boolean): MetadataRecord[] {
-  if (level !== present) {
-    refuse(
+/**
+ * The Raft layer has already upgraded kraft.version if it could, so any remaining difference is an
+ * error.
+ */
+function updateKraftVersion(level: number, current: number, isUpgrade: boolean): MetadataRecord[] {
+  if (level !== current) {
+    reject(
       KRAFT_VERSION,
       level,
       isUpgrade
-        ? "Other controllers cannot reach this node: it has no listener for them."
+        ? "This node has no controller listener that other controllers can connect to."
         : "Can't downgrade the version of this feature.",
     );
   }
@@ -142,20 +147,20 @@ function requireDependencies(
   proposed: ReadonlyMap<string, number>,
 ): void {
   if (!SUPPORTED_FEATURES.some(({ name }) => name === feature)) {
-    refuse(feature, level, `There is no feature ${feature}.`);
+    reject(feature, level, `Feature ${feature} not found.`);
   }
-  const wanted = FEATURE_DEPENDENCIES.get(feature);
-  if (wanted === undefined || level < 1) return;
-  if ((proposed.get(wanted.name) ?? 0) >= wanted.level) return;
-  refuse(
+  const requested = FEATURE_DEPENDENCIES.get(feature);
+  if (requested === undefined || level < 1) return;
+  if ((proposed.get(requested.name) ?? 0) >= requested.level) return;
+  reject(
     feature,
     level,
-    `${feature} could not be set to ${level} because it depends on ${wanted.name} level ` +
-      wanted.level,
+    `${feature} could not be set to ${level} because it depends on ${requested.name} level ` +
+      requested.level,
   );
 }
 
-/** Eligible leader replicas need one minimum of in-sync replicas for the whole cluster (KIP-966). */
+/** ELR requires a single cluster-level `min.insync.replicas` (KIP-966). */
 function elrSafetyRecords({ image, config }: ControllerContext): MetadataRecord[] {
   const records: MetadataRecord[] = [];
   const set = (resourceName: string, value: string | null) =>

@@ -14,7 +14,7 @@ import { bootstrapRecords } from "./bootstrap.ts";
 import { Controller } from "./controller.ts";
 import type { Decision } from "./operation.ts";
 
-const decisionOf = (...records: MetadataRecord[]): Decision<string> => ({
+const resultOf = (...records: MetadataRecord[]): Decision<string> => ({
   records,
   response: "done",
 });
@@ -22,8 +22,8 @@ const decisionOf = (...records: MetadataRecord[]): Decision<string> => ({
 const feature = (featureLevel: number) =>
   metadataRecord("FeatureLevelRecord", 0, { name: "group.version", featureLevel });
 
-/** The log as a node sees it that may lose the lead: what is committed is told as the test says. */
-class OtherLog {
+/** A fake Raft log whose commits and leader changes are controlled by the test. */
+class FakeRaftLog {
   readonly controller: Controller;
   leaderAndEpoch = { leaderId: -1, epoch: 0 };
   logEndOffset = 0;
@@ -41,7 +41,6 @@ class OtherLog {
     });
   }
 
-  /** What is appended is never committed by itself. */
   describe(): null {
     return null;
   }
@@ -75,32 +74,32 @@ class OtherLog {
   }
 }
 
-Deno.test("controller: what was decided and never committed is forgotten with the lead", () => {
-  const log = new OtherLog();
+Deno.test("controller: discards uncommitted changes when it loses leadership", () => {
+  const log = new FakeRaftLog();
   log.commit(0, ...bootstrapRecords(), feature(1));
   const end = log.logEndOffset;
   log.lead(1, end + 1);
-  void log.controller.decide(() => decisionOf(feature(5)));
+  void log.controller.decide(() => resultOf(feature(5)));
   assertEquals(log.level, 5);
   log.lead(2, end + 1);
   log.lead(1, end + 2);
   assertEquals(log.level, 1);
 });
 
-Deno.test("controller: what another leader wrote at the offsets of such a decision counts", () => {
-  const log = new OtherLog();
+Deno.test("controller: another leader's records replace uncommitted changes", () => {
+  const log = new FakeRaftLog();
   log.commit(0, ...bootstrapRecords(), feature(1));
   const end = log.logEndOffset;
   log.lead(1, end + 1);
-  void log.controller.decide(() => decisionOf(feature(5), feature(6), feature(7)));
+  void log.controller.decide(() => resultOf(feature(5), feature(6), feature(7)));
   log.lead(2, end + 1);
   log.commit(end + 1, feature(2));
   log.lead(1, end + 3);
   assertEquals(log.level, 2);
 });
 
-Deno.test("controller: a long decision counts for nothing where the lead was lost meanwhile", async () => {
-  const log = new OtherLog();
+Deno.test("controller: a long operation fails if leadership was lost while it ran", async () => {
+  const log = new FakeRaftLog();
   log.commit(0, ...bootstrapRecords());
   const end = log.logEndOffset;
   log.lead(1, end + 1);
@@ -108,7 +107,7 @@ Deno.test("controller: a long decision counts for nothing where the lead was los
     log.lead(2, end + 2);
     log.lead(1, end + 3);
     yield;
-    return decisionOf(feature(5));
+    return resultOf(feature(5));
   });
   assertEquals((await assertRejects(() => late, KafkaError)).errorName, "NOT_CONTROLLER");
   assertEquals([log.logEndOffset, log.level], [end + 3, 1]);

@@ -1,9 +1,10 @@
 /**
- * What a change of `min.insync.replicas` means for the eligible leader replicas (ELR, KIP-966).
+ * Updates the eligible leader replicas (ELR, KIP-966) when `min.insync.replicas` changes.
  *
- * ELR members hold every committed record because a leader commits nothing while its ISR is below the minimum.
- * Kafka clears the ELR on any change, which leaves a leaderless partition without a candidate. Replay must match
- * Kafka's, so the same batch clears the ELR and then restores it for partitions that still cannot commit.
+ * ELR members hold every committed record because a leader commits nothing while its ISR is below
+ * the minimum. Kafka clears the ELR on any change, which leaves a leaderless partition without a
+ * candidate. Replay must match Kafka's, so the same batch clears the ELR and then restores it for
+ * partitions that still cannot commit.
  */
 import { numberOf } from "../../config/parse.ts";
 import type { Steps } from "../../lib/async/pacer.ts";

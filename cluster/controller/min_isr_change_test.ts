@@ -59,7 +59,7 @@ for (const [name, change] of Object.entries(CHANGES)) {
   });
 }
 
-Deno.test("min ISR: an only replica leads again after the default is set to any value", () => {
+Deno.test("min ISR: a sole replica is re-elected after the default is set to any value", () => {
   for (const value of [1, 2]) {
     const cluster = new TestCluster({ brokers: [1, 2] });
     setMinIsr(cluster, [CLUSTER, 1]);
@@ -124,7 +124,7 @@ Deno.test("min ISR: after lowering it to 1, electing an ELR member clears the EL
   const cluster = clusterWith(2, [3, 2, 1]);
   setMinIsr(cluster, [TOPIC, 1]);
   cluster.heartbeat(1);
-  assertEquals(cluster.partition("t").elr, [], "1 commits alone from here on");
+  assertEquals(cluster.partition("t").elr, [], "broker 1 now commits alone");
   cluster.fence(1);
   cluster.heartbeat(2);
   assertEquals(cluster.partition("t").leader, NO_LEADER);

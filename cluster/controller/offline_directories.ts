@@ -1,4 +1,4 @@
-/** Log directories that a broker reports as failed in its heartbeats (KIP-858). */
+/** Handles log directories that a broker reports as offline in its heartbeats (KIP-858). */
 import type { Steps } from "../../lib/async/pacer.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { areDirectoriesAssigned } from "../features.ts";
@@ -6,13 +6,13 @@ import type { BrokerImage } from "../image/metadata_image.ts";
 import type { ControllerContext } from "./operation.ts";
 import { partitionUpdates } from "./partition_updates.ts";
 
-/** The version of BrokerRegistrationChangeRecord that has directories. */
+/** First version of BrokerRegistrationChangeRecord that includes log directories. */
 const DIRECTORIES_VERSION = 2;
 
 /**
- * The replicas in directories that have newly failed leave the in-sync sets and lead no more; the
- * broker is known without these directories from then on, until it registers anew. A broker that has
- * lost all of them stops by itself.
+ * Removes replicas in newly failed directories from the ISR and from leadership, and removes the
+ * directories from the broker's registration until it registers again. A broker shuts itself down
+ * if all of its directories fail.
  */
 export function* offlineDirectoryRecords(
   broker: BrokerImage,

@@ -6,7 +6,7 @@ import { assignReplicasToDirs } from "./replica_directories.ts";
 
 const [ONE, TWO] = [idOf(1), idOf(2)];
 
-/** Broker 1 with two directories; the partitions of `t` lie in the second, those of `u` in the first. */
+/** Broker 1 has two directories: topic `u` is in the first and topic `t` is in the second. */
 function clusterWith(
   replicas: readonly number[],
   options: TestClusterOptions = {},
@@ -31,17 +31,17 @@ function stateOf(cluster: TestCluster, topic: string) {
   return { leader, leaderEpoch, isr, elr, lastKnownElr };
 }
 
-/** The records that a heartbeat leads to. */
-function beat(cluster: TestCluster, offlineLogDirs: string[], fields = {}) {
+/** Sends a heartbeat and returns the resulting records. */
+function heartbeat(cluster: TestCluster, offlineLogDirs: string[], fields = {}) {
   const before = cluster.records.length;
   cluster.heartbeat(1, { offlineLogDirs, ...fields });
   return cluster.records.slice(before);
 }
 
-Deno.test("offline directory: what lies there alone is left without a leader, the rest as it was", () => {
+Deno.test("offline directory: its sole replicas become leaderless and other partitions are unchanged", () => {
   const cluster = clusterWith([1]);
   const before = stateOf(cluster, "u");
-  const records = beat(cluster, [TWO]);
+  const records = heartbeat(cluster, [TWO]);
   assertEquals(records.map(({ type, version }) => `${type} ${version}`), [
     "PartitionChangeRecord 2",
     "BrokerRegistrationChangeRecord 2",
@@ -57,48 +57,48 @@ Deno.test("offline directory: what lies there alone is left without a leader, th
   assertEquals(cluster.image.brokers.get(1)!.directories, [ONE]);
 });
 
-Deno.test("offline directory: without eligible leaders the in-sync set keeps its last replica", () => {
+Deno.test("offline directory: without ELR, the ISR keeps its last replica", () => {
   const cluster = clusterWith([1], { elr: false });
-  beat(cluster, [TWO]);
+  heartbeat(cluster, [TWO]);
   const { leader, isr } = cluster.partition("t");
   assertEquals([leader, isr], [-1, [1]]);
 });
 
-Deno.test("offline directory: another replica in sync takes over", () => {
+Deno.test("offline directory: leadership fails over to another ISR member", () => {
   const cluster = clusterWith([1, 2]);
-  beat(cluster, [TWO]);
+  heartbeat(cluster, [TWO]);
   const { leader, isr } = cluster.partition("t");
   assertEquals([leader, isr], [2, [2]]);
   assertEquals(cluster.partition("u").leader, 1);
 });
 
-Deno.test("offline directory: unclean election does not bring its own broker back", () => {
+Deno.test("offline directory: unclean election does not elect the offline replica", () => {
   const cluster = clusterWith([1], {
     elr: false,
     config: { "unclean.leader.election.enable": "true" },
   });
-  beat(cluster, [TWO]);
+  heartbeat(cluster, [TWO]);
   assertEquals(cluster.partition("t").leader, -1);
 });
 
-Deno.test("offline directory: it is reported once; unknown ones say nothing", () => {
+Deno.test("offline directory: repeated reports and unknown directories are ignored", () => {
   const cluster = clusterWith([1]);
-  beat(cluster, [TWO]);
-  assertEquals(beat(cluster, [TWO]), []);
-  assertEquals(beat(cluster, [idOf(99)]), []);
+  heartbeat(cluster, [TWO]);
+  assertEquals(heartbeat(cluster, [TWO]), []);
+  assertEquals(heartbeat(cluster, [idOf(99)]), []);
 });
 
-Deno.test("offline directory: it is left out of what was registered, be it the last one", () => {
+Deno.test("offline directory: is removed from the registration even if it is the last one", () => {
   const cluster = clusterWith([1]);
-  const changes = dataOf(beat(cluster, [ONE, TWO]), "BrokerRegistrationChangeRecord");
+  const changes = dataOf(heartbeat(cluster, [ONE, TWO]), "BrokerRegistrationChangeRecord");
   assertEquals(changes.map(({ logDirs }) => logDirs), [[]]);
   assertEquals(["t", "u"].map((topic) => cluster.partition(topic).leader), [-1, -1]);
 });
 
-Deno.test("offline directory: with the directory back, the broker that was stopped in order leads again", () => {
+Deno.test("offline directory: the broker leads again after a clean restart with the directory", () => {
   const cluster = clusterWith([1]);
   const { epoch } = cluster.image.brokers.get(1)!;
-  beat(cluster, [TWO]);
+  heartbeat(cluster, [TWO]);
   cluster.heartbeat(1, { wantShutDown: true });
   cluster.register(1, { logDirs: [ONE, TWO], previousBrokerEpoch: epoch });
   cluster.heartbeat(1);
@@ -108,20 +108,20 @@ Deno.test("offline directory: with the directory back, the broker that was stopp
   }
 });
 
-Deno.test("offline directory: while the directory is not back, its replicas stay without a leader", () => {
+Deno.test("offline directory: its partitions stay leaderless until it returns", () => {
   const cluster = clusterWith([1]);
-  beat(cluster, [TWO]);
+  heartbeat(cluster, [TWO]);
   cluster.register(1, { logDirs: [ONE] });
   cluster.heartbeat(1);
   assertEquals(["t", "u"].map((topic) => cluster.partition(topic).leader), [-1, 1]);
-  // The directory was not stopped in order, so the broker says that it was not.
+  // The directory was not shut down cleanly, so the broker reports an unclean shutdown.
   cluster.register(1, { logDirs: [ONE, TWO] });
   cluster.heartbeat(1);
   assertEquals(["t", "u"].map((topic) => cluster.partition(topic).leader), [1, 1]);
 });
 
-Deno.test("offline directory: from before directories were assigned, nothing is known of them", () => {
+Deno.test("offline directory: is ignored if metadata.version has no directory assignment", () => {
   const cluster = new TestCluster({ metadataVersion: 16, elr: false });
   cluster.createTopic("t");
-  assertEquals(beat(cluster, [idOf(1001)]), []);
+  assertEquals(heartbeat(cluster, [idOf(1001)]), []);
 });

@@ -1,6 +1,6 @@
 /**
- * What a controller's decision is made of: the state it is made on, and what it comes to. Decisions
- * are pure: the same image and request give the same records and answer, but for random ids.
+ * The inputs and outputs of controller operations. Operations are pure: apart from random IDs, the
+ * same image and request produce the same records and response.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError, ConfigRequestError } from "../../config/parse.ts";
@@ -11,44 +11,46 @@ import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 
 export interface ControllerContext {
-  /** The image with every record that was appended so far, committed or not. */
+  /** The image including all appended records, committed or not. */
   readonly image: MetadataImage;
-  /** The controller node's own configuration. */
+  /** The controller node's configuration. */
   readonly config: BrokerConfig;
   readonly nodeId: number;
   readonly random: Random;
 }
 
-/** Records to be appended as one batch, and the answer once they are committed. */
+/** Records to append as one batch, and the response to return once they are committed. */
 export interface Decision<R> {
   readonly records: MetadataRecord[];
   readonly response: R;
 }
 
-/** Takes a decision, in steps where it may take long: no other is taken meanwhile. */
+/**
+ * A controller operation. Long operations run incrementally, but never concurrently with another.
+ */
 export type Decide<R> = (context: ControllerContext) => Decision<R> | Steps<Decision<R>>;
 
 export function* decideInSteps<R>(
-  decide: Decide<R>,
+  operation: Decide<R>,
   context: ControllerContext,
 ): Steps<Decision<R>> {
-  const decision = decide(context);
-  return "records" in decision ? decision : yield* decision;
+  const result = operation(context);
+  return "records" in result ? result : yield* result;
 }
 
 /**
- * Holds a change against the quota of whoever asks for it, by its number of partitions. Throws
- * THROTTLING_QUOTA_EXCEEDED where it must not be made now (KIP-599).
+ * Charges a number of partition mutations to the caller's quota. Throws THROTTLING_QUOTA_EXCEEDED
+ * if the quota is exhausted (KIP-599).
  */
 export type MutationQuota = (partitions: number) => void;
 
-/** For changes that nothing limits. */
+/** A quota that never throttles. */
 export const UNLIMITED: MutationQuota = () => {};
 
-/** How many records one request may lead to (`MAX_RECORDS_PER_USER_OP`). */
+/** Maximum number of records that one request may produce (`MAX_RECORDS_PER_USER_OP`). */
 export const RECORDS_PER_REQUEST_MAX = 10_000;
 
-/** An error as most answers carry it; message null where there is none. */
+/** The error code and optional message that most responses carry. */
 export interface ApiError {
   readonly errorCode: number;
   readonly errorMessage: string | null;
@@ -61,7 +63,7 @@ export function apiError(name: ErrorName, message?: string): ApiError {
   return { errorCode, errorMessage: message ?? errorMessage(errorCode) };
 }
 
-/** The error that a failure is told as, with what there is to say beyond its code. Anything unexpected is thrown on. */
+/** Converts an expected exception to an `ApiError`. Rethrows any other exception. */
 export function apiErrorOf(error: unknown): ApiError {
   if (error instanceof KafkaError) return { errorCode: error.code, errorMessage: error.detail };
   if (error instanceof ConfigRequestError) return apiError("INVALID_REQUEST", error.message);
@@ -69,11 +71,12 @@ export function apiErrorOf(error: unknown): ApiError {
   throw error;
 }
 
-/** Refuses a decision that would write too much at once. */
+/** Throws POLICY_VIOLATION if an operation produces too many records. */
 export function requireBounded(records: readonly unknown[]): void {
   if (records.length <= RECORDS_PER_REQUEST_MAX) return;
   throw new KafkaError(
     "POLICY_VIOLATION",
-    `One request may not lead to more than ${RECORDS_PER_REQUEST_MAX} records`,
+    "Unable to perform excessively large batch operation: a request can produce at most " +
+      `${RECORDS_PER_REQUEST_MAX} records.`,
   );
 }

@@ -1,5 +1,5 @@
 /**
- * What a change of a broker's state means for the partitions: leaving in-sync sets, new leaders
+ * Generates the ISR and leader changes that follow from a broker state change
  * (`generateLeaderAndIsrUpdates` in Kafka).
  */
 import type { Steps } from "../../lib/async/pacer.ts";
@@ -27,24 +27,24 @@ import type { ControllerContext } from "./operation.ts";
 import { defaultDirectory, isInOnlineDirectory } from "../directory_ids.ts";
 import { isUncleanElectionEnabled, minIsrOf } from "./topic_config_values.ts";
 
-/** Facts about a partition's topic and cluster that deciding a change needs. */
+/** Returns the topic and cluster state that `changePartition` needs. */
 export function changeContext(
   topic: TopicImage,
   partitionId: number,
   context: ControllerContext,
 ): PartitionChangeContext {
   const { image } = context;
-  return factsOf(topic, context, (replica) => isActive(image, replica))(partitionId);
+  return changeContextFactory(topic, context, (replica) => isActive(image, replica))(partitionId);
 }
 
-/** The same for several partitions of a topic. */
-function factsOf(
+/** Like `changeContext`, but computes the topic-level state only once. */
+function changeContextFactory(
   topic: TopicImage,
   context: ControllerContext,
   isAlive: (replica: number) => boolean,
 ): (partitionId: number) => PartitionChangeContext {
   const { image } = context;
-  const facts = {
+  const topicContext = {
     topicId: topic.id,
     minIsr: minIsrOf(topic.name, context),
     elrEnabled: isElrEnabled(image),
@@ -56,7 +56,7 @@ function factsOf(
   return (partitionId) => {
     const partition = topic.partitions[partitionId];
     return {
-      ...facts,
+      ...topicContext,
       partitionId,
       isAcceptableLeader: (replica) =>
         isAlive(replica) && isInOnlineDirectory(image, partition, replica),
@@ -64,22 +64,27 @@ function factsOf(
   };
 }
 
-/** A broker's change of state, as the partitions see it. -1 stands for none. */
+/** A broker state change. Each broker ID defaults to -1 (none). */
 export interface BrokerTransition {
-  /** Leaves the in-sync sets and may not lead. */
+  /** The broker to remove from every ISR. It cannot be elected. */
   readonly removed?: number;
-  /** May lead from now on, though the image still has it fenced. */
+  /** The broker being unfenced. It can be elected although the image still shows it as fenced. */
   readonly added?: number;
-  /** Was killed: what it had may be incomplete, so it is no longer eligible either. */
+  /** The broker that shut down uncleanly. Its logs may be incomplete, so it also leaves the ELR. */
   readonly unclean?: number;
-  /** Whether that one's replica of a partition is gone with its disk. */
+  /**
+   * Returns true if the `unclean` broker lost its replica of the partition in a disk replacement.
+   */
   readonly hasLost?: (partition: PartitionImage) => boolean;
 }
 
-/** The records for all partitions that `concerns` picks, in steps: there may be a hundred thousand. */
+/**
+ * Returns the change records for all affected partitions. Runs incrementally because there may be
+ * 100,000 of them.
+ */
 export function* partitionUpdates(
   transition: BrokerTransition,
-  concerns: (partition: PartitionImage) => boolean,
+  isAffected: (partition: PartitionImage) => boolean,
   context: ControllerContext,
 ): Steps<MetadataRecord[]> {
   const { image } = context;
@@ -89,14 +94,14 @@ export function* partitionUpdates(
     (replica === added || isActive(image, replica));
   const records: MetadataRecord[] = [];
   for (const topic of image.topicsById.values()) {
-    let facts: ReturnType<typeof factsOf> | null = null;
+    let topicContext: ReturnType<typeof changeContextFactory> | null = null;
     let election: Election = "online";
     for (let i = 0; i < topic.partitions.length; i++) {
       yield;
       const partition = topic.partitions[i];
-      if (!concerns(partition)) continue;
-      if (facts === null) {
-        facts = factsOf(topic, context, isAlive);
+      if (!isAffected(partition)) continue;
+      if (topicContext === null) {
+        topicContext = changeContextFactory(topic, context, isAlive);
         if (isUncleanElectionEnabled(topic.name, context)) election = "unclean";
       }
       const target: PartitionTarget = {
@@ -105,14 +110,14 @@ export function* partitionUpdates(
         uncleanShutdownReplicas: unclean === NO_LEADER ? [] : [unclean],
         emptiedReplica: transition.hasLost?.(partition) ? unclean : undefined,
       };
-      const record = changePartition(partition, target, facts(i));
+      const record = changePartition(partition, target, topicContext(i));
       if (record !== null) records.push(record);
     }
   }
   return records;
 }
 
-/** All partitions of the cluster. */
+/** Iterates over all partitions in the cluster. */
 export function* partitionsOf(
   image: MetadataImage,
 ): Generator<[topic: TopicImage, partitionId: number, partition: PartitionImage]> {

@@ -1,6 +1,6 @@
 /**
- * Leaders and replicas of partitions as the controller decides them: ElectLeaders (43),
- * AlterPartitionReassignments (45), ListPartitionReassignments (46).
+ * Controller operations for ElectLeaders (43), AlterPartitionReassignments (45) and
+ * ListPartitionReassignments (46).
  */
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -41,7 +41,7 @@ import { isUncleanElectionEnabled } from "./topic_config_values.ts";
 
 const ElectionType = { PREFERRED: 0, UNCLEAN: 1 } as const;
 
-/** Decides ElectLeaders: for the given partitions, or for all where none are given. */
+/** Handles ElectLeaders for the given partitions, or for all partitions if the list is null. */
 export function* electLeaders(
   request: ElectLeadersRequest,
   context: ControllerContext,
@@ -58,12 +58,12 @@ export function* electLeaders(
     return { partitionId, ...error };
   };
   const isAll = request.topicPartitions === null;
-  const wanted = request.topicPartitions ?? (yield* mapInSteps(
+  const requested = request.topicPartitions ?? (yield* mapInSteps(
     context.image.topicsByName.values(),
     ({ name, partitions }) => ({ topic: name, partitions: [...partitions.keys()] }),
   ));
   const replicaElectionResults = [];
-  for (const { topic, partitions } of wanted) {
+  for (const { topic, partitions } of requested) {
     const results = yield* mapInSteps(partitions, (i) => elect(topic, i));
     const partitionResult = results.filter(({ errorCode }) =>
       !isAll || errorCode !== ELECTION_NOT_NEEDED
@@ -91,10 +91,10 @@ function electLeader(
       : `partition as ${topicName}-${partitionId}`;
     return { record: null, error: apiError("UNKNOWN_TOPIC_OR_PARTITION", `No such ${what}`) };
   }
-  const settled = unclean
+  const isNotNeeded = unclean
     ? partition.leader !== NO_LEADER
     : partition.leader === partition.replicas[0];
-  if (settled) return { record: null, error: apiError("ELECTION_NOT_NEEDED") };
+  if (isNotNeeded) return { record: null, error: apiError("ELECTION_NOT_NEEDED") };
   const target: PartitionTarget = { election: unclean ? "unclean" : "preferred" };
   const record = changePartition(partition, target, changeContext(topic, partitionId, context));
   if (record !== null) return { record, error: NO_ERROR };
@@ -105,7 +105,7 @@ function electLeader(
 type ReassignablePartition =
   AlterPartitionReassignmentsRequest["topics"][number]["partitions"][number];
 
-/** Decides AlterPartitionReassignments, partition by partition. */
+/** Handles AlterPartitionReassignments. Each partition succeeds or fails independently. */
 export function* alterPartitionReassignments(
   request: AlterPartitionReassignmentsRequest,
   context: ControllerContext,
@@ -113,22 +113,29 @@ export function* alterPartitionReassignments(
   const { allowReplicationFactorChange } = request;
   const records: MetadataRecord[] = [];
   const changed = new Set<PartitionImage>();
-  const decide = (topicName: string, wanted: ReassignablePartition): ApiError => {
+  const reassignPartition = (
+    topicName: string,
+    requested: ReassignablePartition,
+  ): ApiError => {
     try {
-      const { topic, partition } = requirePartition(topicName, wanted.partitionIndex, context);
+      const { topic, partition } = requirePartition(
+        topicName,
+        requested.partitionIndex,
+        context,
+      );
       // Each record is a difference from the same image, so two for one partition would conflict.
       if (changed.has(partition)) {
         throw new KafkaError(
           "INVALID_REQUEST",
-          `The request names ${topicName}-${wanted.partitionIndex} more than once.`,
+          `Duplicate partition ${topicName}-${requested.partitionIndex} in the request.`,
         );
       }
-      const target = wanted.replicas === null
+      const target = requested.replicas === null
         ? cancelledReassignment(topic, partition, context)
-        : reassignment(partition, wanted.replicas, allowReplicationFactorChange, context);
-      const facts = changeContext(topic, wanted.partitionIndex, context);
-      const record = changePartition(partition, target, facts);
-      // Nobody but the new replicas may be alive.
+        : reassignment(partition, requested.replicas, allowReplicationFactorChange, context);
+      const partitionContext = changeContext(topic, requested.partitionIndex, context);
+      const record = changePartition(partition, target, partitionContext);
+      // The adding replicas may be the only live ones.
       if (record?.data.leader === NO_LEADER && partition.leader !== NO_LEADER) {
         throw new KafkaError(
           "INVALID_REPLICA_ASSIGNMENT",
@@ -144,10 +151,10 @@ export function* alterPartitionReassignments(
     }
   };
   const responses = [];
-  for (const { name, partitions: requested } of request.topics) {
-    const partitions = yield* mapInSteps(requested, (wanted) => ({
-      partitionIndex: wanted.partitionIndex,
-      ...decide(boundedTopicName(name), wanted),
+  for (const { name, partitions: requestedPartitions } of request.topics) {
+    const partitions = yield* mapInSteps(requestedPartitions, (requested) => ({
+      partitionIndex: requested.partitionIndex,
+      ...reassignPartition(boundedTopicName(name), requested),
     }));
     responses.push({ name, partitions });
     yield;
@@ -170,17 +177,17 @@ function requirePartition(
   );
 }
 
-function isReassigned({ addingReplicas, removingReplicas }: PartitionImage): boolean {
+function isReassigning({ addingReplicas, removingReplicas }: PartitionImage): boolean {
   return addingReplicas.length > 0 || removingReplicas.length > 0;
 }
 
-/** Back to the replicas from before: what was being added goes, what was being removed stays. */
+/** Reverts to the original replicas: drops the adding replicas and keeps the removing ones. */
 function cancelledReassignment(
   topic: TopicImage,
   partition: PartitionImage,
   context: ControllerContext,
 ): PartitionTarget {
-  if (!isReassigned(partition)) throw new KafkaError("NO_REASSIGNMENT_IN_PROGRESS");
+  if (!isReassigning(partition)) throw new KafkaError("NO_REASSIGNMENT_IN_PROGRESS");
   const isStaying = (replica: number) => !partition.addingReplicas.includes(replica);
   const replicas = partition.replicas.filter(isStaying);
   let isr = partition.isr.filter(isStaying);
@@ -190,7 +197,9 @@ function cancelledReassignment(
     if (!uncleanAllowed) {
       throw new KafkaError(
         "INVALID_REPLICA_ASSIGNMENT",
-        "Going back would require an unclean leader election.",
+        "Unable to revert partition assignment for " +
+          `${topic.name}:${topic.partitions.indexOf(partition)} because it would require an ` +
+          "unclean leader election.",
       );
     }
     const alive = replicas.filter((replica) => isActive(context.image, replica));
@@ -202,16 +211,16 @@ function cancelledReassignment(
 
 function reassignment(
   partition: PartitionImage,
-  wanted: readonly number[],
+  requested: readonly number[],
   allowReplicationFactorChange: boolean,
   { image }: ControllerContext,
 ): PartitionTarget {
-  checkManualAssignment(wanted, undefined, image);
+  checkManualAssignment(requested, undefined, image);
   const stable = partition.replicas.filter((r) => !partition.removingReplicas.includes(r));
-  if (!allowReplicationFactorChange && wanted.length !== stable.length) {
+  if (!allowReplicationFactorChange && requested.length !== stable.length) {
     throw new KafkaError(
       "INVALID_REPLICATION_FACTOR",
-      `The replication factor is changed from ${stable.length} to ${wanted.length}`,
+      `The replication factor is changed from ${stable.length} to ${requested.length}`,
     );
   }
   // The target replaces a reassignment in progress. Kafka keeps parts of the earlier one, and then
@@ -222,20 +231,22 @@ function reassignment(
   const mayHaveAllRecords = new Set([...isr, ...elr, ...lastKnownElr]);
   // A replica that was still catching up holds nothing that is needed, so it is dropped immediately.
   const removing = replicas
-    .filter((r) => !wanted.includes(r) && (!isNew(r) || mayHaveAllRecords.has(r)))
+    .filter((r) => !requested.includes(r) && (!isNew(r) || mayHaveAllRecords.has(r)))
     .sort((a, b) => a - b);
-  const adding = wanted.filter(isNew).sort((a, b) => a - b);
-  return { replicas: [...wanted, ...removing], removing, adding };
+  const adding = requested.filter(isNew).sort((a, b) => a - b);
+  return { replicas: [...requested, ...removing], removing, adding };
 }
 
-/** Answers ListPartitionReassignments: of the given topics, or of all. */
+/**
+ * Handles ListPartitionReassignments for the given topics, or for all topics if the list is null.
+ */
 export function listPartitionReassignments(
   request: ListPartitionReassignmentsRequest,
   { image }: ControllerContext,
 ): ListPartitionReassignmentsResponse {
   const ongoing = (topic: TopicImage, indexes: readonly number[]) => {
     const partitions = indexes
-      .filter((i) => topic.partitions[i] !== undefined && isReassigned(topic.partitions[i]))
+      .filter((i) => topic.partitions[i] !== undefined && isReassigning(topic.partitions[i]))
       .map((partitionIndex) => {
         const { replicas, addingReplicas, removingReplicas } = topic.partitions[partitionIndex];
         return { partitionIndex, replicas, addingReplicas, removingReplicas };
@@ -254,8 +265,7 @@ export function listPartitionReassignments(
 }
 
 /**
- * Notes that leaders which were elected from outside the in-sync set have recovered: their logs are
- * what counts from now on.
+ * Marks a broker's uncleanly elected leaders as RECOVERED, which makes their logs authoritative.
  */
 export function markRecovered(brokerId: number, context: ControllerContext): Decision<null> {
   const records: MetadataRecord[] = [];

@@ -23,7 +23,7 @@ const UNCLEAN = 1;
 
 type Partitions = Record<string, number[]>;
 
-/** Elects leaders; the answer by partition. */
+/** Runs ElectLeaders and returns the error name for each partition. */
 function elect(cluster: TestCluster, electionType: number, partitions: Partitions | null) {
   const request = requestOf(ElectLeadersRequest, {
     electionType,
@@ -31,9 +31,9 @@ function elect(cluster: TestCluster, electionType: number, partitions: Partition
       ? null
       : Object.entries(partitions).map(([topic, of]) => ({ topic, partitions: of })),
   });
-  const answer = cluster.decide((context) => electLeaders(request, context));
+  const response = cluster.decide((context) => electLeaders(request, context));
   return Object.fromEntries(
-    answer.replicaElectionResults!.flatMap(({ topic, partitionResult }) =>
+    response.replicaElectionResults!.flatMap(({ topic, partitionResult }) =>
       partitionResult!.map(({ partitionId, errorCode }): [string, ErrorName] => [
         `${topic}-${partitionId}`,
         errorName(errorCode!),
@@ -42,8 +42,8 @@ function elect(cluster: TestCluster, electionType: number, partitions: Partition
   );
 }
 
-/** A cluster of three whose partition t-0 is led by 2, not by 1, its first replica. */
-function clusterLedByAnother(): TestCluster {
+/** Returns a three-broker cluster in which t-0 is led by 2 instead of its preferred replica 1. */
+function imbalancedCluster(): TestCluster {
   const cluster = new TestCluster({ brokers: [1, 2, 3] });
   cluster.createTopic("t", [[1, 2], [2, 1]]);
   cluster.fence(1);
@@ -53,7 +53,7 @@ function clusterLedByAnother(): TestCluster {
   return cluster;
 }
 
-/** What a leader reports (AlterPartition): who is in sync with it. */
+/** Sets the ISR, as AlterPartition would. */
 function joinIsr(cluster: TestCluster, topic: string, partitionId: number, isr: number[]): void {
   cluster.apply([metadataRecord("PartitionChangeRecord", 2, {
     topicId: cluster.image.topicsByName.get(topic)!.id,
@@ -62,8 +62,8 @@ function joinIsr(cluster: TestCluster, topic: string, partitionId: number, isr: 
   })]);
 }
 
-Deno.test("elections: the first replica takes the lead where it is in sync", () => {
-  const cluster = clusterLedByAnother();
+Deno.test("elections: the preferred replica is elected if it is in the ISR", () => {
+  const cluster = imbalancedCluster();
   assertEquals(elect(cluster, PREFERRED, { t: [0, 1] }), {
     "t-0": "NONE",
     "t-1": "ELECTION_NOT_NEEDED",
@@ -72,8 +72,8 @@ Deno.test("elections: the first replica takes the lead where it is in sync", () 
   assertEquals([leader, leaderEpoch], [1, 2]);
 });
 
-Deno.test("elections: a first replica that is gone or out of sync is not available", () => {
-  const cluster = clusterLedByAnother();
+Deno.test("elections: a fenced or out-of-sync preferred replica is not available", () => {
+  const cluster = imbalancedCluster();
   cluster.fence(1);
   const before = cluster.records.length;
   assertEquals(elect(cluster, PREFERRED, { t: [0] }), { "t-0": "PREFERRED_LEADER_NOT_AVAILABLE" });
@@ -82,7 +82,7 @@ Deno.test("elections: a first replica that is gone or out of sync is not availab
   assertEquals(cluster.records.length, before + 1);
 });
 
-Deno.test("elections: an unclean one is for partitions without a leader", () => {
+Deno.test("elections: unclean election applies only to leaderless partitions", () => {
   const cluster = new TestCluster({ brokers: [1, 2], elr: false });
   cluster.createTopic("t", [[1, 2], [2, 1]]);
   cluster.fence(2);
@@ -96,7 +96,7 @@ Deno.test("elections: an unclean one is for partitions without a leader", () => 
   assertEquals(elect(cluster, UNCLEAN, { t: [0] }), { "t-0": "ELECTION_NOT_NEEDED" });
 });
 
-Deno.test("elections: unknown topics and partitions are told one by one", () => {
+Deno.test("elections: unknown topics and partitions get individual errors", () => {
   const cluster = new TestCluster();
   cluster.createTopic("t");
   assertEquals(elect(cluster, PREFERRED, { none: [0], t: [0, 5] }), {
@@ -106,13 +106,13 @@ Deno.test("elections: unknown topics and partitions are told one by one", () => 
   });
 });
 
-Deno.test("elections: of all partitions only those are told that did not have the right leader", () => {
-  const cluster = clusterLedByAnother();
+Deno.test("elections: a request for all partitions omits those that need no election", () => {
+  const cluster = imbalancedCluster();
   assertEquals(elect(cluster, PREFERRED, null), { "t-0": "NONE" });
   assertEquals(elect(cluster, PREFERRED, null), {});
 });
 
-Deno.test("elections: there are no other kinds", () => {
+Deno.test("elections: rejects an unknown election type", () => {
   const error = assertThrows(() => elect(new TestCluster(), 2, null), KafkaError);
   assertEquals(error.errorName, "INVALID_REQUEST");
 });
@@ -120,7 +120,7 @@ Deno.test("elections: there are no other kinds", () => {
 interface Reassignment {
   readonly topic?: string;
   readonly partition?: number;
-  /** Null takes an ongoing reassignment back. */
+  /** Null cancels the reassignment in progress. */
   readonly replicas: number[] | null;
 }
 
@@ -133,13 +133,13 @@ function reassign(
     allowReplicationFactorChange,
     topics: [{ name: topic, partitions: [{ partitionIndex: partition, replicas }] }],
   });
-  const answer = cluster.decide((context) => alterPartitionReassignments(request, context));
-  assertEquals(answer.allowReplicationFactorChange, allowReplicationFactorChange);
-  const { errorCode, errorMessage } = answer.responses![0].partitions![0];
+  const response = cluster.decide((context) => alterPartitionReassignments(request, context));
+  assertEquals(response.allowReplicationFactorChange, allowReplicationFactorChange);
+  const { errorCode, errorMessage } = response.responses![0].partitions![0];
   return [errorName(errorCode!), errorMessage ?? null];
 }
 
-/** Replicas, those that are added and those that are removed. */
+/** Returns the replicas, adding replicas and removing replicas. */
 function stateOf(cluster: TestCluster) {
   const { replicas, addingReplicas, removingReplicas } = cluster.partition("t");
   return [replicas, addingReplicas, removingReplicas];
@@ -151,21 +151,21 @@ function clusterOfFive(): TestCluster {
   return cluster;
 }
 
-Deno.test("reassignments: new replicas stand before the old ones until they are in sync", () => {
+Deno.test("reassignments: target replicas precede the old ones until they join the ISR", () => {
   const cluster = clusterOfFive();
   assertEquals(reassign(cluster, { replicas: [4, 3] }), ["NONE", null]);
   assertEquals(stateOf(cluster), [[4, 3, 1, 2], [3, 4], [1, 2]]);
   assertEquals(cluster.partition("t").isr, [1, 2]);
 });
 
-Deno.test("reassignments: one that only changes the order is complete at once", () => {
+Deno.test("reassignments: reordering replicas completes immediately", () => {
   const cluster = clusterOfFive();
   reassign(cluster, { replicas: [2, 1] });
   assertEquals(stateOf(cluster), [[2, 1], [], []]);
   assertEquals(cluster.partition("t").leader, 1);
 });
 
-Deno.test("reassignments: a replica in sync may be dropped at once", () => {
+Deno.test("reassignments: removing an in-sync replica completes immediately", () => {
   const cluster = clusterOfFive();
   reassign(cluster, { replicas: [2] });
   assertEquals(stateOf(cluster), [[2], [], []]);
@@ -173,14 +173,14 @@ Deno.test("reassignments: a replica in sync may be dropped at once", () => {
   assertEquals([leader, isr, leaderEpoch], [2, [2], 1]);
 });
 
-Deno.test("reassignments: another one goes before one that is under way", () => {
+Deno.test("reassignments: a new reassignment replaces the one in progress", () => {
   const cluster = clusterOfFive();
   reassign(cluster, { replicas: [3, 4] });
   reassign(cluster, { replicas: [3, 5] });
   assertEquals(stateOf(cluster), [[3, 5, 1, 2], [3, 5], [1, 2]]);
 });
 
-Deno.test("reassignments: asking for the same again changes nothing", () => {
+Deno.test("reassignments: repeating a request changes nothing", () => {
   const cluster = clusterOfFive();
   reassign(cluster, { replicas: [3, 4] });
   const before = cluster.records.length;
@@ -188,7 +188,7 @@ Deno.test("reassignments: asking for the same again changes nothing", () => {
   assertEquals(cluster.records.length, before);
 });
 
-Deno.test("reassignments: taken back, everything is as before", () => {
+Deno.test("reassignments: canceling restores the original replicas", () => {
   const cluster = clusterOfFive();
   reassign(cluster, { replicas: [3, 4] });
   joinIsr(cluster, "t", 0, [1, 2, 3]);
@@ -198,8 +198,8 @@ Deno.test("reassignments: taken back, everything is as before", () => {
   assertEquals(reassign(cluster, { replicas: null })[0], "NO_REASSIGNMENT_IN_PROGRESS");
 });
 
-// What is in sync then are the new replicas only: going back would lose records.
-Deno.test("reassignments: they are taken back at the price of records only where that is allowed", () => {
+// Only adding replicas are in the ISR, so reverting would lose records.
+Deno.test("reassignments: a cancellation that loses records requires unclean leader election", () => {
   const cluster = clusterOfFive();
   reassign(cluster, { replicas: [3, 4] });
   joinIsr(cluster, "t", 0, [3]);
@@ -216,8 +216,8 @@ Deno.test("reassignments: they are taken back at the price of records only where
   assertEquals(stateOf(cluster), [[1, 2], [], []]);
 });
 
-// KAFKA-14424: the old replicas are dead, and the new ones are to be given up.
-function takeBackToTheDead(): void {
+// KAFKA-14424: the reassignment is canceled while the original replicas are dead.
+function cancelWithDeadReplicas(): void {
   for (const unclean of ["false", "true"]) {
     const cluster = new TestCluster({ brokers: [1, 2, 3, 4] });
     cluster.createTopic("t", [[1, 2]], { "unclean.leader.election.enable": unclean });
@@ -235,18 +235,18 @@ function takeBackToTheDead(): void {
   }
 }
 
-Deno.test("reassignments: taking one back leaves no partition without a leader", takeBackToTheDead);
+Deno.test("reassignments: canceling never leaves a partition leaderless", cancelWithDeadReplicas);
 
-Deno.test("reassignments: it is seen when one is taken back to replicas that are gone (KAFKA-14424)", () => {
+Deno.test("reassignments: the test detects a revert to dead replicas (KAFKA-14424)", () => {
   const undo = forgetsWhoLives();
   try {
-    assertThrows(takeBackToTheDead);
+    assertThrows(cancelWithDeadReplicas);
   } finally {
     undo();
   }
 });
 
-Deno.test("reassignments: unknown partitions and brokers are refused", () => {
+Deno.test("reassignments: rejects unknown partitions and invalid replica lists", () => {
   const cluster = clusterOfFive();
   const unknown: Reassignment[] = [
     { topic: "none", replicas: [1] },
@@ -261,19 +261,19 @@ Deno.test("reassignments: unknown partitions and brokers are refused", () => {
   }
 });
 
-Deno.test("reassignments: the number of replicas stays where it may not change", () => {
+Deno.test("reassignments: rejects a replication factor change if the request disallows it", () => {
   const cluster = clusterOfFive();
-  const refused = (replicas: number[]) => {
+  const assertRejected = (replicas: number[]) => {
     const [error, message] = reassign(cluster, { replicas }, false);
     assertEquals(error, "INVALID_REPLICATION_FACTOR");
     assertMatch(message!, /changed from 2 to/);
   };
-  refused([1]);
-  refused([1, 2, 3]);
+  assertRejected([1]);
+  assertRejected([1, 2, 3]);
   assertEquals(reassign(cluster, { replicas: [3, 4] }, false)[0], "NONE");
-  // What counts while one is under way are the replicas that it is going to.
+  // During a reassignment, the replication factor is that of the target replicas.
   assertEquals(reassign(cluster, { replicas: [3, 5] }, false)[0], "NONE");
-  refused([3]);
+  assertRejected([3]);
 });
 
 function list(cluster: TestCluster, topics: Partitions | null) {
@@ -287,7 +287,7 @@ function list(cluster: TestCluster, topics: Partitions | null) {
   return found!;
 }
 
-Deno.test("reassignments: those under way are listed, of all topics or of some", () => {
+Deno.test("reassignments: lists reassignments in progress for all or selected topics", () => {
   const cluster = clusterOfFive();
   cluster.createTopic("u", [[1], [1]]);
   assertEquals(list(cluster, null), []);
@@ -316,7 +316,7 @@ Deno.test("reassignments: those under way are listed, of all topics or of some",
   assertEquals(list(cluster, { u: [0], t: [] }), []);
 });
 
-Deno.test("recovery: the leaders of one broker are noted as recovered", () => {
+Deno.test("markRecovered: updates only the partitions that the broker leads", () => {
   const cluster = new TestCluster({ brokers: [1, 2] });
   for (const name of ["a", "b", "c"]) cluster.createTopic(name, [[name === "c" ? 2 : 1]]);
   cluster.register(1);

@@ -1,7 +1,7 @@
 /**
- * Elections that the active controller holds by itself from time to time: leadership goes back to the preferred
- * replicas (`auto.leader.rebalance.enable`), and partitions without a leader get one out of sync where their
- * topic allows that (`unclean.leader.election.enable`).
+ * Elections that the active controller runs periodically: preferred leader election
+ * (`auto.leader.rebalance.enable`), and unclean election for leaderless partitions whose topic
+ * enables it (`unclean.leader.election.enable`).
  */
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
@@ -11,21 +11,24 @@ import type { ControllerContext, Decision } from "./operation.ts";
 import { changeContext, partitionsOf } from "./partition_updates.ts";
 import { isUncleanElectionEnabled } from "./topic_config_values.ts";
 
-/** How many leaders one decision elects (`MAX_ELECTIONS_PER_IMBALANCE`). */
+/** Maximum number of elections per operation (`MAX_ELECTIONS_PER_IMBALANCE`). */
 const ELECTIONS_MAX = 1_000;
 
-/** Answers how many leaders it has elected; there may be more to do where that is `ELECTIONS_MAX`. */
+/** An operation whose response is the number of leaders elected. */
 export type Elections = Steps<Decision<number>>;
 
-/** Whether there may be more to do after so many elections. */
+/** Returns true if the operation reached the limit, so more elections may be needed. */
 export const isUnfinished = (elected: number) => elected >= ELECTIONS_MAX;
 
-/** Has the preferred replicas lead that are in sync and do not. */
+/** Moves leadership to preferred replicas that are in the ISR. */
 export function electPreferredLeaders(context: ControllerContext): Elections {
   return elect("preferred", ({ leader, replicas }) => leader !== replicas[0], context);
 }
 
-/** Has partitions without a leader led by whoever is there, where that is allowed: records may be lost. */
+/**
+ * Elects any live replica for leaderless partitions that enable unclean election. Records may be
+ * lost.
+ */
 export function electUncleanLeaders(context: ControllerContext): Elections {
   return elect(
     "unclean",
@@ -36,15 +39,15 @@ export function electUncleanLeaders(context: ControllerContext): Elections {
 
 function* elect(
   election: Election,
-  needsOne: (partition: PartitionImage, topic: TopicImage) => boolean,
+  needsElection: (partition: PartitionImage, topic: TopicImage) => boolean,
   context: ControllerContext,
 ): Elections {
   const records: MetadataRecord[] = [];
   for (const [topic, partitionId, partition] of partitionsOf(context.image)) {
     yield;
-    if (!needsOne(partition, topic)) continue;
-    const facts = changeContext(topic, partitionId, context);
-    const record = changePartition(partition, { election }, facts);
+    if (!needsElection(partition, topic)) continue;
+    const partitionContext = changeContext(topic, partitionId, context);
+    const record = changePartition(partition, { election }, partitionContext);
     if (record !== null) records.push(record);
     if (isUnfinished(records.length)) break;
   }

@@ -7,7 +7,10 @@ import { TestCluster } from "../testing/test_cluster.ts";
 import { electPreferredLeaders, electUncleanLeaders } from "./periodic_elections.ts";
 import { RegularWork } from "./periodic_work.ts";
 
-/** Topic `t` has three partitions that 1 is to lead; it was away, and is back in sync with the first two. */
+/**
+ * Broker 1 is the preferred leader of all three partitions of `t`. It was fenced and has rejoined
+ * the ISR of the first two.
+ */
 function imbalancedCluster(): TestCluster {
   const cluster = new TestCluster({ brokers: [1, 2] });
   const topicId = cluster.createTopic("t", [[1, 2], [1, 2], [1, 2]]);
@@ -24,7 +27,7 @@ function imbalancedCluster(): TestCluster {
 const leadersOf = ({ image }: TestCluster) =>
   image.topicsByName.get("t")!.partitions.map(({ leader }) => leader);
 
-Deno.test("regular elections: preferred replicas lead again once they are in sync", () => {
+Deno.test("periodic elections: preferred replicas regain leadership once they are in the ISR", () => {
   const cluster = imbalancedCluster();
   assertEquals(leadersOf(cluster), [2, 2, 2]);
   assertEquals(cluster.decide(electPreferredLeaders), 2);
@@ -32,7 +35,7 @@ Deno.test("regular elections: preferred replicas lead again once they are in syn
   assertEquals(cluster.decide(electPreferredLeaders), 0);
 });
 
-Deno.test("regular elections: who is out of sync leads where the topic allows it, and only there", () => {
+Deno.test("periodic elections: an out-of-sync replica is elected only if the topic enables it", () => {
   const cluster = new TestCluster({ brokers: [1, 2], elr: false });
   cluster.createTopic("t", [[1, 2]], { "unclean.leader.election.enable": "false" });
   cluster.fence(2);
@@ -49,24 +52,24 @@ Deno.test("regular elections: who is out of sync leads where the topic allows it
   assertEquals(leadersOf(cluster), [2]);
 });
 
-Deno.test("regular work: the active controller does it, others do not", async () => {
+Deno.test("PeriodicWork: runs only on the active controller", async () => {
   const cluster = imbalancedCluster();
   const clock = new ManualClock();
   const controller = {
     isActive: false,
-    decide: <R>(decide: Parameters<typeof cluster.decide<R>>[0]) =>
-      Promise.resolve(cluster.decide(decide)),
+    decide: <R>(operation: Parameters<typeof cluster.decide<R>>[0]) =>
+      Promise.resolve(cluster.decide(operation)),
   };
   const work = new RegularWork({ controller, config: cluster.config, clock, logger: silentLog });
-  const pass = async (isActive: boolean) => {
+  const advance = async (isActive: boolean) => {
     controller.isActive = isActive;
     work.handleLeaderChange();
     clock.advance(300_000);
     await new Promise<void>(inLaterTurn);
   };
-  await pass(false);
+  await advance(false);
   assertEquals(leadersOf(cluster), [2, 2, 2]);
-  await pass(true);
+  await advance(true);
   assertEquals(leadersOf(cluster), [1, 1, 2]);
   work.stop();
 });

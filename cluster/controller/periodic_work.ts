@@ -1,4 +1,4 @@
-/** What the active controller does by itself from time to time, as long as it is the active one. */
+/** Schedules periodic tasks while this node is the active controller. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -24,19 +24,19 @@ export class RegularWork implements RaftListener {
 
   constructor(private readonly options: RegularWorkOptions) {}
 
-  /** Called after the controller was told. */
+  /** Must be called after the controller's own listener. */
   handleLeaderChange(): void {
     this.stop();
     const { controller, config, clock } = this.options;
     if (!controller.isActive) return;
-    const regularly = (periodMs: number, work: (context: ControllerContext) => Elections) =>
+    const schedule = (periodMs: number, work: (context: ControllerContext) => Elections) =>
       every(clock, periodMs, () => void this.hold(work));
     const timers = [
-      regularly(config.number("unclean.leader.election.interval.ms"), electUncleanLeaders),
+      schedule(config.number("unclean.leader.election.interval.ms"), electUncleanLeaders),
     ];
     if (config.boolean("auto.leader.rebalance.enable")) {
       const periodMs = config.number("leader.imbalance.check.interval.seconds") * 1000;
-      timers.push(regularly(periodMs, electPreferredLeaders));
+      timers.push(schedule(periodMs, electPreferredLeaders));
     }
     this.timers = timers;
   }
@@ -48,12 +48,14 @@ export class RegularWork implements RaftListener {
       do {
         elected = await controller.decide(elections);
         if (elected > 0) {
-          logger.info("leaders were elected", { elections: elections.name, elected });
+          logger.info("elected partition leaders", { elections: elections.name, elected });
         }
       } while (isUnfinished(elected) && controller.isActive);
     } catch (error) {
-      // Its successor does it.
-      if (controller.isActive) logger.error("no leaders can be elected", { error: String(error) });
+      // If leadership was lost, the next controller runs the elections.
+      if (controller.isActive) {
+        logger.error("failed to elect partition leaders", { error: String(error) });
+      }
     }
   }
 

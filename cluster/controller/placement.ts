@@ -1,6 +1,6 @@
 /**
- * Where the replicas of new partitions go: leaders and replicas spread evenly, and no two replicas share a
- * rack while racks remain, nor a host while hosts remain.
+ * Replica placement for new partitions. Spreads leaders and replicas evenly, and puts a partition's
+ * replicas on different racks and hosts if there are enough.
  */
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { Random } from "../../lib/random.ts";
@@ -8,10 +8,10 @@ import { KafkaError } from "../../protocol/errors.ts";
 import type { BrokerImage, MetadataImage } from "../image/metadata_image.ts";
 
 /**
- * Chooses brokers for `count` partitions, the first of each its leader. Fenced brokers get replicas
- * only where the others do not suffice, and never lead; those that shut down get none, nor those
- * whose directories are all cordoned (KIP-1066).
- * Throws INVALID_REPLICATION_FACTOR where there are too few brokers.
+ * Returns the replica lists for `count` partitions, leader first. Fenced brokers are used only if
+ * there are too few others, and never as leaders. Brokers in controlled shutdown or with all log
+ * directories cordoned (KIP-1066) are excluded. Throws INVALID_REPLICATION_FACTOR if there are too
+ * few brokers.
  */
 export function* placeReplicas(
   image: MetadataImage,
@@ -20,22 +20,25 @@ export function* placeReplicas(
   random: Random,
 ): Steps<number[][]> {
   const brokers = [...image.brokers.values()].filter((broker) =>
-    !broker.inControlledShutdown && hasRoom(broker)
+    !broker.inControlledShutdown && hasUncordonedDirectory(broker)
   );
   const usable = brokers.filter(({ fenced }) => !fenced);
-  const refuse = (why: string): never => {
+  const reject = (reason: string): never => {
     throw new KafkaError(
       "INVALID_REPLICATION_FACTOR",
-      `Unable to replicate the partition ${replicationFactor} time(s): ${why}`,
+      `Unable to replicate the partition ${replicationFactor} time(s): ${reason}`,
     );
   };
   if (replicationFactor > brokers.length) {
-    refuse(
-      `the target replication factor cannot be reached because only ${brokers.length} ` +
-        "broker(s) are registered and have a directory that is not cordoned",
+    reject(
+      `The target replication factor of ${replicationFactor} cannot be reached because only ` +
+        `${brokers.length} broker(s) are registered or some brokers have all their log ` +
+        "directories cordoned.",
     );
   }
-  if (usable.length === 0) refuse("all brokers are currently fenced");
+  if (usable.length === 0) {
+    reject("All brokers are currently fenced, or have all their log directories cordoned.");
+  }
   const ring = rotate(brokers.sort((a, b) => a.id - b.id).map(candidate), random);
   const placed: number[][] = [];
   while (placed.length < count) {
@@ -45,7 +48,7 @@ export function* placeReplicas(
   return placed;
 }
 
-/** A broker, and what this placement has given it so far. */
+/** A broker and the load that this placement has assigned to it so far. */
 interface Candidate {
   readonly id: number;
   readonly rack: string | null;
@@ -53,7 +56,10 @@ interface Candidate {
   readonly fenced: boolean;
   leaders: number;
   replicas: number;
-  /** How often it follows each other broker: who takes over from one that dies should be many. */
+  /**
+   * Number of partitions this broker follows, by leader. Used to spread a failed leader's
+   * partitions across many brokers.
+   */
   readonly follows: Map<number, number>;
 }
 
@@ -69,7 +75,7 @@ function candidate({ id, rack, fenced, endpoints }: BrokerImage): Candidate {
   };
 }
 
-/** What speaks against a broker: each weighs more than all that come after it together. */
+/** Placement penalties. Each outweighs the sum of all later ones. */
 const Weight = {
   fenced: 2 ** 50,
   sameRack: 2 ** 40,
@@ -118,8 +124,8 @@ function cheapest(ring: readonly Candidate[], costOf: (each: Candidate) => numbe
   return best;
 }
 
-/** Whether there is a directory for new replicas, as far as is known. */
-function hasRoom({ directories, cordonedDirectories }: BrokerImage): boolean {
+/** Returns false if all of the broker's log directories are known to be cordoned. */
+function hasUncordonedDirectory({ directories, cordonedDirectories }: BrokerImage): boolean {
   if (directories.length === 0 || cordonedDirectories === null) return true;
   return directories.some((id) => !cordonedDirectories.includes(id));
 }

@@ -45,7 +45,7 @@ const place = (brokers: readonly Broker[], count: number, factor: number, seed =
 
 const idsUpTo = (count: number): Broker[] => Array.from({ length: count }, (_, id) => ({ id }));
 
-/** How often each broker occurs. */
+/** Counts the occurrences of each broker. */
 function loadOf(ids: readonly number[]): Map<number, number> {
   const load = new Map<number, number>();
   for (const id of ids) load.set(id, (load.get(id) ?? 0) + 1);
@@ -70,7 +70,7 @@ Deno.test("placement: the first partitions of several topics do not all go to on
   assertEquals(new Set(leaders).size, 4);
 });
 
-Deno.test("placement: two replicas share a rack only where racks do not suffice", () => {
+Deno.test("placement: replicas use different racks if there are enough", () => {
   const rackOf = (id: number) => `rack${id % 3}`;
   const brokers = idsUpTo(9).map(({ id }) => ({ id, rack: rackOf(id) }));
   for (let seed = 1; seed <= 20; seed++) {
@@ -80,7 +80,7 @@ Deno.test("placement: two replicas share a rack only where racks do not suffice"
   }
 });
 
-Deno.test("placement: two replicas share a host only where hosts do not suffice", () => {
+Deno.test("placement: replicas use different hosts if there are enough", () => {
   const hostOf = (id: number) => `host${id % 3}`;
   const brokers = idsUpTo(9).map(({ id }) => ({ id, host: hostOf(id) }));
   for (let seed = 1; seed <= 20; seed++) {
@@ -91,15 +91,15 @@ Deno.test("placement: two replicas share a host only where hosts do not suffice"
   assertEquals(new Set(place(brokers, 1, 5)[0]).size, 5);
 });
 
-Deno.test("placement: those who take over from a broker that dies are many", () => {
+Deno.test("placement: a failed broker's partitions fail over to many brokers", () => {
   const placed = place(idsUpTo(6), 60, 3);
   for (const { id } of idsUpTo(6)) {
-    const heirs = placed.filter(([leader]) => leader === id).map(([, heir]) => heir);
-    assert(loadOf(heirs).size >= 4, `${heirs}`);
+    const successors = placed.filter(([leader]) => leader === id).map(([, successor]) => successor);
+    assert(loadOf(successors).size >= 4, `${successors}`);
   }
 });
 
-Deno.test("placement: a fenced broker gets a replica only if there is no other, and never leads", () => {
+Deno.test("placement: a fenced broker is used only as a last resort and never as leader", () => {
   const brokers = [{ id: 1 }, { id: 2 }, { id: 3, fenced: true }];
   for (let seed = 1; seed <= 20; seed++) {
     assertEquals(place(brokers, 6, 2, seed).flat().includes(3), false);
@@ -109,13 +109,13 @@ Deno.test("placement: a fenced broker gets a replica only if there is no other, 
   }
 });
 
-Deno.test("placement: a broker that shuts down gets nothing", () => {
+Deno.test("placement: excludes brokers in controlled shutdown", () => {
   const brokers = [{ id: 1 }, { id: 2, inControlledShutdown: true }];
   assertEquals(place(brokers, 3, 1), [[1], [1], [1]]);
   assertThrows(() => place(brokers, 1, 2), KafkaError, "only 1 broker(s)");
 });
 
-Deno.test("placement: a broker whose directories are all cordoned gets nothing", () => {
+Deno.test("placement: excludes brokers whose directories are all cordoned", () => {
   const directories = ["a", "b"];
   const cordoned = (id: number, cordonedDirectories: readonly string[] | null): Broker => ({
     id,
@@ -129,7 +129,7 @@ Deno.test("placement: a broker whose directories are all cordoned gets nothing",
   assertEquals(assertThrows(nowhere, KafkaError).errorName, "INVALID_REPLICATION_FACTOR");
 });
 
-Deno.test("placement: there must be enough brokers, and one that is not fenced", () => {
+Deno.test("placement: requires enough brokers, at least one of them unfenced", () => {
   const errorOf = (brokers: Broker[], factor: number) =>
     assertThrows(() => place(brokers, 1, factor), KafkaError).errorName;
   assertEquals(errorOf(idsUpTo(2), 3), "INVALID_REPLICATION_FACTOR");
@@ -137,7 +137,7 @@ Deno.test("placement: there must be enough brokers, and one that is not fenced",
   assertEquals(errorOf([], 1), "INVALID_REPLICATION_FACTOR");
 });
 
-Deno.test("placement: replicas of a partition are different brokers, as many as asked for", () => {
+Deno.test("placement: each partition gets the requested number of distinct brokers", () => {
   const brokers = fc.uniqueArray(
     fc.record({
       id: fc.nat(50),

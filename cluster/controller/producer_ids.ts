@@ -1,10 +1,10 @@
-/** Blocks of producer ids: AllocateProducerIds (67) as the controller decides it. */
+/** Controller operation for AllocateProducerIds (67). */
 import { KafkaError } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { requireBroker } from "./brokers.ts";
 import type { ControllerContext, Decision } from "./operation.ts";
 
-/** How many producer ids a broker gets at once (`ProducerIdsBlock.PRODUCER_ID_BLOCK_SIZE`). */
+/** Matches `ProducerIdsBlock.PRODUCER_ID_BLOCK_SIZE`. */
 const PRODUCER_IDS_PER_BLOCK = 1000;
 
 export interface ProducerIdBlock {
@@ -12,7 +12,7 @@ export interface ProducerIdBlock {
   readonly length: number;
 }
 
-/** Hands the next block to a broker. Throws STALE_BROKER_EPOCH for an earlier incarnation of it. */
+/** Allocates the next block of producer IDs to a broker. Throws STALE_BROKER_EPOCH. */
 export function allocateProducerIds(
   brokerId: number,
   brokerEpoch: number,
@@ -22,7 +22,10 @@ export function allocateProducerIds(
   const first = context.image.nextProducerId;
   const nextProducerId = first + PRODUCER_IDS_PER_BLOCK;
   if (!Number.isSafeInteger(nextProducerId)) {
-    throw new KafkaError("UNKNOWN_SERVER_ERROR", "All producer ids have been handed out");
+    throw new KafkaError(
+      "UNKNOWN_SERVER_ERROR",
+      "Exhausted all producerIds as the next block's end producerId has exceeded the 53-bit limit",
+    );
   }
   const record = metadataRecord("ProducerIdsRecord", 0, { brokerId, brokerEpoch, nextProducerId });
   return { records: [record], response: { first, length: PRODUCER_IDS_PER_BLOCK } };

@@ -11,7 +11,7 @@ function allocate(cluster: TestCluster, brokerId = 1, epoch = epochOf(cluster, b
   return cluster.decide((context) => allocateProducerIds(brokerId, epoch, context));
 }
 
-Deno.test("producer ids: every broker gets a block of its own", () => {
+Deno.test("producer IDs: each allocation returns a new block", () => {
   const cluster = new TestCluster({ brokers: [1, 2] });
   assertEquals(allocate(cluster, 1), { first: 0, length: 1000 });
   assertEquals(allocate(cluster, 2), { first: 1000, length: 1000 });
@@ -24,7 +24,7 @@ Deno.test("producer ids: every broker gets a block of its own", () => {
   });
 });
 
-Deno.test("producer ids: an earlier incarnation gets none", () => {
+Deno.test("producer IDs: rejects a stale broker epoch", () => {
   const cluster = new TestCluster();
   const stale = epochOf(cluster, 1);
   cluster.register(1);
@@ -34,7 +34,7 @@ Deno.test("producer ids: an earlier incarnation gets none", () => {
   assertEquals(errorOf(9, 0), "STALE_BROKER_EPOCH");
 });
 
-Deno.test("producer ids: they are never handed out twice, though they may run out", () => {
+Deno.test("producer IDs: allocation fails instead of reusing IDs when they are exhausted", () => {
   const cluster = new TestCluster();
   const next = (nextProducerId: number) =>
     cluster.apply([metadataRecord("ProducerIdsRecord", 0, { nextProducerId })]);
@@ -42,7 +42,7 @@ Deno.test("producer ids: they are never handed out twice, though they may run ou
   assertEquals(allocate(cluster).first, Number.MAX_SAFE_INTEGER - 1000);
   for (const exhausted of [Number.MAX_SAFE_INTEGER, Infinity]) {
     next(exhausted);
-    const error = assertThrows(() => allocate(cluster), KafkaError, "handed out");
+    const error = assertThrows(() => allocate(cluster), KafkaError, "Exhausted all producerIds");
     assertEquals(error.errorName, "UNKNOWN_SERVER_ERROR");
   }
 });

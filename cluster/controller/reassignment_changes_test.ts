@@ -57,7 +57,7 @@ Deno.test("reassigning back to the original replicas ends the reassignment", () 
   assertEquals(assignmentOf(cluster), completed([1, 2, 3]));
 });
 
-Deno.test("a replica that the latest target names is kept, even if an earlier one removed it", () => {
+Deno.test("a replica in the latest target is kept even if an earlier target removed it", () => {
   const cluster = clusterWith([1]);
   reassign(cluster, [2]);
   reassign(cluster, [1, 2]);
@@ -83,7 +83,7 @@ Deno.test("canceling after a second target restores the original replicas", () =
   assertEquals(assignmentOf(cluster), completed([1, 2]));
 });
 
-Deno.test("a new replica that leads is not dropped by a second target until another is in the ISR", () => {
+Deno.test("a second target keeps an adding replica that is the leader until a replacement is in the ISR", () => {
   const cluster = clusterWith([1]);
   reassign(cluster, [2, 3]);
   catchUp(cluster, 2);
@@ -131,7 +131,7 @@ for (const unclean of ["false", "true"]) {
   });
 }
 
-Deno.test("a partition that one request names twice is changed only by its first entry", () => {
+Deno.test("only the first entry for a duplicate partition is applied", () => {
   const cluster = clusterWith([1, 2, 3]);
   assertEquals(reassign(cluster, [1, 2, 3, 4], [1, 2]), ["NONE", "INVALID_REQUEST"]);
   assertEquals(assignmentOf(cluster), { replicas: [1, 2, 3, 4], adding: [4], removing: [] });

@@ -1,4 +1,4 @@
-/** AssignReplicasToDirs (73) as the controller decides it (KIP-858). */
+/** Controller operation for AssignReplicasToDirs (73, KIP-858). */
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
@@ -14,8 +14,8 @@ import type { ControllerContext, Decision } from "./operation.ts";
 import { changeContext, partitionUpdates } from "./partition_updates.ts";
 
 /**
- * Decides AssignReplicasToDirs: a broker tells where it put its replicas. Those that it put in a
- * directory that has failed meanwhile leave the in-sync sets and lead no more.
+ * Records the log directories of a broker's replicas. A replica assigned to a directory that has
+ * since failed is removed from the ISR and from leadership.
  */
 export function* assignReplicasToDirs(
   request: AssignReplicasToDirsRequest,

@@ -38,7 +38,7 @@ function clusterWithTwoDirectories(): TestCluster {
   return cluster;
 }
 
-Deno.test("directories: a broker tells where it put its replicas", () => {
+Deno.test("AssignReplicasToDirs: records the directory of each replica", () => {
   const cluster = clusterWithTwoDirectories();
   const id = cluster.createTopic("t", [[1, 2], [2, 1]]);
   assertEquals(cluster.partition("t").directories, [UNASSIGNED_DIRECTORY, directoryOf(2)]);
@@ -51,7 +51,7 @@ Deno.test("directories: a broker tells where it put its replicas", () => {
   assertEquals(cluster.records.length, before);
 });
 
-Deno.test("directories: replicas that there are not are told one by one", () => {
+Deno.test("AssignReplicasToDirs: unknown replicas get individual errors", () => {
   const cluster = clusterWithTwoDirectories();
   const id = cluster.createTopic("t", [[2], [1]]);
   assertEquals(assign(cluster, [[idOf(1), idOf(99), 0], [idOf(1), id, 7], [idOf(1), id, 0]]), [
@@ -61,25 +61,25 @@ Deno.test("directories: replicas that there are not are told one by one", () => 
   ]);
 });
 
-Deno.test("directories: an earlier incarnation has no say", () => {
+Deno.test("AssignReplicasToDirs: rejects a stale broker epoch", () => {
   const cluster = clusterWithTwoDirectories();
   const id = cluster.createTopic("t");
   const stale = () => assign(cluster, [[idOf(1), id, 0]], 1, 0);
   assertEquals(assertThrows(stale, KafkaError).errorName, "STALE_BROKER_EPOCH");
 });
 
-Deno.test("directories: a replica that was put where the disk has failed meanwhile leads no more", () => {
+Deno.test("AssignReplicasToDirs: a replica assigned to an offline directory loses leadership", () => {
   const cluster = clusterWithTwoDirectories();
   const id = cluster.createTopic("t", [[1, 2], [1, 2]]);
   cluster.heartbeat(1, { offlineLogDirs: [idOf(2)] });
-  assertEquals(cluster.partition("t").leader, 1, "nobody knows yet that it lies there");
+  assertEquals(cluster.partition("t").leader, 1, "the controller does not know its directory yet");
   assertEquals(assign(cluster, [[idOf(2), id, 0], [idOf(1), id, 1]]), ["NONE", "NONE"]);
   const [shared, other] = [cluster.partition("t", 0), cluster.partition("t", 1)];
   assertEquals([shared.leader, shared.isr, shared.directories[0]], [2, [2], idOf(2)]);
   assertEquals([other.leader, other.isr], [1, [1, 2]]);
 });
 
-Deno.test("directories: a new replica lies in its broker's only one, else the broker chooses", () => {
+Deno.test("defaultDirectory: returns the broker's only directory, otherwise UNASSIGNED", () => {
   const cluster = clusterWithTwoDirectories();
   const { image } = cluster;
   assertEquals(defaultDirectory(image, 1), UNASSIGNED_DIRECTORY);
@@ -89,7 +89,7 @@ Deno.test("directories: a new replica lies in its broker's only one, else the br
   assertEquals(defaultDirectory(older.image, 1), MIGRATING_DIRECTORY);
 });
 
-Deno.test("directories: the first hundred ids have meanings of their own", () => {
+Deno.test("isReservedDirectory: the first 100 IDs are reserved", () => {
   const numbered = (last: number) => {
     const bytes = new Uint8Array(16);
     bytes[15] = last;
@@ -110,7 +110,7 @@ Deno.test("directories: the first hundred ids have meanings of their own", () =>
   assertEquals(isReservedDirectory(idOf(1)), false);
 });
 
-Deno.test("directories: a replica is online where its broker has the directory, or may have it", () => {
+Deno.test("isInOnlineDirectory: registered, unassigned and migrating directories are online", () => {
   const cluster = clusterWithTwoDirectories();
   cluster.createTopic("t");
   const isOnline = (directory: string, replica = 1) => {

@@ -1,4 +1,4 @@
-/** Users and their passwords: AlterUserScramCredentials (51) as the controller decides it (KIP-554). */
+/** Controller operation for AlterUserScramCredentials (51, KIP-554). */
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type {
   AlterUserScramCredentialsRequest,
@@ -26,8 +26,8 @@ type Result = NonNullable<AlterUserScramCredentialsResponse["results"]>[number];
 
 const mechanismOf = (code: number) => SCRAM_MECHANISMS.find((each) => each.code === code);
 
-/** What is wrong with a user's name or mechanism, if anything. */
-function problemOf(name: string, mechanism: number): ApiError | null {
+/** Returns an error if the username or mechanism is invalid, otherwise null. */
+function validateUser(name: string, mechanism: number): ApiError | null {
   if (name === "") return apiError("UNACCEPTABLE_CREDENTIAL", "Username must not be empty");
   if (mechanismOf(mechanism) === undefined) {
     return apiError("UNSUPPORTED_SASL_MECHANISM", "Unknown SCRAM mechanism");
@@ -35,10 +35,10 @@ function problemOf(name: string, mechanism: number): ApiError | null {
   return null;
 }
 
-function upsertionProblem(
+function validateUpsertion(
   { name, mechanism, iterations, saltedPassword }: Upsertion,
 ): ApiError | null {
-  const problem = problemOf(name, mechanism);
+  const problem = validateUser(name, mechanism);
   if (problem !== null) return problem;
   if (iterations < SCRAM_ITERATIONS_MIN) {
     return apiError("UNACCEPTABLE_CREDENTIAL", "Too few iterations");
@@ -58,24 +58,27 @@ function credentialRecord(upsertion: Upsertion): MetadataRecord {
   return metadataRecord("UserScramCredentialRecord", 0, { name, mechanism, ...keys });
 }
 
-/** Decides AlterUserScramCredentials: each user by himself, and each once. */
+/**
+ * Handles AlterUserScramCredentials. Each user succeeds or fails independently and may appear only
+ * once.
+ */
 export function* alterScramCredentials(
   { deletions, upsertions }: AlterUserScramCredentialsRequest,
   { image }: ControllerContext,
 ): Steps<Decision<AlterUserScramCredentialsResponse>> {
   const changes = new Map<string, { error: ApiError | null; record: () => MetadataRecord }>();
   const add = (name: string, error: ApiError | null, record: () => MetadataRecord) => {
-    const known = changes.get(name);
-    const twice = "A user credential cannot be altered twice in the same request";
-    if (known === undefined) changes.set(name, { error, record });
-    else known.error ??= apiError("DUPLICATE_RESOURCE", twice);
+    const existing = changes.get(name);
+    const duplicateMessage = "A user credential cannot be altered twice in the same request";
+    if (existing === undefined) changes.set(name, { error, record });
+    else existing.error ??= apiError("DUPLICATE_RESOURCE", duplicateMessage);
   };
   for (const { name, mechanism } of deletions) {
     yield;
-    const isThere = image.scramCredentials.has(scramKey(mechanism, name));
-    const absent = "Attempt to delete a user credential that does not exist";
-    const problem = problemOf(name, mechanism) ??
-      (isThere ? null : apiError("RESOURCE_NOT_FOUND", absent));
+    const exists = image.scramCredentials.has(scramKey(mechanism, name));
+    const notFoundMessage = "Attempt to delete a user credential that does not exist";
+    const problem = validateUser(name, mechanism) ??
+      (exists ? null : apiError("RESOURCE_NOT_FOUND", notFoundMessage));
     add(
       name,
       problem,
@@ -84,13 +87,13 @@ export function* alterScramCredentials(
   }
   for (const upsertion of upsertions) {
     yield;
-    add(upsertion.name, upsertionProblem(upsertion), () => credentialRecord(upsertion));
+    add(upsertion.name, validateUpsertion(upsertion), () => credentialRecord(upsertion));
   }
-  const good = [...changes.values()].filter(({ error }) => error === null);
-  requireBounded(good);
+  const valid = [...changes.values()].filter(({ error }) => error === null);
+  requireBounded(valid);
   const results = yield* mapInSteps(
     changes,
     ([user, { error }]): Result => ({ user, ...error ?? NO_ERROR }),
   );
-  return { records: yield* mapInSteps(good, ({ record }) => record()), response: { results } };
+  return { records: yield* mapInSteps(valid, ({ record }) => record()), response: { results } };
 }

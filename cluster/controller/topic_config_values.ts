@@ -1,7 +1,7 @@
 /**
- * The configs of a topic as the controller resolves them from the image: the topic's own, then what
- * was set for this broker and for all brokers, then the node's file, then the default
- * (`KafkaConfigSchema`).
+ * Resolves a topic's effective configs on the controller (`KafkaConfigSchema`). In order of
+ * precedence: topic override, dynamic config of this broker, dynamic cluster default, static
+ * config, built-in default.
  */
 import { ConfigSource, type ConfigValues } from "../../config/broker_config.ts";
 import {
@@ -27,8 +27,8 @@ export function resolveTopicConfig(
   overrides: ConfigValues,
   { image, config, nodeId }: ControllerContext,
 ): ResolvedConfig {
-  const own = overrides.get(name);
-  if (own !== undefined) return { name, value: own, source: ConfigSource.TOPIC_CONFIG };
+  const override = overrides.get(name);
+  if (override !== undefined) return { name, value: override, source: ConfigSource.TOPIC_CONFIG };
   const layers: [ConfigValues, number][] = [
     [
       configsOf(image, ConfigResourceType.BROKER, String(nodeId)),
@@ -46,7 +46,10 @@ export function resolveTopicConfig(
   return { name, value: defaultValue(name), source: ConfigSource.DEFAULT_CONFIG };
 }
 
-/** The default that Takhin declares: the broker key's where the topic key stands for one. */
+/**
+ * Returns the built-in default, taken from the broker config if the topic config is its direct
+ * synonym.
+ */
 function defaultValue(name: TopicConfigName): string | null {
   const synonyms = TOPIC_SYNONYMS[name] ?? [];
   const same = synonyms.length === 1 && synonyms[0].factor === 1 ? synonyms[0].name : undefined;
@@ -54,18 +57,21 @@ function defaultValue(name: TopicConfigName): string | null {
   return typeof key?.default === "string" ? key.default : null;
 }
 
-/** What topics without overrides have: the same for all that one decision makes. */
+/** Caches the configs of topics without overrides for the duration of one operation. */
 const withoutOverrides = new WeakMap<ControllerContext, readonly ResolvedConfig[]>();
 
-/** All keys of a topic that is made with the given overrides, by name; internal ones only if set. */
+/**
+ * Returns all configs of a new topic, sorted by name. Internal configs are included only if they
+ * are set.
+ */
 export function resolveTopicConfigs(
   overrides: ConfigValues,
   context: ControllerContext,
 ): readonly ResolvedConfig[] {
   if (overrides.size > 0) return resolveAll(overrides, context);
-  const known = withoutOverrides.get(context) ?? resolveAll(overrides, context);
-  withoutOverrides.set(context, known);
-  return known;
+  const cached = withoutOverrides.get(context) ?? resolveAll(overrides, context);
+  withoutOverrides.set(context, cached);
+  return cached;
 }
 
 function resolveAll(overrides: ConfigValues, context: ControllerContext): ResolvedConfig[] {
@@ -75,7 +81,7 @@ function resolveAll(overrides: ConfigValues, context: ControllerContext): Resolv
     .map((name) => resolveTopicConfig(name, overrides, context));
 }
 
-/** A topic's value in force, as text. */
+/** Returns the effective value of a topic config as a string. */
 export function topicConfigText(
   topic: string,
   name: TopicConfigName,
@@ -85,12 +91,12 @@ export function topicConfigText(
   return resolveTopicConfig(name, overrides, context).value;
 }
 
-/** In-sync replicas that a topic asks for. */
+/** Returns the topic's effective `min.insync.replicas`. */
 export function minIsrOf(topic: string, context: ControllerContext): number {
   return numberOf(topicConfigText(topic, "min.insync.replicas", context) ?? "1");
 }
 
-/** Whether a leader may be elected from outside the in-sync set. */
+/** Whether the topic allows electing a leader from outside the ISR. */
 export function isUncleanElectionEnabled(topic: string, context: ControllerContext): boolean {
   return topicConfigText(topic, "unclean.leader.election.enable", context) === "true";
 }

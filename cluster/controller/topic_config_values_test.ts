@@ -16,10 +16,10 @@ function setBrokerConfig(cluster: TestCluster, resourceName: string, name: strin
   cluster.apply([metadataRecord("ConfigRecord", 0, { resourceType, resourceName, name, value })]);
 }
 
-Deno.test("topic configs: the topic's value goes first, then node, cluster, file and default", () => {
+Deno.test("topic configs: precedence is topic, broker, cluster, static config, default", () => {
   const cluster = new TestCluster({ config: { "log.retention.bytes": "4" } });
-  const resolve = (own: Record<string, string> = {}) => {
-    const overrides = new Map(Object.entries(own));
+  const resolve = (topicValues: Record<string, string> = {}) => {
+    const overrides = new Map(Object.entries(topicValues));
     const { value, source } = resolveTopicConfig("retention.bytes", overrides, cluster.context);
     return [value, source];
   };
@@ -36,7 +36,7 @@ Deno.test("topic configs: the topic's value goes first, then node, cluster, file
   assertEquals([value, source], ["-1", ConfigSource.DEFAULT_CONFIG]);
 });
 
-Deno.test("topic configs: broker keys in other units are converted", () => {
+Deno.test("topic configs: converts broker synonyms that use other units", () => {
   const cluster = new TestCluster({
     config: { "log.retention.minutes": "3", "log.roll.hours": "1" },
   });
@@ -47,17 +47,17 @@ Deno.test("topic configs: broker keys in other units are converted", () => {
   assertEquals(text("retention.ms"), "3600000");
 });
 
-Deno.test("topic configs: all of them are resolved by name, internal ones only where they are set", () => {
+Deno.test("topic configs: are sorted by name and include internal configs only if set", () => {
   const { context } = new TestCluster();
   const names = resolveTopicConfigs(new Map(), context).map(({ name }) => name);
   assertEquals(names, [...names].sort());
   assertEquals(names.includes("internal.segment.bytes"), false);
-  const own = new Map([["internal.segment.bytes", "1048576"]]);
-  const resolved = resolveTopicConfigs(own, context);
+  const topicValues = new Map([["internal.segment.bytes", "1048576"]]);
+  const resolved = resolveTopicConfigs(topicValues, context);
   assertEquals(resolved.length, names.length + 1);
 });
 
-Deno.test("topic configs: a topic asks for as many replicas in sync as all do, or for its own number", () => {
+Deno.test("topic configs: a topic's min.insync.replicas overrides the cluster default", () => {
   const cluster = new TestCluster({ brokers: [1, 2] });
   setBrokerConfig(cluster, "", "min.insync.replicas", "2");
   cluster.createTopic("two", [[1, 2]]);
@@ -67,7 +67,7 @@ Deno.test("topic configs: a topic asks for as many replicas in sync as all do, o
   assertEquals(topicConfigText("two", "min.insync.replicas", cluster.context), "2");
 });
 
-Deno.test("topic configs: unclean elections are allowed by the topic or for all", () => {
+Deno.test("topic configs: a topic's unclean election setting overrides the cluster default", () => {
   const cluster = new TestCluster();
   cluster.createTopic("t");
   cluster.createTopic("never", [[1]], { "unclean.leader.election.enable": "false" });

@@ -1,7 +1,4 @@
-/**
- * Making topics and adding partitions: CreateTopics (19) and CreatePartitions (37) as the controller
- * decides them.
- */
+/** Controller operations for CreateTopics (19) and CreatePartitions (37). */
 import { forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
@@ -34,13 +31,13 @@ import { placeReplicas } from "./placement.ts";
 import { resolveTopicConfigs } from "./topic_config_values.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";
 
-/** How many partitions one request may make (`MAX_PARTITIONS_PER_BATCH`). */
+/** Maximum number of partitions that one request may create (`MAX_PARTITIONS_PER_BATCH`). */
 const PARTITIONS_PER_REQUEST_MAX = 10_000;
 
 type CreatableTopic = CreateTopicsRequest["topics"][number];
 type TopicResult = NonNullable<CreateTopicsResponse["topics"]>[number];
 
-/** Decides CreateTopics. Topics that cannot be made are told one by one; the others are made. */
+/** Handles CreateTopics. Each topic succeeds or fails independently. */
 export function* createTopics(
   request: CreateTopicsRequest,
   context: ControllerContext,
@@ -49,12 +46,12 @@ export function* createTopics(
   const { config } = context;
   const defaultPartitions = config.number("num.partitions");
   requirePartitionCount(request.topics, defaultPartitions);
-  const seen = yield* countNames(request.topics.map(({ name }) => name));
+  const nameCounts = yield* countNames(request.topics.map(({ name }) => name));
   const results: TopicResult[] = [];
   const records: MetadataRecord[] = [];
   for (const topic of request.topics) {
     yield;
-    if (seen.get(topic.name)! > 1 || topic.name === CLUSTER_METADATA_TOPIC) continue;
+    if (nameCounts.get(topic.name)! > 1 || topic.name === CLUSTER_METADATA_TOPIC) continue;
     try {
       results.push(
         yield* createTopic(withInternalDefaults(topic, context), records, context, quota),
@@ -63,12 +60,12 @@ export function* createTopics(
       results.push({ name: topic.name, ...apiErrorOf(error) });
     }
   }
-  for (const [name, count] of seen) {
+  for (const [name, count] of nameCounts) {
     yield;
     if (count > 1) results.push({ name, ...apiError("INVALID_REQUEST", "Duplicate topic name.") });
     else if (name === CLUSTER_METADATA_TOPIC) {
-      const why = `The internal topic ${CLUSTER_METADATA_TOPIC} cannot be created.`;
-      results.push({ name, ...apiError("INVALID_REQUEST", why) });
+      const message = `Creation of internal topic ${CLUSTER_METADATA_TOPIC} is prohibited.`;
+      results.push({ name, ...apiError("INVALID_REQUEST", message) });
     }
   }
   requireBounded(records);
@@ -84,19 +81,19 @@ function requirePartitionCount(topics: readonly CreatableTopic[], defaultPartiti
   if (total <= PARTITIONS_PER_REQUEST_MAX) return;
   throw new KafkaError(
     "POLICY_VIOLATION",
-    `Excessively large number of partitions per request: ${total}, ` +
-      `${PARTITIONS_PER_REQUEST_MAX} are allowed`,
+    `Excessively large number of partitions per request: ${total} requested, the maximum is ` +
+      `${PARTITIONS_PER_REQUEST_MAX}.`,
   );
 }
 
-/** How often each name comes. */
+/** Counts the occurrences of each name. */
 export function* countNames(names: Iterable<string>): Steps<Map<string, number>> {
   const counts = new Map<string, number>();
   yield* forEachInSteps(names, (name) => counts.set(name, (counts.get(name) ?? 0) + 1));
   return counts;
 }
 
-/** Decides one topic; its records are added to `records` once everything is checked. */
+/** Validates one topic and, if it is valid, appends its records to `records`. */
 function* createTopic(
   topic: CreatableTopic,
   records: MetadataRecord[],
@@ -143,7 +140,7 @@ function* createTopic(
   };
 }
 
-/** Names in which `.` and `_` differ only would share a metric's name. */
+/** Topic names that differ only in `.` and `_` would have the same metric name. */
 function collisionForm(name: string): string {
   return name.replaceAll(".", "_");
 }
@@ -170,9 +167,10 @@ function checkNewName(name: string, image: MetadataImage): void {
 
 function manualAssignments(topic: CreatableTopic, context: ControllerContext): number[][] {
   if (topic.replicationFactor !== -1 || topic.numPartitions !== -1) {
+    const field = topic.replicationFactor !== -1 ? "replication factor" : "numPartitions";
     throw new KafkaError(
       "INVALID_REQUEST",
-      "With a manual partition assignment, replicationFactor and numPartitions must be -1",
+      `A manual partition assignment was specified, but ${field} was not set to -1.`,
     );
   }
   const assignments: number[][] = [];
@@ -206,26 +204,34 @@ function requireActive(
   if (brokerIds.some((id) => isActive(image, id))) return;
   throw new KafkaError(
     "INVALID_REPLICA_ASSIGNMENT",
-    `All brokers assigned to partition ${partition} are fenced or in controlled shutdown`,
+    `All brokers specified in the manual partition assignment for partition ${partition} are ` +
+      "fenced or in controlled shutdown.",
   );
 }
 
-/** Checks a replica list that a client chose. Throws INVALID_REPLICA_ASSIGNMENT. */
+/** Validates one partition's manual assignment. Throws INVALID_REPLICA_ASSIGNMENT. */
 export function checkManualAssignment(
   brokerIds: readonly number[],
   replicationFactor: number | undefined,
   image: MetadataImage,
 ): void {
-  const refuse = (why: string): never => {
-    throw new KafkaError("INVALID_REPLICA_ASSIGNMENT", `The manual partition assignment ${why}`);
+  const reject = (message: string): never => {
+    throw new KafkaError(
+      "INVALID_REPLICA_ASSIGNMENT",
+      `The manual partition assignment ${message}`,
+    );
   };
-  if (brokerIds.length === 0) refuse("includes an empty replica list");
+  if (brokerIds.length === 0) reject("includes an empty replica list.");
   for (const id of brokerIds) {
-    if (!image.brokers.has(id)) refuse(`includes broker ${id}, which is not registered`);
+    if (!image.brokers.has(id)) reject(`includes broker ${id}, but no such broker is registered.`);
   }
-  if (new Set(brokerIds).size !== brokerIds.length) refuse("includes a broker more than once");
+  const duplicate = brokerIds.find((id, i) => brokerIds.indexOf(id) !== i);
+  if (duplicate !== undefined) reject(`includes the broker ${duplicate} more than once.`);
   if (replicationFactor !== undefined && brokerIds.length !== replicationFactor) {
-    refuse(`has ${brokerIds.length} replica(s) where others have ${replicationFactor}`);
+    reject(
+      `includes a partition with ${brokerIds.length} replica(s), but this is not consistent ` +
+        `with previous partitions, which have ${replicationFactor} replica(s).`,
+    );
   }
 }
 
@@ -243,7 +249,7 @@ function* placedAssignments(
   if (topic.numPartitions < -1 || topic.numPartitions === 0) {
     throw new KafkaError(
       "INVALID_PARTITIONS",
-      "Number of partitions must be larger than 0, or -1 to use the default value.",
+      "Number of partitions was set to an invalid non-positive value.",
     );
   }
   const count = topic.numPartitions === -1 ? config.number("num.partitions") : topic.numPartitions;
@@ -263,8 +269,8 @@ function requirePlaceable(
   if (placed.every((replicas) => replicas.some((id) => isActive(image, id)))) return;
   throw new KafkaError(
     "INVALID_REPLICATION_FACTOR",
-    `Unable to replicate the partition ${factor} time(s): ` +
-      "all brokers are currently fenced or in controlled shutdown",
+    `Unable to replicate the partition ${factor} time(s): All brokers are currently fenced ` +
+      "or in controlled shutdown.",
   );
 }
 
@@ -291,7 +297,7 @@ function partitionRecord(
 
 type PartitionsTopic = CreatePartitionsRequest["topics"][number];
 
-/** Decides CreatePartitions. */
+/** Handles CreatePartitions. Each topic succeeds or fails independently. */
 export function* createPartitions(
   request: CreatePartitionsRequest,
   context: ControllerContext,
@@ -326,18 +332,18 @@ function* addPartitions(
   const { image, random } = context;
   const existing = image.topicsByName.get(topic.name);
   if (existing === undefined) throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION");
-  const present = existing.partitions.length;
-  if (topic.count <= present) {
+  const currentCount = existing.partitions.length;
+  if (topic.count <= currentCount) {
     throw new KafkaError(
       "INVALID_PARTITIONS",
-      topic.count === present
-        ? `Topic already has ${present} partition(s).`
-        : `The topic ${topic.name} currently has ${present} partition(s); ` +
+      topic.count === currentCount
+        ? `Topic already has ${currentCount} partition(s).`
+        : `The topic ${topic.name} currently has ${currentCount} partition(s); ` +
           `${topic.count} would not be an increase.`,
     );
   }
   checkInternalPartitions(topic.name, topic.count, context);
-  const additional = topic.count - present;
+  const additional = topic.count - currentCount;
   const factor = existing.partitions[0].replicas.length;
   if (topic.assignments !== null && topic.assignments.length !== additional) {
     throw new KafkaError(
@@ -350,7 +356,8 @@ function* addPartitions(
   if (additional > PARTITIONS_PER_REQUEST_MAX) {
     throw new KafkaError(
       "POLICY_VIOLATION",
-      `Attempted to add ${additional} partitions, ${PARTITIONS_PER_REQUEST_MAX} are allowed`,
+      `Excessively large number of partitions per request: ${additional} requested, the ` +
+        `maximum is ${PARTITIONS_PER_REQUEST_MAX}.`,
     );
   }
   let placed: number[][];
@@ -360,9 +367,11 @@ function* addPartitions(
   } else {
     placed = topic.assignments.map(({ brokerIds }, i) => {
       checkManualAssignment(brokerIds, factor, image);
-      requireActive(brokerIds, present + i, image);
+      requireActive(brokerIds, currentCount + i, image);
       return brokerIds;
     });
   }
-  return placed.map((replicas, i) => partitionRecord(existing.id, present + i, replicas, image));
+  return placed.map((replicas, i) =>
+    partitionRecord(existing.id, currentCount + i, replicas, image)
+  );
 }

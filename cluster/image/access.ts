@@ -1,6 +1,6 @@
 /**
- * The part of the image that says who may do what, and how much of it: ACLs, SCRAM credentials,
- * delegation tokens, client quotas.
+ * The security and quota part of the metadata image: ACLs, SCRAM credentials, delegation tokens and
+ * client quotas.
  */
 import { type MapEdit, VersionedMap } from "../../lib/collections/versioned_map.ts";
 import type { MetadataRecord, MetadataRecordData } from "../../protocol/metadata_records/mod.ts";
@@ -10,24 +10,24 @@ export type ScramCredential = MetadataRecordData<"UserScramCredentialRecord">;
 export type DelegationToken = MetadataRecordData<"DelegationTokenRecord">;
 export type ClientQuotaEntity = MetadataRecordData<"ClientQuotaRecord">["entity"];
 
-/** The limits of one entity: a user, a client id, both, an address, or the default of these. */
+/** The quotas of one entity: a user, a client ID, both, an IP address, or a default. */
 export interface ClientQuotas {
   readonly entity: ClientQuotaEntity;
-  /** By quota, such as `producer_byte_rate`. */
+  /** Keyed by quota name, such as `producer_byte_rate`. */
   readonly values: ReadonlyMap<string, number>;
 }
 
-/** The parts that an entity may have (`ClientQuotaEntity`). */
+/** Entity types (`ClientQuotaEntity`). */
 export const ClientQuotaEntityType = { USER: "user", CLIENT_ID: "client-id", IP: "ip" } as const;
 
 export interface AccessImage {
-  /** By the id of the entry. */
+  /** Keyed by ACL ID. */
   readonly acls: ReadonlyMap<string, AccessControlEntry>;
-  /** By mechanism and user. */
+  /** Keyed by `scramKey`. */
   readonly scramCredentials: ReadonlyMap<string, ScramCredential>;
-  /** By the id of the token. */
+  /** Keyed by token ID. */
   readonly delegationTokens: ReadonlyMap<string, DelegationToken>;
-  /** By `clientQuotaKey`. */
+  /** Keyed by `clientQuotaKey`. */
   readonly clientQuotas: ReadonlyMap<string, ClientQuotas>;
 }
 
@@ -38,17 +38,17 @@ export const EMPTY_ACCESS_IMAGE: AccessImage = {
   clientQuotas: VersionedMap.empty(),
 };
 
-/** What a credential is kept under: the code of its mechanism, and the user. */
+/** Returns the map key for a mechanism code and username. */
 export const scramKey = (mechanism: number, name: string) => `${mechanism}/${name}`;
 
-/** What an entity's quotas are kept under: its parts, in whatever order they came. */
+/** Returns the map key for an entity, independent of the order of its components. */
 export function clientQuotaKey(entity: ClientQuotaEntity): string {
   const parts = entity.map(({ entityType, entityName }) => [entityType, entityName]);
   return JSON.stringify(parts.sort(([a], [b]) => a! < b! ? -1 : 1));
 }
 
-/** A map of an image, and the next version of it from the first change on. */
-class Changes<V> {
+/** A copy-on-write view of one map in an image. */
+class CopyOnWriteMap<V> {
   private changed: MapEdit<string, V> | null = null;
 
   constructor(private readonly base: ReadonlyMap<string, V>) {}
@@ -69,10 +69,10 @@ export class AccessBuilder {
   private readonly clientQuotas;
 
   constructor(base: AccessImage) {
-    this.acls = new Changes(base.acls);
-    this.scramCredentials = new Changes(base.scramCredentials);
-    this.delegationTokens = new Changes(base.delegationTokens);
-    this.clientQuotas = new Changes(base.clientQuotas);
+    this.acls = new CopyOnWriteMap(base.acls);
+    this.scramCredentials = new CopyOnWriteMap(base.scramCredentials);
+    this.delegationTokens = new CopyOnWriteMap(base.delegationTokens);
+    this.clientQuotas = new CopyOnWriteMap(base.clientQuotas);
   }
 
   build(): AccessImage {
@@ -84,7 +84,7 @@ export class AccessBuilder {
     };
   }
 
-  /** Takes in a record of these kinds; others change nothing here. */
+  /** Applies a record. Other record types are ignored. */
   apply(record: MetadataRecord): void {
     switch (record.type) {
       case "AccessControlEntryRecord":
@@ -115,12 +115,12 @@ export class AccessBuilder {
 
   private setQuota({ entity, key, value, remove }: MetadataRecordData<"ClientQuotaRecord">): void {
     const quotas = this.clientQuotas.writable;
-    const of = clientQuotaKey(entity);
-    const known = quotas.get(of);
-    const values = new Map(known?.values);
+    const entityKey = clientQuotaKey(entity);
+    const existing = quotas.get(entityKey);
+    const values = new Map(existing?.values);
     if (remove) values.delete(key);
     else values.set(key, value);
-    if (values.size === 0) quotas.delete(of);
-    else quotas.set(of, { entity: known?.entity ?? entity, values });
+    if (values.size === 0) quotas.delete(entityKey);
+    else quotas.set(entityKey, { entity: existing?.entity ?? entity, values });
   }
 }

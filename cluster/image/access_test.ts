@@ -9,16 +9,16 @@ import { idOf } from "../testing/test_cluster.ts";
 import { applyRecords } from "./apply.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "./metadata_image.ts";
 
-function fold(image: MetadataImage, ...records: MetadataRecord[]): MetadataImage {
+function replay(image: MetadataImage, ...records: MetadataRecord[]): MetadataImage {
   const stored = records.map((record) => decodeMetadataRecord(encodeMetadataRecord(record)));
   return applyRecords(image, stored, image.offset + records.length, 1).image;
 }
 
-const imageOf = (...records: MetadataRecord[]) => fold(EMPTY_IMAGE, ...records);
+const imageOf = (...records: MetadataRecord[]) => replay(EMPTY_IMAGE, ...records);
 
 const bytes = (...values: number[]) => new Uint8Array(values);
 
-Deno.test("access: an ACL is kept until its id is taken back", () => {
+Deno.test("AccessImage: adds, replaces and removes ACLs by ID", () => {
   const acl = (id: string, operation: number) =>
     metadataRecord("AccessControlEntryRecord", 0, {
       id,
@@ -36,11 +36,11 @@ Deno.test("access: an ACL is kept until its id is taken back", () => {
     [idOf(2), 4],
   ]);
   const remove = metadataRecord("RemoveAccessControlEntryRecord", 0, { id: idOf(1) });
-  assertEquals([...fold(image, remove).acls.keys()], [idOf(2)]);
+  assertEquals([...replay(image, remove).acls.keys()], [idOf(2)]);
   assertEquals(image.acls.size, 2);
 });
 
-Deno.test("access: a user has one SCRAM credential for each mechanism", () => {
+Deno.test("AccessImage: stores one SCRAM credential per user and mechanism", () => {
   const credential = (name: string, mechanism: number, iterations: number) =>
     metadataRecord("UserScramCredentialRecord", 0, {
       name,
@@ -56,16 +56,16 @@ Deno.test("access: a user has one SCRAM credential for each mechanism", () => {
     credential("b", 1, 4096),
     credential("a", 1, 5000),
   );
-  const kept = ({ scramCredentials }: MetadataImage) =>
+  const summarize = ({ scramCredentials }: MetadataImage) =>
     [...scramCredentials.values()].map(({ name, mechanism, iterations }) =>
       `${name} ${mechanism} ${iterations}`
     );
-  assertEquals(kept(image), ["a 1 5000", "a 2 8192", "b 1 4096"]);
+  assertEquals(summarize(image), ["a 1 5000", "a 2 8192", "b 1 4096"]);
   const remove = metadataRecord("RemoveUserScramCredentialRecord", 0, { name: "a", mechanism: 1 });
-  assertEquals(kept(fold(image, remove)), ["a 2 8192", "b 1 4096"]);
+  assertEquals(summarize(replay(image, remove)), ["a 2 8192", "b 1 4096"]);
 });
 
-Deno.test("access: a delegation token is kept, renewed and taken back by its id", () => {
+Deno.test("AccessImage: adds, renews and removes delegation tokens by ID", () => {
   const token = (expirationTimestamp: number) =>
     metadataRecord("DelegationTokenRecord", 0, {
       owner: "User:a",
@@ -79,10 +79,10 @@ Deno.test("access: a delegation token is kept, renewed and taken back by its id"
   const image = imageOf(token(5), token(7));
   assertEquals(image.delegationTokens.get("t")!.expirationTimestamp, 7);
   const remove = metadataRecord("RemoveDelegationTokenRecord", 0, { tokenId: "t" });
-  assertEquals(fold(image, remove).delegationTokens.size, 0);
+  assertEquals(replay(image, remove).delegationTokens.size, 0);
 });
 
-Deno.test("access: the quotas of an entity are kept, in whatever order it is named", () => {
+Deno.test("AccessImage: the order of an entity's components does not matter", () => {
   const user = { entityType: "user", entityName: "a" };
   const anyClient = { entityType: "client-id", entityName: null };
   const quota = (entity: typeof user[], key: string, value: number | null) =>
@@ -98,26 +98,26 @@ Deno.test("access: the quotas of an entity are kept, in whatever order it is nam
     quota(both.toReversed(), "consumer_byte_rate", 2),
     quota([user], "producer_byte_rate", 3),
   );
-  const kept = ({ clientQuotas }: MetadataImage) =>
+  const summarize = ({ clientQuotas }: MetadataImage) =>
     [...clientQuotas.values()].map(({ entity, values }) => [
       entity.map(({ entityType }) => entityType).join("+"),
       Object.fromEntries(values),
     ]);
-  assertEquals(kept(image), [
+  assertEquals(summarize(image), [
     ["user+client-id", { producer_byte_rate: 1.5, consumer_byte_rate: 2 }],
     ["user", { producer_byte_rate: 3 }],
   ]);
-  const without = fold(
+  const without = replay(
     image,
     quota(both, "consumer_byte_rate", null),
     quota([user], "producer_byte_rate", null),
   );
-  assertEquals(kept(without), [["user+client-id", { producer_byte_rate: 1.5 }]]);
+  assertEquals(summarize(without), [["user+client-id", { producer_byte_rate: 1.5 }]]);
 });
 
-Deno.test("access: what does not change is shared with the image before", () => {
+Deno.test("AccessImage: shares unchanged maps with the previous image", () => {
   const before = imageOf(metadataRecord("DelegationTokenRecord", 0, { tokenId: "t" }));
-  const after = fold(before, metadataRecord("RemoveDelegationTokenRecord", 0, { tokenId: "t" }));
+  const after = replay(before, metadataRecord("RemoveDelegationTokenRecord", 0, { tokenId: "t" }));
   assertStrictEquals(after.acls, before.acls);
   assertStrictEquals(after.clientQuotas, before.clientQuotas);
   assertEquals([before.delegationTokens.size, after.delegationTokens.size], [1, 0]);

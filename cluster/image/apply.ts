@@ -1,6 +1,4 @@
-/**
- * The reducer of the metadata log: an image and records make the next image. Pure.
- */
+/** Replays metadata records onto an image to produce the next image. Pure. */
 import { clientMetricsConfigKey } from "../../config/client_metrics_config.ts";
 import { groupConfigKey } from "../../config/group_config.ts";
 import { topicConfigKey } from "../../config/topic/topic_config.ts";
@@ -22,31 +20,30 @@ import {
 } from "./metadata_image.ts";
 import { changedPartition, directoriesFor } from "./partition_image.ts";
 
-/** What a run of records changed, so that whoever follows the image need not compare it all. */
+/** What a sequence of records changed, so that listeners do not have to compare whole images. */
 export interface ImageChanges {
-  /** Ids of topics that are new or different. */
+  /** IDs of created or changed topics. */
   readonly topics: ReadonlySet<string>;
   readonly removedTopics: ReadonlyMap<string, TopicImage>;
-  /** By `configResourceKey`. */
+  /** The `configResourceKey` of each changed resource. */
   readonly configs: ReadonlySet<string>;
-  /** Ids of ACLs that came, went or changed. */
+  /** IDs of added, removed or changed ACLs. */
   readonly acls: ReadonlySet<string>;
   readonly brokers: boolean;
   readonly features: boolean;
 }
 
-/** A record that contradicts what came before it. */
+/** Thrown for a record that is inconsistent with the current image. */
 export class InconsistentRecordError extends Error {
   override name = "InconsistentRecordError";
 }
 
-/** What records lead to. */
 export interface Applied {
   readonly image: MetadataImage;
   readonly changes: ImageChanges;
 }
 
-/** Folds records into an image, in steps; `offset` and `epoch` are those of the last one. */
+/** Applies records to an image incrementally. `offset` and `epoch` are those of the last record. */
 export function* applyInSteps(
   image: MetadataImage,
   records: Iterable<MetadataRecord>,
@@ -61,9 +58,9 @@ export function* applyInSteps(
   return { image: builder.build(offset, epoch), changes: builder.changes };
 }
 
-/** The same at once. */
-export const applyRecords = (...folded: Parameters<typeof applyInSteps>): Applied =>
-  atOnce(applyInSteps(...folded));
+/** Synchronous version of `applyInSteps`. */
+export const applyRecords = (...args: Parameters<typeof applyInSteps>): Applied =>
+  atOnce(applyInSteps(...args));
 
 class ImageBuilder {
   readonly changes = {
@@ -82,7 +79,7 @@ class ImageBuilder {
   private configs: MapEdit<string, ConfigsOfResource> | null = null;
   private access: AccessBuilder | null = null;
   private nextProducerId: number;
-  /** Partition lists that this builder made and may still change, by topic id. */
+  /** Partition arrays that this builder has copied and may mutate, by topic ID. */
   private readonly ownPartitions = new Map<string, PartitionImage[]>();
 
   constructor(private readonly base: MetadataImage) {
@@ -172,7 +169,7 @@ class ImageBuilder {
   private requireBroker(id: number, epoch: number): BrokerImage {
     const broker = (this.brokers ?? this.base.brokers).get(id);
     if (broker === undefined || broker.epoch !== epoch) {
-      throw new InconsistentRecordError(`No broker ${id} of epoch ${epoch} is registered`);
+      throw new InconsistentRecordError(`Broker ${id} with epoch ${epoch} is not registered`);
     }
     return broker;
   }
@@ -228,7 +225,9 @@ class ImageBuilder {
 
   private requireTopic(id: string): TopicImage {
     const topic = (this.topicsById ?? this.base.topicsById).get(id);
-    if (topic === undefined) throw new InconsistentRecordError(`No topic has the id ${id}`);
+    if (topic === undefined) {
+      throw new InconsistentRecordError(`Unable to find topic with ID ${id}`);
+    }
     return topic;
   }
 
@@ -262,7 +261,9 @@ class ImageBuilder {
   private changePartition(data: MetadataRecordData<"PartitionChangeRecord">): void {
     const old = this.requireTopic(data.topicId).partitions[data.partitionId];
     if (old === undefined) {
-      throw new InconsistentRecordError(`${data.topicId} has no partition ${data.partitionId}`);
+      throw new InconsistentRecordError(
+        `Unable to find partition ${data.topicId}:${data.partitionId}`,
+      );
     }
     this.setPartition(data.topicId, data.partitionId, changedPartition(old, data));
   }
@@ -280,7 +281,7 @@ class ImageBuilder {
     if ((this.configs ?? this.base.configs).has(key)) this.writableConfigs(key).delete(key);
   }
 
-  /** Forgets eligible leader replicas: of one topic, or of all where no name is given. */
+  /** Clears the ELR of one topic, or of all topics if the name is empty. */
   private clearElr(topicName: string): void {
     const topics = this.topicsByName ?? this.base.topicsByName;
     const one = topics.get(topicName);
@@ -312,7 +313,8 @@ class ImageBuilder {
   }
 
   private putFeature(name: string, level: number): void {
-    // Its level stands in control records; a record of it was written by mistake (KAFKA-18979).
+    // kraft.version is stored in control records. Some Kafka versions wrote this record by mistake
+    // (KAFKA-18979).
     if (name === KRAFT_VERSION) return;
     this.changes.features = true;
     this.features ??= new Map(this.base.features);
@@ -322,8 +324,9 @@ class ImageBuilder {
 }
 
 /**
- * Whether there is such a config (`DefaultSupportedConfigChecker`). An older Kafka may have written
- * one that is gone since, like a topic's message.format.version; a broker's may belong to a plugin.
+ * Whether the config exists (`DefaultSupportedConfigChecker`). An older Kafka version may have
+ * written one that has since been removed, such as `message.format.version`. Any broker config is
+ * accepted, because it may belong to a plugin.
  */
 function isSupportedConfig(type: number, name: string): boolean {
   switch (type) {

@@ -22,8 +22,8 @@ import {
   topicNameOf,
 } from "./metadata_image.ts";
 
-/** Records as they come out of the log. */
-function fold(
+/** Applies records after a serialization round trip. */
+function replay(
   image: MetadataImage,
   ...records: MetadataRecord[]
 ): { image: MetadataImage; changes: ImageChanges } {
@@ -31,7 +31,7 @@ function fold(
   return applyRecords(image, stored, image.offset + records.length, 1);
 }
 
-const imageOf = (...records: MetadataRecord[]) => fold(EMPTY_IMAGE, ...records).image;
+const imageOf = (...records: MetadataRecord[]) => replay(EMPTY_IMAGE, ...records).image;
 
 const topic = (name: string, topicId = idOf(1)) =>
   metadataRecord("TopicRecord", 0, { name, topicId });
@@ -76,7 +76,7 @@ Deno.test("image: offset and epoch are those of the last record", () => {
   assertEquals([EMPTY_IMAGE.offset, EMPTY_IMAGE.epoch], [-1, -1]);
 });
 
-Deno.test("image: a topic is found by name and by id", () => {
+Deno.test("image: a topic is indexed by name and ID", () => {
   const image = imageOf(topic("t"), partition(0), partition(1));
   const found = image.topicsByName.get("t")!;
   assertStrictEquals(image.topicsById.get(idOf(1)), found);
@@ -90,7 +90,7 @@ Deno.test("image: a topic is found by name and by id", () => {
   assertEquals([partitionOf(image, "t", 2), partitionOf(image, "u", 0)], [undefined, undefined]);
 });
 
-Deno.test("image: a partition has all that its record says", () => {
+Deno.test("image: a partition has every field of its PartitionRecord", () => {
   assertEquals(partitionOf(imageOf(topic("t"), partition()), "t", 0), {
     replicas: [1, 2],
     directories: [directoryOf(1), directoryOf(2)],
@@ -106,7 +106,7 @@ Deno.test("image: a partition has all that its record says", () => {
   });
 });
 
-Deno.test("image: records older than KIP-858 do not say where replicas lie", () => {
+Deno.test("image: records that predate KIP-858 get the zero directory ID", () => {
   const old = metadataRecord("PartitionRecord", 0, {
     partitionId: 0,
     topicId: idOf(1),
@@ -118,21 +118,21 @@ Deno.test("image: records older than KIP-858 do not say where replicas lie", () 
   assertEquals(partitionOf(image, "t", 0)!.directories, [ZERO_UUID, ZERO_UUID]);
 });
 
-Deno.test("image: a change without a leader leaves the leader's epoch as it is", () => {
+Deno.test("image: a change without a leader keeps the leader epoch", () => {
   const before = imageOf(topic("t"), partition());
-  const after = partitionOf(fold(before, change({ isr: [1] })).image, "t", 0)!;
+  const after = partitionOf(replay(before, change({ isr: [1] })).image, "t", 0)!;
   assertEquals([after.isr, after.leader, after.leaderEpoch, after.partitionEpoch], [[1], 1, 3, 5]);
 });
 
-Deno.test("image: a change with a leader, be it the same or none, begins an epoch", () => {
+Deno.test("image: a change that sets the leader, even to the same one or none, bumps the leader epoch", () => {
   const before = imageOf(topic("t"), partition());
   for (const leader of [1, 2, NO_LEADER]) {
-    const after = partitionOf(fold(before, change({ leader })).image, "t", 0)!;
+    const after = partitionOf(replay(before, change({ leader })).image, "t", 0)!;
     assertEquals([after.leader, after.leaderEpoch, after.partitionEpoch], [leader, 4, 5]);
   }
 });
 
-Deno.test("image: a change says everything else about a partition, too", () => {
+Deno.test("image: a PartitionChangeRecord updates all other partition fields", () => {
   const fields = {
     replicas: [3, 1],
     directories: [directoryOf(3), directoryOf(1)],
@@ -146,20 +146,23 @@ Deno.test("image: a change says everything else about a partition, too", () => {
   const { eligibleLeaderReplicas: elr, ...rest } = fields;
   const old = partitionOf(before, "t", 0)!;
   const after = { ...old, ...rest, elr, partitionEpoch: 5 };
-  const image = fold(before, change(fields)).image;
+  const image = replay(before, change(fields)).image;
   assertEquals(partitionOf(image, "t", 0), after);
-  assertEquals(partitionOf(fold(image, change({})).image, "t", 0), { ...after, partitionEpoch: 6 });
+  assertEquals(partitionOf(replay(image, change({})).image, "t", 0), {
+    ...after,
+    partitionEpoch: 6,
+  });
 });
 
-Deno.test("image: several changes in one run add up", () => {
+Deno.test("image: several changes in one batch accumulate", () => {
   const before = imageOf(topic("t"), partition(), partition(1));
-  const { image, changes } = fold(before, change({ leader: 2 }), change({ isr: [2] }));
+  const { image, changes } = replay(before, change({ leader: 2 }), change({ isr: [2] }));
   const { leader, isr, partitionEpoch } = partitionOf(image, "t", 0)!;
   assertEquals([leader, isr, partitionEpoch], [2, [2], 6]);
   assertEquals([...changes.topics], [idOf(1)]);
 });
 
-Deno.test("image: what a change does not touch is shared with the image before", () => {
+Deno.test("image: unchanged parts are shared with the previous image", () => {
   const before = imageOf(
     topic("t"),
     partition(),
@@ -167,14 +170,14 @@ Deno.test("image: what a change does not touch is shared with the image before",
     partition(0, idOf(2)),
     broker(),
   );
-  const { image } = fold(before, change({ isr: [1] }));
+  const { image } = replay(before, change({ isr: [1] }));
   assertStrictEquals(image.topicsByName.get("u"), before.topicsByName.get("u"));
   assertStrictEquals(image.brokers, before.brokers);
   assertStrictEquals(image.configs, before.configs);
   assertStrictEquals(image.features, before.features);
 });
 
-Deno.test("image: a removed topic goes with its configs, and may come again", () => {
+Deno.test("image: removing a topic removes its configs, and the name can be reused", () => {
   const before = imageOf(
     topic("t"),
     partition(),
@@ -182,26 +185,26 @@ Deno.test("image: a removed topic goes with its configs, and may come again", ()
     config(TOPIC, "u", "retention.ms", "2"),
   );
   const removal = metadataRecord("RemoveTopicRecord", 0, { topicId: idOf(1) });
-  const { image, changes } = fold(before, removal);
+  const { image, changes } = replay(before, removal);
   assertEquals([image.topicsByName.size, image.topicsById.size], [0, 0]);
   assertEquals([...image.configs.keys()], [configResourceKey(TOPIC, "u")]);
   assertEquals([...changes.removedTopics.keys()], [idOf(1)]);
   assertEquals([...changes.topics], []);
-  const again = fold(before, removal, topic("t", idOf(2)), partition(0, idOf(2)));
+  const again = replay(before, removal, topic("t", idOf(2)), partition(0, idOf(2)));
   assertEquals(topicNameOf(again.image, idOf(2)), "t");
   assertEquals(again.image.topicsById.has(idOf(1)), false);
   assertEquals([...again.changes.topics], [idOf(2)]);
   assertEquals([...again.changes.removedTopics.keys()], [idOf(1)]);
 });
 
-Deno.test("image: a topic that comes and goes in one run leaves nothing", () => {
+Deno.test("image: a topic created and removed in one batch leaves no trace", () => {
   const removal = metadataRecord("RemoveTopicRecord", 0, { topicId: idOf(1) });
-  const { image, changes } = fold(EMPTY_IMAGE, topic("t"), partition(), removal);
+  const { image, changes } = replay(EMPTY_IMAGE, topic("t"), partition(), removal);
   assertEquals(image.topicsByName.size, 0);
   assertEquals([...changes.topics], []);
 });
 
-Deno.test("image: a broker has all that its record says, and may change it", () => {
+Deno.test("image: a broker has every field of its registration and applies changes to them", () => {
   const image = imageOf(broker());
   assertEquals(image.brokers.get(1), {
     id: 1,
@@ -215,7 +218,7 @@ Deno.test("image: a broker has all that its record says, and may change it", () 
     directories: [directoryOf(1)],
     cordonedDirectories: null,
   });
-  const { image: changed, changes } = fold(
+  const { image: changed, changes } = replay(
     image,
     metadataRecord("BrokerRegistrationChangeRecord", 3, {
       brokerId: 1,
@@ -234,32 +237,32 @@ Deno.test("image: a broker has all that its record says, and may change it", () 
   assertEquals(changes.brokers, true);
 });
 
-Deno.test("image: a change of a broker that says nothing changes nothing", () => {
+Deno.test("image: an empty BrokerRegistrationChangeRecord changes nothing", () => {
   const image = imageOf(broker());
-  const silent = metadataRecord("BrokerRegistrationChangeRecord", 0, {
+  const noOp = metadataRecord("BrokerRegistrationChangeRecord", 0, {
     brokerId: 1,
     brokerEpoch: 10,
   });
-  assertEquals(fold(image, silent).image.brokers.get(1), image.brokers.get(1));
+  assertEquals(replay(image, noOp).image.brokers.get(1), image.brokers.get(1));
 });
 
-Deno.test("image: brokers are active once they are let in and until they shut down or go", () => {
+Deno.test("image: a broker is active only while it is registered and unfenced", () => {
   const ids = { id: 1, epoch: 10 };
   let image = imageOf(broker());
   const active = (record: MetadataRecord) => {
-    image = fold(image, record).image;
+    image = replay(image, record).image;
     return isActive(image, 1);
   };
   assertEquals(isActive(image, 1), false);
   assertEquals(active(metadataRecord("UnfenceBrokerRecord", 0, ids)), true);
   assertEquals(active(metadataRecord("FenceBrokerRecord", 0, ids)), false);
   assertEquals(active(metadataRecord("UnfenceBrokerRecord", 0, ids)), true);
-  const gone = metadataRecord("UnregisterBrokerRecord", 0, { brokerId: 1, brokerEpoch: 10 });
-  assertEquals(active(gone), false);
+  const unregister = metadataRecord("UnregisterBrokerRecord", 0, { brokerId: 1, brokerEpoch: 10 });
+  assertEquals(active(unregister), false);
   assertEquals(image.brokers.size, 0);
 });
 
-Deno.test("image: a controller is known by its last registration", () => {
+Deno.test("image: the latest controller registration wins", () => {
   const controller = (incarnationId: string) =>
     metadataRecord("RegisterControllerRecord", 0, {
       controllerId: 3,
@@ -275,7 +278,7 @@ Deno.test("image: a controller is known by its last registration", () => {
   });
 });
 
-Deno.test("image: configs are set and removed; a resource without any is not kept", () => {
+Deno.test("image: a resource is dropped when its last config is deleted", () => {
   const image = imageOf(
     config(TOPIC, "t", "retention.ms", "1"),
     config(TOPIC, "t", "segment.ms", "2"),
@@ -285,15 +288,15 @@ Deno.test("image: configs are set and removed; a resource without any is not kep
   );
   assertEquals([...configsOf(image, TOPIC, "t")], [["retention.ms", "1"], ["segment.ms", "2"]]);
   assertEquals(image.configs.size, 4);
-  const { image: less, changes } = fold(image, config(TOPIC, "t", "retention.ms", null));
+  const { image: less, changes } = replay(image, config(TOPIC, "t", "retention.ms", null));
   assertEquals([...configsOf(less, TOPIC, "t")], [["segment.ms", "2"]]);
   assertEquals([...changes.configs], [configResourceKey(TOPIC, "t")]);
-  const none = fold(less, config(TOPIC, "t", "segment.ms", null)).image;
+  const none = replay(less, config(TOPIC, "t", "segment.ms", null)).image;
   assertEquals(none.configs.has(configResourceKey(TOPIC, "t")), false);
   assertEquals(configsOf(none, TOPIC, "t").size, 0);
 });
 
-Deno.test("image: configs that there are not, or not any more, are passed over", () => {
+Deno.test("image: unknown and removed configs are skipped", () => {
   const image = imageOf(
     config(TOPIC, "t", "message.format.version", "2.8"),
     config(GROUP, "g", "no.such.key", "1"),
@@ -303,24 +306,24 @@ Deno.test("image: configs that there are not, or not any more, are passed over",
   assertEquals(image.configs.size, 0);
 });
 
-Deno.test("image: a feature at level 0 is one that is off", () => {
+Deno.test("image: level 0 removes a feature", () => {
   const level = (featureLevel: number) =>
     metadataRecord("FeatureLevelRecord", 0, { name: "group.version", featureLevel });
   const image = imageOf(level(1));
   assertEquals([...image.features], [["group.version", 1]]);
-  const { image: off, changes } = fold(image, level(0));
+  const { image: off, changes } = replay(image, level(0));
   assertEquals([...off.features], []);
   assertEquals(changes.features, true);
 });
 
-Deno.test("image: the next producer id is the one that was noted last", () => {
+Deno.test("image: the latest ProducerIdsRecord sets the next producer ID", () => {
   const ids = (nextProducerId: number) =>
     metadataRecord("ProducerIdsRecord", 0, { nextProducerId });
   assertEquals(imageOf().nextProducerId, 0);
   assertEquals(imageOf(ids(1000), ids(2000)).nextProducerId, 2000);
 });
 
-Deno.test("image: eligible leader replicas are cleared of one topic or of all", () => {
+Deno.test("image: ClearElrRecord applies to one topic or to all topics", () => {
   const elr = (topicId: string) =>
     metadataRecord("PartitionChangeRecord", 2, {
       topicId,
@@ -340,16 +343,16 @@ Deno.test("image: eligible leader replicas are cleared of one topic or of all", 
       return [...elr, ...lastKnownElr];
     });
   assertEquals(elrs(before), [[2, 1], [2, 1], []]);
-  const one = fold(before, clear("t"));
+  const one = replay(before, clear("t"));
   assertEquals(elrs(one.image), [[], [2, 1], []]);
   assertEquals([...one.changes.topics], [idOf(0)]);
-  const all = fold(before, clear(""));
+  const all = replay(before, clear(""));
   assertEquals(elrs(all.image), [[], [], []]);
   assertStrictEquals(all.image.topicsByName.get("v"), before.topicsByName.get("v"));
-  assertEquals(elrs(fold(before, clear("none")).image), elrs(before));
+  assertEquals(elrs(replay(before, clear("none")).image), elrs(before));
 });
 
-Deno.test("image: a record that contradicts those before is an error", () => {
+Deno.test("image: an inconsistent record throws", () => {
   const image = imageOf(broker(), topic("t"), partition());
   const contradictions: MetadataRecord[] = [
     change({ partitionId: 7 }),
@@ -362,12 +365,12 @@ Deno.test("image: a record that contradicts those before is an error", () => {
     metadataRecord("BrokerRegistrationChangeRecord", 0, { brokerId: 9, brokerEpoch: 10 }),
   ];
   for (const record of contradictions) {
-    assertThrows(() => fold(image, record), InconsistentRecordError);
+    assertThrows(() => replay(image, record), InconsistentRecordError);
   }
 });
 
-Deno.test("image: every type of record is understood, also those that change nothing here", () => {
-  const silent: MetadataRecordType[] = [
+Deno.test("image: record types without state leave the image unchanged", () => {
+  const noOp: MetadataRecordType[] = [
     "NoOpRecord",
     "ZkMigrationStateRecord",
     "BeginTransactionRecord",
@@ -375,12 +378,12 @@ Deno.test("image: every type of record is understood, also those that change not
     "AbortTransactionRecord",
   ];
   const before = imageOf(topic("t"), partition(), broker());
-  for (const type of silent) {
-    const { image } = fold(before, metadataRecord(type, 0, {}));
+  for (const type of noOp) {
+    const { image } = replay(before, metadataRecord(type, 0, {}));
     assertEquals(image, { ...before, offset: image.offset }, type);
   }
-  const loud = METADATA_RECORDS.map(({ message }) => message.name).filter((name) =>
-    !silent.includes(name as MetadataRecordType)
+  const stateful = METADATA_RECORDS.map(({ message }) => message.name).filter((name) =>
+    !noOp.includes(name as MetadataRecordType)
   );
-  assertEquals(loud.length, METADATA_RECORDS.length - silent.length);
+  assertEquals(stateful.length, METADATA_RECORDS.length - noOp.length);
 });

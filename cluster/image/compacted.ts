@@ -1,15 +1,18 @@
-/** Partitions as an image keeps them: there may be a hundred thousand. */
+/** Reduces the memory used by partitions, of which an image may hold 100,000. */
 import type { PartitionImage } from "./metadata_image.ts";
 
 const EMPTY: readonly never[] = [];
 
-/** The same list without the room that decoding left in it, and `known` where that is equal. */
-function compact<T>(list: readonly T[], known: readonly T[] = EMPTY): readonly T[] {
-  const isKnown = list.length === known.length && list.every((each, i) => each === known[i]);
-  return isKnown ? known : list.slice();
+/**
+ * Returns `shared` if it equals the list, otherwise a copy without the spare capacity left by
+ * decoding.
+ */
+function compact<T>(list: readonly T[], shared: readonly T[] = EMPTY): readonly T[] {
+  const isEqual = list.length === shared.length && list.every((each, i) => each === shared[i]);
+  return isEqual ? shared : list.slice();
 }
 
-/** The same partition with lists that take little room: an image has seven for each of many thousands. */
+/** Returns the partition with each of its seven arrays trimmed or shared. */
 export function compacted(partition: PartitionImage): PartitionImage {
   const replicas = compact(partition.replicas);
   return {

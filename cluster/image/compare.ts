@@ -1,4 +1,7 @@
-/** What is different between two images that do not come from each other: one was read from a snapshot. */
+/**
+ * Computes the changes between two images when there are no records to derive them from, as after
+ * loading a snapshot.
+ */
 import type { ImageChanges } from "./apply.ts";
 import type { ConfigsOfResource, MetadataImage, TopicImage } from "./metadata_image.ts";
 
@@ -19,7 +22,7 @@ export function compareImages(before: MetadataImage, after: MetadataImage): Imag
   return { topics, removedTopics, configs, acls, brokers: true, features: true };
 }
 
-/** Every change to a partition gives it another epoch, but for one that only forgets replicas (KIP-966). */
+/** Every partition change bumps the partition epoch, except for a ClearElrRecord (KIP-966). */
 function isSameTopic(before: TopicImage | undefined, { partitions }: TopicImage): boolean {
   return before?.partitions.length === partitions.length &&
     partitions.every(({ partitionEpoch, elr, lastKnownElr }, i) => {

@@ -1,4 +1,4 @@
-/** What an image says of client quotas: DescribeClientQuotas (48, KIP-546). */
+/** Serves DescribeClientQuotas (48, KIP-546) from a metadata image. */
 import { KafkaError } from "../../protocol/errors.ts";
 import type {
   DescribeClientQuotasRequest,
@@ -9,18 +9,18 @@ import type { MetadataImage } from "./metadata_image.ts";
 
 const { USER, CLIENT_ID, IP } = ClientQuotaEntityType;
 
-/** How a component of a filter is held against an entity. */
+/** How a filter component matches an entity name. */
 const MatchType = { EXACT: 0, DEFAULT: 1, SPECIFIED: 2 } as const;
 
 type Component = DescribeClientQuotasRequest["components"][number];
 
-function refuse(why: string): never {
-  throw new KafkaError("INVALID_REQUEST", why);
+function reject(message: string): never {
+  throw new KafkaError("INVALID_REQUEST", message);
 }
 
 /**
- * The entities that a filter is about, with their quotas: those that have every part it asks for,
- * and, of a strict one, no other part. Throws INVALID_REQUEST and UNSUPPORTED_VERSION.
+ * Returns the quotas of the entities that match every filter component. A strict filter excludes
+ * entities with additional components. Throws INVALID_REQUEST or UNSUPPORTED_VERSION.
  */
 export function describeClientQuotas(
   { components, strict }: DescribeClientQuotasRequest,
@@ -29,13 +29,16 @@ export function describeClientQuotas(
   const types = new Set<string>();
   for (const component of components) {
     if (types.has(component.entityType)) {
-      refuse(`Entity type ${component.entityType} cannot appear more than once in the filter.`);
+      reject(`Entity type ${component.entityType} cannot appear more than once in the filter.`);
     }
     checkComponent(component);
     types.add(component.entityType);
   }
   if (types.has(IP) && types.size > 1) {
-    refuse("An IP filter component cannot be used with others.");
+    reject(
+      "Invalid entity filter component combination. IP filter component should not be used " +
+        "with user or clientId filter component.",
+    );
   }
   const entries = [...image.clientQuotas.values()]
     .filter(({ entity }) =>
@@ -50,20 +53,25 @@ export function describeClientQuotas(
 }
 
 function checkComponent({ entityType, matchType, match }: Component): void {
-  if (entityType === "") refuse("Invalid empty entity type.");
+  if (entityType === "") reject("Invalid empty entity type.");
   if (entityType !== USER && entityType !== CLIENT_ID && entityType !== IP) {
     throw new KafkaError("UNSUPPORTED_VERSION", `Unsupported entity type ${entityType}`);
   }
   switch (matchType) {
     case MatchType.EXACT:
-      if (match === null) refuse("An exact match needs a name.");
+      if (match === null) {
+        reject("Request specified MATCH_TYPE_EXACT, but set match string to null.");
+      }
       return;
     case MatchType.DEFAULT:
     case MatchType.SPECIFIED:
-      if (match !== null) refuse("Only an exact match takes a name.");
+      if (match !== null) {
+        const type = matchType === MatchType.DEFAULT ? "DEFAULT" : "SPECIFIED";
+        reject(`Request specified MATCH_TYPE_${type}, but also specified a match string.`);
+      }
       return;
     default:
-      refuse(`Unknown match type ${matchType}`);
+      reject(`Unknown match type ${matchType}`);
   }
 }
 

@@ -1,4 +1,4 @@
-/** What an image says of SCRAM credentials: DescribeUserScramCredentials (50, KIP-554). */
+/** Serves DescribeUserScramCredentials (50, KIP-554) from a metadata image. */
 import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type {
@@ -9,7 +9,10 @@ import type { MetadataImage } from "./metadata_image.ts";
 
 type UserResult = NonNullable<DescribeUserScramCredentialsResponse["results"]>[number];
 
-/** The mechanisms and iterations of the users that are named, or of all where none is. */
+/**
+ * Returns the mechanisms and iteration counts of the requested users, or of all users if none are
+ * given.
+ */
 export function* describeScramCredentials(
   { users }: DescribeUserScramCredentialsRequest,
   { scramCredentials }: MetadataImage,
@@ -21,16 +24,17 @@ export function* describeScramCredentials(
   if (users === null || users.length === 0) {
     return { results: Array.from(byUser, ([user, infos]) => ({ user, credentialInfos: infos })) };
   }
-  const asked = new Map<string, number>();
-  yield* forEachInSteps(users, ({ name }) => asked.set(name, (asked.get(name) ?? 0) + 1));
-  const results = yield* mapInSteps(asked, ([user, times]): UserResult => {
-    if (times > 1) {
-      const errorMessage = `The request names user ${user} twice`;
+  const requested = new Map<string, number>();
+  yield* forEachInSteps(users, ({ name }) => requested.set(name, (requested.get(name) ?? 0) + 1));
+  const results = yield* mapInSteps(requested, ([user, count]): UserResult => {
+    if (count > 1) {
+      const errorMessage =
+        `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`;
       return { user, errorCode: ErrorCode.DUPLICATE_RESOURCE, errorMessage };
     }
     const credentialInfos = byUser.get(user);
     if (credentialInfos !== undefined) return { user, credentialInfos };
-    const errorMessage = `User ${user} has no SCRAM credential`;
+    const errorMessage = `Attempt to describe a user credential that does not exist: ${user}`;
     return { user, errorCode: ErrorCode.RESOURCE_NOT_FOUND, errorMessage };
   });
   return { results };

@@ -36,7 +36,7 @@ function describe(...names: string[]) {
     ]);
 }
 
-Deno.test("scram credentials: mechanisms and iterations of each user are told, by default of all", () => {
+Deno.test("describeScramCredentials: describes the requested users, or all users by default", () => {
   const alice = ["alice", "NONE", [[SHA_256, 4096], [SHA_512, 8192]]];
   assertEquals(describe("alice", "bob"), [alice, ["bob", "RESOURCE_NOT_FOUND", []]]);
   assertEquals(describe(), [alice]);
@@ -44,6 +44,6 @@ Deno.test("scram credentials: mechanisms and iterations of each user are told, b
   assertEquals(atOnce(describeScramCredentials({ users: null }, EMPTY_IMAGE)).results, []);
 });
 
-Deno.test("scram credentials: a user who is named twice is not told", () => {
+Deno.test("describeScramCredentials: rejects a duplicate user", () => {
   assertEquals(describe("alice", "alice"), [["alice", "DUPLICATE_RESOURCE", []]]);
 });

@@ -1,16 +1,14 @@
 /**
- * An image as records: what a snapshot of the metadata consists of. Folding them into the empty image
- * comes to this one again. Record types, their versions and their order are those of Kafka's
- * `MetadataImage.write`.
+ * Converts an image to the records of a metadata snapshot. Replaying them onto the empty image
+ * reproduces it. Record types, versions and order match Kafka's `MetadataImage.write`.
  *
- * Some records have nothing in an image that could be written:
- * - what another record takes back or changes (removals, fences, PartitionChange, ClearElr): what they
- *   came to stands in the records that they changed
- * - NoOp, and the begin, end and abort of metadata transactions, which are about the log itself;
- *   snapshots are taken between transactions
- * - ZkMigrationState, and the flags of RegisterBroker and RegisterController about ZooKeeper, which
- *   Kafka 4 reads for nothing
- * - configs that Kafka 4.3.1 does not have, which its own image leaves out as well
+ * A snapshot never contains:
+ * - records that change or remove others (removals, fencing, PartitionChange, ClearElr), whose
+ *   effect is already included
+ * - NoOp and transaction markers, because snapshots are taken between transactions
+ * - ZkMigrationState and the ZooKeeper flags of RegisterBroker and RegisterController, which Kafka
+ *   4 ignores
+ * - configs that Kafka 4.3.1 does not support, which its image also drops
  */
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import {
@@ -28,9 +26,9 @@ import {
   type TopicImage,
 } from "./metadata_image.ts";
 
-/** The records one by one, so that whoever writes them may do so in pieces. */
+/** Yields the records lazily so that the caller can write them incrementally. */
 export function* imageRecords(image: MetadataImage): Generator<MetadataRecord, void> {
-  // The metadata version comes first: it may decide how what follows is read.
+  // The metadata version comes first because it can affect how later records are read.
   yield* featureRecords(image);
   for (const broker of image.brokers.values()) yield brokerRecord(broker, image);
   for (const { id, incarnationId, endpoints, features } of image.controllers.values()) {
@@ -116,7 +114,7 @@ function* topicRecords(
       leaderEpoch: partition.leaderEpoch,
       partitionEpoch: partition.partitionEpoch,
       directories: withDirectories ? [...partition.directories] : [],
-      // Null takes no room in the record.
+      // A null tagged field is omitted from the record.
       eligibleLeaderReplicas: elr.length > 0 ? [...elr] : null,
       lastKnownElr: lastKnownElr.length > 0 ? [...lastKnownElr] : null,
     });

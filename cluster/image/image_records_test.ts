@@ -14,7 +14,7 @@ import { applyRecords } from "./apply.ts";
 import { imageRecords } from "./image_records.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "./metadata_image.ts";
 
-/** Records as they come out of a snapshot. */
+/** Returns the image's records after a serialization round trip. */
 function stored(image: MetadataImage): MetadataRecord[] {
   return Array.from(
     imageRecords(image),
@@ -32,7 +32,7 @@ const imageOf = (...records: MetadataRecord[]) =>
 const STEPS = 80;
 const SEEDS = 25;
 
-Deno.test("records of an image: with the records after it they come to what all records come to", () => {
+Deno.test("imageRecords: a snapshot plus the remaining log equals a full replay", () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const cluster = new RandomCluster(seed);
     for (let i = 0; i < STEPS; i++) cluster.step();
@@ -49,12 +49,12 @@ Deno.test("records of an image: with the records after it they come to what all 
   }
 });
 
-Deno.test("records of an image: an empty one has none", () => {
+Deno.test("imageRecords: an empty image has no records", () => {
   assertEquals(stored(EMPTY_IMAGE), []);
 });
 
-/** One record of every type that an image keeps, each field set to something of its own. */
-const CARRIED: readonly MetadataRecord[] = [
+/** One record of every type that an image retains, with a non-default value in every field. */
+const RETAINED: readonly MetadataRecord[] = [
   metadataRecord("FeatureLevelRecord", 0, { name: "metadata.version", featureLevel: 30 }),
   metadataRecord("FeatureLevelRecord", 0, { name: "group.version", featureLevel: 1 }),
   metadataRecord("RegisterBrokerRecord", 4, {
@@ -133,40 +133,40 @@ const CARRIED: readonly MetadataRecord[] = [
   }),
 ];
 
-/** Fields that are not kept: Kafka 4 reads those about ZooKeeper for nothing; see also below. */
-const LEFT_OUT: Readonly<Record<string, readonly string[]>> = {
+/** Fields that an image does not retain. Kafka 4 ignores the ZooKeeper flags. */
+const OMITTED_FIELDS: Readonly<Record<string, readonly string[]>> = {
   RegisterBrokerRecord: ["isMigratingZkBroker"],
   RegisterControllerRecord: ["zkMigrationReady"],
-  // Who got the ids is of no use later; Kafka writes -1 as well.
+  // The broker that received the block is irrelevant later; Kafka also writes -1.
   ProducerIdsRecord: ["brokerId", "brokerEpoch"],
-  // What is removed is not there.
+  // Removed quotas are not in the image.
   ClientQuotaRecord: ["remove"],
 };
 
-/** Types that no image has records of, each with its reason. */
-const NOT_CARRIED: Partial<Record<MetadataRecordType, string>> = {
-  UnregisterBrokerRecord: "the broker is gone",
-  PartitionChangeRecord: "the partition's own record has it",
-  FenceBrokerRecord: "the broker's own record has it",
-  UnfenceBrokerRecord: "the broker's own record has it",
-  RemoveTopicRecord: "the topic is gone",
-  BrokerRegistrationChangeRecord: "the broker's own record has it",
-  RemoveAccessControlEntryRecord: "the entry is gone",
-  RemoveUserScramCredentialRecord: "the credential is gone",
-  RemoveDelegationTokenRecord: "the token is gone",
-  ClearElrRecord: "the partitions' own records have it",
+/** Record types that never appear in a snapshot, and why. */
+const OMITTED_TYPES: Partial<Record<MetadataRecordType, string>> = {
+  UnregisterBrokerRecord: "the broker is removed",
+  PartitionChangeRecord: "merged into PartitionRecord",
+  FenceBrokerRecord: "merged into RegisterBrokerRecord",
+  UnfenceBrokerRecord: "merged into RegisterBrokerRecord",
+  RemoveTopicRecord: "the topic is removed",
+  BrokerRegistrationChangeRecord: "merged into RegisterBrokerRecord",
+  RemoveAccessControlEntryRecord: "the ACL is removed",
+  RemoveUserScramCredentialRecord: "the credential is removed",
+  RemoveDelegationTokenRecord: "the token is removed",
+  ClearElrRecord: "merged into PartitionRecord",
   NoOpRecord: "it changes nothing",
-  ZkMigrationStateRecord: "Kafka 4 reads it for nothing",
+  ZkMigrationStateRecord: "Kafka 4 ignores it",
   BeginTransactionRecord: "snapshots are taken between transactions",
   EndTransactionRecord: "snapshots are taken between transactions",
   AbortTransactionRecord: "snapshots are taken between transactions",
 };
 
-Deno.test("records of an image: they are those that it was made of, in Kafka's order", () => {
-  const image = imageOf(...CARRIED.toReversed().toSorted(topicFirst));
+Deno.test("imageRecords: returns the original records in Kafka's order", () => {
+  const image = imageOf(...RETAINED.toReversed().toSorted(topicFirst));
   assertEquals(
     Array.from(imageRecords(image), encodeMetadataRecord),
-    CARRIED.map(encodeMetadataRecord),
+    RETAINED.map(encodeMetadataRecord),
   );
 });
 
@@ -175,26 +175,26 @@ function topicFirst(a: MetadataRecord, b: MetadataRecord): number {
   return Number(a.type === "PartitionRecord") - Number(b.type === "PartitionRecord");
 }
 
-Deno.test("records of an image: every type of record is carried, or named with the reason why not", () => {
-  const carried = new Set<string>(CARRIED.map(({ type }) => type));
+Deno.test("imageRecords: every record type is either retained or explicitly omitted", () => {
+  const retained = new Set<string>(RETAINED.map(({ type }) => type));
   for (const { message } of METADATA_RECORDS) {
-    const reason = NOT_CARRIED[message.name as MetadataRecordType];
-    assertEquals(carried.has(message.name), reason === undefined, message.name);
+    const reason = OMITTED_TYPES[message.name as MetadataRecordType];
+    assertEquals(retained.has(message.name), reason === undefined, message.name);
   }
 });
 
-Deno.test("records of an image: every field of what is carried is, or is named as left out", () => {
-  for (const { type, version, data } of CARRIED) {
+Deno.test("imageRecords: every field is either covered or explicitly omitted", () => {
+  for (const { type, version, data } of RETAINED) {
     const defaults: object = metadataRecord(type, version, {}).data;
     for (const [name, value] of Object.entries(defaults)) {
-      if (name === "unknownTaggedFields" || LEFT_OUT[type]?.includes(name)) continue;
-      const carried = (data as unknown as Record<string, unknown>)[name];
-      assertNotEquals(carried, value, `${type}.${name} has its default`);
+      if (name === "unknownTaggedFields" || OMITTED_FIELDS[type]?.includes(name)) continue;
+      const retained = (data as unknown as Record<string, unknown>)[name];
+      assertNotEquals(retained, value, `${type}.${name} has its default`);
     }
   }
 });
 
-Deno.test("records of an image: an old metadata version gets records that its brokers can read", () => {
+Deno.test("imageRecords: record versions follow metadata.version", () => {
   const versions = (level: number) => {
     const image = imageOf(
       metadataRecord("FeatureLevelRecord", 0, { name: "group.version", featureLevel: 1 }),
@@ -225,7 +225,7 @@ Deno.test("records of an image: an old metadata version gets records that its br
   ]);
 });
 
-Deno.test("records of an image: the metadata version stands first", () => {
+Deno.test("imageRecords: metadata.version comes first", () => {
   const feature = (name: string) =>
     metadataRecord("FeatureLevelRecord", 0, { name, featureLevel: 1 });
   const names = stored(imageOf(feature("a"), feature("metadata.version"), feature("b")))

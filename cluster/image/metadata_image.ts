@@ -1,7 +1,7 @@
 /**
- * The cluster's metadata at one offset of the metadata log: what the records up to there come to.
- * Immutable; the next image shares with it whatever did not change, and costs no more for all that it
- * holds (`lib/collections/versioned_map.ts`).
+ * The cluster metadata as of one offset of the metadata log. Images are immutable. Each shares
+ * unchanged data with its predecessor, so the cost of an update does not depend on the size of the
+ * image (`lib/collections/versioned_map.ts`).
  */
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { VersionedMap } from "../../lib/collections/versioned_map.ts";
@@ -9,17 +9,17 @@ import { type AccessImage, EMPTY_ACCESS_IMAGE } from "./access.ts";
 
 export const NO_LEADER = -1;
 
-/** Whether a leader was elected from outside the in-sync set and has yet to recover. */
+/** A leader is RECOVERING after an unclean election until it reports that it has recovered. */
 export const LeaderRecoveryState = { RECOVERED: 0, RECOVERING: 1 } as const;
 
 export interface PartitionImage {
   readonly replicas: readonly number[];
-  /** The log directory of each replica, by directory id. */
+  /** The log directory ID of each replica, in the order of `replicas`. */
   readonly directories: readonly string[];
   readonly isr: readonly number[];
   readonly removingReplicas: readonly number[];
   readonly addingReplicas: readonly number[];
-  /** -1 where there is none. */
+  /** `NO_LEADER` if the partition has no leader. */
   readonly leader: number;
   readonly leaderRecoveryState: number;
   readonly leaderEpoch: number;
@@ -27,8 +27,9 @@ export interface PartitionImage {
   /** Eligible leader replicas (KIP-966). */
   readonly elr: readonly number[];
   /**
-   * Who would be in sync or eligible but for an unclean stop, as long as too few are in sync. Without any such, a
-   * partition without a leader names its last one here, as in Kafka.
+   * While the ISR is below the minimum, the replicas that left the ISR or ELR because of an unclean
+   * shutdown. If there are none and the partition is leaderless, this holds the last leader, as in
+   * Kafka.
    */
   readonly lastKnownElr: readonly number[];
 }
@@ -42,7 +43,7 @@ export function candidatesOf(partition: PartitionImage): readonly number[] {
   return isr.length === 0 && elr.length === 0 && replicas.length > 1 ? lastKnownElr : [];
 }
 
-/** Whether another replica than this one has, or may have, all that is committed. */
+/** Whether a replica on another broker has, or may have, all committed records. */
 export function hasOtherCopy({ isr, elr, lastKnownElr }: PartitionImage, nodeId: number): boolean {
   return [...isr, ...elr, ...lastKnownElr].some((replica) => replica !== nodeId);
 }
@@ -50,11 +51,11 @@ export function hasOtherCopy({ isr, elr, lastKnownElr }: PartitionImage, nodeId:
 export interface TopicImage {
   readonly id: string;
   readonly name: string;
-  /** By partition number. */
+  /** Indexed by partition ID. */
   readonly partitions: readonly PartitionImage[];
 }
 
-/** An address under which a node is reached. */
+/** A node's advertised listener. */
 export interface Endpoint {
   readonly name: string;
   readonly host: string;
@@ -79,9 +80,12 @@ export interface BrokerImage {
   readonly rack: string | null;
   readonly fenced: boolean;
   readonly inControlledShutdown: boolean;
-  /** Ids of its log directories. */
+  /** IDs of its online log directories. */
   readonly directories: readonly string[];
-  /** Those of them that get no new replicas (KIP-1066); null where the broker has not said yet. */
+  /**
+   * Directories that accept no new replicas (KIP-1066), or null if the broker has not reported them
+   * yet.
+   */
   readonly cordonedDirectories: readonly string[] | null;
 }
 
@@ -105,18 +109,18 @@ export const ConfigResourceType = {
 export type ConfigsOfResource = ReadonlyMap<string, string>;
 
 export interface MetadataImage extends AccessImage {
-  /** Offset and epoch of the last record that is in the image; -1 for none. */
+  /** Offset and epoch of the last applied record, or -1 for the empty image. */
   readonly offset: number;
   readonly epoch: number;
-  /** Finalised feature levels by name; a level of 0 is absent. */
+  /** Finalized feature levels by name. Features at level 0 are omitted. */
   readonly features: ReadonlyMap<string, number>;
   readonly brokers: ReadonlyMap<number, BrokerImage>;
   readonly controllers: ReadonlyMap<number, ControllerImage>;
   readonly topicsByName: ReadonlyMap<string, TopicImage>;
   readonly topicsById: ReadonlyMap<string, TopicImage>;
-  /** By `configResourceKey`. */
+  /** Keyed by `configResourceKey`. */
   readonly configs: ReadonlyMap<string, ConfigsOfResource>;
-  /** The first producer id that is not handed out yet. */
+  /** The first unallocated producer ID. */
   readonly nextProducerId: number;
 }
 
@@ -133,12 +137,12 @@ export const EMPTY_IMAGE: MetadataImage = {
   nextProducerId: 0,
 };
 
-/** The key of a resource's configs in an image. */
+/** Returns a resource's key in `MetadataImage.configs`. */
 export function configResourceKey(type: number, name: string): string {
   return `${type}/${name}`;
 }
 
-/** The resource that has its configs under a key. */
+/** The inverse of `configResourceKey`. */
 export function configResourceOf(key: string): { type: number; name: string } {
   const end = key.indexOf("/");
   return { type: Number(key.slice(0, end)), name: key.slice(end + 1) };
@@ -146,23 +150,26 @@ export function configResourceOf(key: string): { type: number; name: string } {
 
 const NO_CONFIGS: ConfigsOfResource = new Map();
 
-/** The configs of a resource that were set at run time. */
+/** Returns the dynamic configs of a resource. */
 export function configsOf(image: MetadataImage, type: number, name: string): ConfigsOfResource {
   return image.configs.get(configResourceKey(type, name)) ?? NO_CONFIGS;
 }
 
-/** Whether a broker may lead and be in sync: registered, not fenced, not shutting down. */
+/**
+ * Whether a broker is registered, unfenced and not in controlled shutdown, as required of leaders
+ * and ISR members.
+ */
 export function isActive(image: MetadataImage, brokerId: number): boolean {
   const broker = image.brokers.get(brokerId);
   return broker !== undefined && !broker.fenced && !broker.inControlledShutdown;
 }
 
-/** An epoch of a broker's registration that stands for any. */
+/** Matches any broker epoch. */
 const ANY_BROKER_EPOCH = -1;
 
 /**
- * Whether this registration of a broker may be in sync: it is neither fenced nor shutting down (KIP-841), nor has
- * another taken its place (KIP-903). An epoch of -1 is any.
+ * Whether a broker may join the ISR: it must be active (KIP-841) and registered with this epoch
+ * (KIP-903). An epoch of -1 matches any registration.
  */
 export function mayBeInSync(image: MetadataImage, brokerId: number, brokerEpoch: number): boolean {
   return isActive(image, brokerId) &&
@@ -177,7 +184,7 @@ export function partitionOf(
   return image.topicsByName.get(topic)?.partitions[partition];
 }
 
-/** The name of the topic with this id, or undefined; the zero id has none. */
+/** Returns the name of the topic with this ID, or undefined if the ID is unknown or zero. */
 export function topicNameOf(image: MetadataImage, topicId: string): string | undefined {
   return topicId === ZERO_UUID ? undefined : image.topicsById.get(topicId)?.name;
 }

@@ -1,9 +1,9 @@
-/** What a PartitionChangeRecord makes of a partition. */
+/** Applies a PartitionChangeRecord to a partition. */
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import type { MetadataRecordData } from "../../protocol/metadata_records/mod.ts";
 import type { PartitionImage } from "./metadata_image.ts";
 
-/** The record's leader where the leader does not change. */
+/** Sentinel values for unchanged fields. */
 const NO_LEADER_CHANGE = -2;
 const NO_RECOVERY_STATE_CHANGE = -1;
 
@@ -12,25 +12,25 @@ export function changedPartition(
   data: MetadataRecordData<"PartitionChangeRecord">,
 ): PartitionImage {
   const replicas = data.replicas ?? old.replicas;
-  const leads = data.leader !== NO_LEADER_CHANGE;
+  const setsLeader = data.leader !== NO_LEADER_CHANGE;
   return {
     replicas,
     directories: directoriesFor(data.directories ?? old.directories, replicas),
     isr: data.isr ?? old.isr,
     removingReplicas: data.removingReplicas ?? old.removingReplicas,
     addingReplicas: data.addingReplicas ?? old.addingReplicas,
-    leader: leads ? data.leader : old.leader,
+    leader: setsLeader ? data.leader : old.leader,
     leaderRecoveryState: data.leaderRecoveryState === NO_RECOVERY_STATE_CHANGE
       ? old.leaderRecoveryState
       : data.leaderRecoveryState,
-    leaderEpoch: leads ? old.leaderEpoch + 1 : old.leaderEpoch,
+    leaderEpoch: setsLeader ? old.leaderEpoch + 1 : old.leaderEpoch,
     partitionEpoch: old.partitionEpoch + 1,
     elr: data.eligibleLeaderReplicas ?? old.elr,
     lastKnownElr: data.lastKnownElr ?? old.lastKnownElr,
   };
 }
 
-/** Records older than metadata version 3.7-IV2 do not say in which directory a replica is. */
+/** Records older than metadata version 3.7-IV2 have no directory IDs. */
 export function directoriesFor(
   directories: readonly string[],
   replicas: readonly number[],

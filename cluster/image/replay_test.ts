@@ -1,6 +1,6 @@
 /**
- * Whatever a controller decides, its records say it all: folding them anew, however they are cut
- * into runs, comes to the image that grew decision by decision.
+ * The controller's records fully determine its image: replaying them with any batch boundaries must
+ * reproduce it.
  */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
@@ -11,7 +11,7 @@ import { EMPTY_IMAGE, isActive, type MetadataImage } from "./metadata_image.ts";
 const STEPS = 60;
 const SEEDS = 25;
 
-/** What holds of every image, whatever happened. */
+/** Asserts the invariants of an image. */
 function checkImage(image: MetadataImage): void {
   assertEquals(image.topicsById.size, image.topicsByName.size);
   for (const topic of image.topicsByName.values()) {
@@ -19,15 +19,15 @@ function checkImage(image: MetadataImage): void {
     for (const { replicas, isr, elr, leader, directories } of topic.partitions) {
       assertEquals(directories.length, replicas.length);
       assertEquals(new Set(replicas).size, replicas.length);
-      assert(isr.every((id) => replicas.includes(id)), "only replicas are in sync");
-      assert(!isr.some((id) => elr.includes(id)), "nobody is both in sync and eligible");
-      if (leader >= 0) assert(isr.includes(leader), "who leads is in sync");
-      if (leader >= 0) assert(isActive(image, leader), "who leads is active");
+      assert(isr.every((id) => replicas.includes(id)), "the ISR is a subset of the replicas");
+      assert(!isr.some((id) => elr.includes(id)), "the ISR and ELR are disjoint");
+      if (leader >= 0) assert(isr.includes(leader), "the leader is in the ISR");
+      if (leader >= 0) assert(isActive(image, leader), "the leader is active");
     }
   }
 }
 
-/** Epochs by partition, for comparing. */
+/** Returns the leader epoch and partition epoch of each partition. */
 function epochsOf(image: MetadataImage): Map<string, readonly [leader: number, partition: number]> {
   const epochs = new Map<string, readonly [number, number]>();
   for (const { id, partitions } of image.topicsById.values()) {
@@ -38,45 +38,52 @@ function epochsOf(image: MetadataImage): Map<string, readonly [leader: number, p
   return epochs;
 }
 
-Deno.test("replay: records folded anew, in any runs, come to the same image", () => {
+Deno.test("replay: produces the same image regardless of batch boundaries", () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const cluster = new RandomCluster(seed);
     for (let i = 0; i < STEPS; i++) cluster.step();
     const { records, image } = cluster;
-    const whole = applyRecords(EMPTY_IMAGE, records, image.offset, image.epoch).image;
-    assertEquals(whole, image, `seed ${seed}: in one run`);
+    const replayed = applyRecords(EMPTY_IMAGE, records, image.offset, image.epoch).image;
+    assertEquals(replayed, image, `seed ${seed}: one batch`);
     const random = new SeededRandom(seed);
-    let pieces = EMPTY_IMAGE;
+    let batched = EMPTY_IMAGE;
     for (let at = 0; at < records.length;) {
       const end = at + 1 + Math.floor(random.fraction() * 9);
       const run = records.slice(at, end);
-      pieces = applyRecords(pieces, run, at + run.length - 1, 1).image;
+      batched = applyRecords(batched, run, at + run.length - 1, 1).image;
       at = end;
     }
-    assertEquals(pieces, image, `seed ${seed}: in pieces`);
+    assertEquals(batched, image, `seed ${seed}: random batches`);
   }
 });
 
-/** A copy of all that an image holds, in order. */
+/** Returns a deep copy of an image that preserves map order. */
 const copyOf = (image: MetadataImage) =>
   structuredClone(
-    Object.entries(image).map(([name, held]) => [name, held instanceof Map ? [...held] : held]),
+    Object.entries(image).map(([name, value]) => [name, value instanceof Map ? [...value] : value]),
   );
 
-Deno.test("replay: every image keeps its rules, epochs never go back, older images stay", () => {
+Deno.test("replay: invariants hold, epochs never decrease, and older images are not mutated", () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const cluster = new RandomCluster(seed);
     for (let i = 0; i < STEPS; i++) {
       const before = cluster.image;
-      const kept = copyOf(before);
+      const copy = copyOf(before);
       cluster.step();
-      assertEquals(copyOf(before), kept, `seed ${seed}: the image before step ${i} is as it was`);
+      assertEquals(
+        copyOf(before),
+        copy,
+        `seed ${seed}: step ${i} does not mutate the previous image`,
+      );
       checkImage(cluster.image);
       const epochs = epochsOf(cluster.image);
-      for (const [partition, [leader, own]] of epochsOf(before)) {
+      for (const [partition, [leader, partitionEpoch]] of epochsOf(before)) {
         const now = epochs.get(partition);
         if (now === undefined) continue;
-        assert(now[0] >= leader && now[1] >= own, `seed ${seed}: epochs of ${partition}`);
+        assert(
+          now[0] >= leader && now[1] >= partitionEpoch,
+          `seed ${seed}: epochs of ${partition}`,
+        );
       }
     }
   }

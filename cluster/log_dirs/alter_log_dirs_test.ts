@@ -20,7 +20,7 @@ import {
 import { partition, removal, topic } from "../testing/test_replicas.ts";
 import { Deadline } from "../../lib/testing/wait.ts";
 
-Deno.test("moves: the event loop is held for some bytes at most", async () => {
+Deno.test("moves: copy a bounded number of bytes per event loop iteration", async () => {
   const node = nodeWith();
   const size = 500_000;
   const count = Math.ceil(3 * STEP_BYTES_MAX / size);
@@ -35,7 +35,7 @@ Deno.test("moves: the event loop is held for some bytes at most", async () => {
   }
 });
 
-Deno.test("moves: as many go on at one time as may, by name", async () => {
+Deno.test("moves: concurrency is limited, and waiting moves start in partition order", async () => {
   const node = nodeWith({}, { "num.replica.alter.log.dirs.threads": "1" });
   node.commit(placed("/a", 1), placed("/a", 2));
   const order: number[] = [];
@@ -47,10 +47,10 @@ Deno.test("moves: as many go on at one time as may, by name", async () => {
     }
     return order.length === 3;
   });
-  assertEquals(order, [2, 0, 1], "what has begun goes on first");
+  assertEquals(order, [2, 0, 1], "a move in progress finishes first");
 });
 
-Deno.test("moves: the throttle holds, and can be changed while they go on", async () => {
+Deno.test("moves: the throttle is enforced and can be changed during a move", async () => {
   const rate = "replica.alter.log.dirs.io.max.bytes.per.second";
   const node = nodeWith({}, {
     [rate]: "100000",
@@ -72,7 +72,7 @@ Deno.test("moves: the throttle holds, and can be changed while they go on", asyn
   assertEquals(logOf(node).logEndOffset, 10);
 });
 
-Deno.test("moves: asked for again nothing changes, for another directory the first copy goes", async () => {
+Deno.test("moves: a repeated request is a no-op, and a new target deletes the first future log", async () => {
   const node = nodeWith();
   fill(node, 20, 500_000);
   move(node, "/b");
@@ -88,18 +88,18 @@ Deno.test("moves: asked for again nothing changes, for another directory the fir
   assertEquals(node.assigned.flat().map(({ directoryId }) => directoryId), ["id-of-/c"]);
 });
 
-Deno.test("moves: to where the log lies is the end of a move, and the controller hears of it", async () => {
+Deno.test("moves: targeting the current directory cancels the move and reverts the assignment", async () => {
   const node = nodeWith();
   node.append("t", "a");
   const log = logOf(node);
   move(node, "/a");
   assertEquals(foldersOf(node), [["t-0"], [], []]);
-  let asked = 0;
+  let requests = 0;
   node.beforeAssignment = () => {
-    if (asked++ === 0) move(node, "/a");
+    if (requests++ === 0) move(node, "/a");
   };
   move(node, "/b");
-  await node.until(() => asked === 2);
+  await node.until(() => requests === 2);
   for (let i = 0; i < 5; i++) await node.endTurn();
   assert(logOf(node) === log);
   assertEquals(node.assignedDirectory, "id-of-/a");
@@ -111,26 +111,26 @@ Deno.test("moves: to where the log lies is the end of a move, and the controller
   assertEquals(foldersOf(node), [["t-0"], [], []]);
 });
 
-Deno.test("moves: a controller that does not answer is asked again", async () => {
+Deno.test("moves: a failed assignment request is retried", async () => {
   const node = nodeWith();
   node.append("t", "a");
-  let refused = 0;
+  let attempts = 0;
   node.beforeAssignment = () => {
-    if (refused++ < 2) throw new Error("not now");
+    if (attempts++ < 2) throw new Error("controller unavailable");
   };
   move(node, "/b");
   for (let i = 0; i < 5; i++) await node.endTurn();
-  assertEquals(refused, 1);
+  assertEquals(attempts, 1);
   node.logs.clock.advance(1000);
-  await node.until(() => refused === 2);
+  await node.until(() => attempts === 2);
   await node.endTurn();
   node.logs.clock.advance(1000);
   await node.until(isMoved(node, "/b"));
   const problems = node.said.filter((line) => line.includes("failed to report"));
-  assertEquals(problems.length, 1, "the same is said once");
+  assertEquals(problems.length, 1, "a repeated error is logged once");
 });
 
-Deno.test("moves: a deleted topic takes the copy with it", async () => {
+Deno.test("moves: deleting the topic deletes the future log", async () => {
   const node = nodeWith();
   fill(node, 20, 500_000);
   move(node, "/b");
@@ -144,7 +144,7 @@ Deno.test("moves: a deleted topic takes the copy with it", async () => {
   assertEquals(node.files.openHandles, 0);
 });
 
-Deno.test("moves: a disk that fails under the copy is of no concern to the log", async () => {
+Deno.test("moves: a failure of the target directory does not affect the current log", async () => {
   for (const operation of ["write", "rename", "sync"] as const) {
     const node = nodeWith({ "flush.messages": "1" });
     node.append("t", "a");
@@ -159,14 +159,14 @@ Deno.test("moves: a disk that fails under the copy is of no concern to the log",
     node.logs.clock.advance(10_000);
     for (let i = 0; i < 5; i++) await node.endTurn();
     assertEquals([node.values("t"), logOf(node).directory], [["a", "b"], "/a/t-0"], operation);
-    assertEquals(node.assignedDirectory, "id-of-/a", "also where it had been told of the other");
+    assertEquals(node.assignedDirectory, "id-of-/a", "even if the target was already reported");
     const later = node.crashed().start(...node.committed);
     await later.until(isMoved(later, "/b"));
-    assertEquals(later.values("t"), ["a", "b"], "the move goes on after the next start");
+    assertEquals(later.values("t"), ["a", "b"], "the move resumes after a restart");
   }
 });
 
-Deno.test("moves: a disk that fails under the log ends its move, until the next start", async () => {
+Deno.test("moves: a failure of the source directory suspends the move until a restart", async () => {
   const node = nodeWith();
   node.append("t", "a");
   node.logs.failOn("rename", "/a/t-0");
@@ -182,7 +182,7 @@ Deno.test("moves: a disk that fails under the log ends its move, until the next 
   assertEquals(later.values("t"), ["a"]);
 });
 
-Deno.test("moves: damaged batches are not copied", async () => {
+Deno.test("moves: corrupt batches are not copied", async () => {
   const node = nodeWith();
   node.append("t", "a");
   const log = logOf(node);
@@ -193,10 +193,10 @@ Deno.test("moves: damaged batches are not copied", async () => {
   move(node, "/b");
   for (let i = 0; i < 5; i++) await node.endTurn();
   assert(logOf(node) === log);
-  assert(node.said.some((line) => line.includes("does not get on")));
+  assert(node.said.some((line) => line.includes("failed to move replica")));
 });
 
-Deno.test("moves: a log is not compacted while it is moved, but afterwards", async () => {
+Deno.test("moves: compaction is paused during a move and resumes afterward", async () => {
   const node = nodeWith({
     "cleanup.policy": "compact",
     "segment.bytes": "1048576",
@@ -209,55 +209,59 @@ Deno.test("moves: a log is not compacted while it is moved, but afterwards", asy
   }
   const compacted = () =>
     node.logs.lines.filter(({ message }) => message === "log compacted").length;
-  const cleanerLooks = async () => {
+  const runCleaner = async () => {
     node.logs.clock.advance(CLEANER_BACKOFF_MS);
     for (let i = 0; i < 5; i++) await node.endTurn();
   };
   node.logs.manager.start();
   move(node, "/b");
-  await cleanerLooks();
+  await runCleaner();
   assertEquals([compacted(), isMoved(node, "/b")()], [0, false]);
   const deadline = new Deadline("the replica to move");
   while (!isMoved(node, "/b")()) {
     deadline.check();
-    await cleanerLooks();
+    await runCleaner();
     assertEquals(compacted(), 0);
   }
-  await cleanerLooks();
+  await runCleaner();
   assertEquals(compacted(), 1);
   const [directory] = node.logs.manager.directories;
   assertEquals(directory.cleanedOffset(logOf(node)), undefined);
   node.logs.manager.abandon();
 });
 
-Deno.test("alter log dirs: what is refused, in Kafka's order", () => {
+Deno.test("AlterReplicaLogDirs: validates requests in the same order as Kafka", () => {
   const node = nodeWith();
-  const ask = (name: string, index: number, path: string) =>
+  const alter = (name: string, index: number, path: string) =>
     errorOf(() => node.replicas.alterLogDirectory(name, index, path));
-  assertEquals(ask("x".repeat(214), 0, "/nowhere"), "INVALID_TOPIC_EXCEPTION");
-  assertEquals(ask("x".repeat(213), 0, "/nowhere"), "LOG_DIR_NOT_FOUND");
-  assertEquals(ask("t", 0, "/nowhere"), "LOG_DIR_NOT_FOUND");
-  assertEquals(ask("t", 0, "b"), "LOG_DIR_NOT_FOUND");
-  assertEquals(ask("t", 1, "/b"), "UNKNOWN_TOPIC_OR_PARTITION");
-  assertEquals(ask("none", 0, "/b"), "UNKNOWN_TOPIC_OR_PARTITION");
+  assertEquals(alter("x".repeat(214), 0, "/nowhere"), "INVALID_TOPIC_EXCEPTION");
+  assertEquals(alter("x".repeat(213), 0, "/nowhere"), "LOG_DIR_NOT_FOUND");
+  assertEquals(alter("t", 0, "/nowhere"), "LOG_DIR_NOT_FOUND");
+  assertEquals(alter("t", 0, "b"), "LOG_DIR_NOT_FOUND");
+  assertEquals(alter("t", 1, "/b"), "UNKNOWN_TOPIC_OR_PARTITION");
+  assertEquals(alter("none", 0, "/b"), "UNKNOWN_TOPIC_OR_PARTITION");
   node.commit(partition(1, 1, { replicas: [2] }));
-  assertEquals(ask("t", 1, "/b"), "REPLICA_NOT_AVAILABLE");
+  assertEquals(alter("t", 1, "/b"), "REPLICA_NOT_AVAILABLE");
   node.logs.manager.directories[1].isCordoned = true;
-  assertEquals(ask("t", 0, "/b"), "INVALID_REPLICA_ASSIGNMENT");
-  assertEquals(ask("none", 0, "/b"), "INVALID_REPLICA_ASSIGNMENT");
+  assertEquals(alter("t", 0, "/b"), "INVALID_REPLICA_ASSIGNMENT");
+  assertEquals(alter("none", 0, "/b"), "INVALID_REPLICA_ASSIGNMENT");
   node.logs.manager.directories[1].isCordoned = false;
   node.logs.manager.directories[2].fail(new Error("gone"));
-  assertEquals(ask("t", 0, "/c"), "KAFKA_STORAGE_ERROR");
-  assertEquals(ask("t", 0, "/b"), "KAFKA_STORAGE_ERROR", "nothing moves while one is offline");
-  assertEquals(ask("t", 0, "/a"), undefined);
+  assertEquals(alter("t", 0, "/c"), "KAFKA_STORAGE_ERROR");
+  assertEquals(
+    alter("t", 0, "/b"),
+    "KAFKA_STORAGE_ERROR",
+    "moves are rejected while any directory is offline",
+  );
+  assertEquals(alter("t", 0, "/a"), undefined);
 });
 
-Deno.test("alter log dirs: a replica that comes later is made where it was asked for", () => {
+Deno.test("AlterReplicaLogDirs: a replica assigned later is created in the requested directory", () => {
   const node = nodeWith();
   assertEquals(errorOf(() => move(node, "/c", 1)), "UNKNOWN_TOPIC_OR_PARTITION");
   node.commit(placed("/b", 1));
   assertEquals(node.folders("/c"), ["t-1"]);
   assertEquals(node.assigned, [[{ topicId: idOf(1), partition: 1, directoryId: "id-of-/c" }]]);
   node.commit(removal(), topic("t", 2), partition(1, 2, { directory: "id-of-/b" }));
-  assertEquals(node.folders("/b"), ["t-1"], "a wish is fulfilled once");
+  assertEquals(node.folders("/b"), ["t-1"], "a preferred directory applies only once");
 });

@@ -1,10 +1,11 @@
 /**
- * Which of the folders that a start finds hold this node's replicas, and the future logs of them
- * (KIP-113). Those of nobody are put aside under another name, so that their data stays.
+ * Matches the partition directories found at startup to this broker's replicas and their future
+ * logs (KIP-113). Stray directories are renamed, not deleted.
  *
- * A kill may come while a copy takes a log's place. The controller knows by then that the replica lies
- * in the copy's directory (KIP-858), so what the image says is right: a future log in that directory,
- * without a current one, is the log; of two folders of one partition the one in that directory is.
+ * The process may be killed while a future log replaces the current one. By then the controller has
+ * recorded the target log directory (KIP-858), so the metadata image decides: a future log in the
+ * assigned directory is promoted if there is no current log, and of two directories for one
+ * partition the assigned one wins.
  */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
@@ -13,7 +14,7 @@ import type { LogFolder, LogFolders } from "../../storage/manager/partition_dire
 import { parsePartitionDirectoryName } from "../../storage/topic_partition.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 
-/** The folders of replicas, by partition (`TOPIC-N`). */
+/** The partition directories of this broker's replicas, keyed by `TOPIC-N`. */
 export interface ClaimedFolders {
   readonly current: ReadonlyMap<string, LogFolder>;
   readonly future: ReadonlyMap<string, LogFolder>;
@@ -31,7 +32,7 @@ export interface ClaimOptions {
   readonly logger: LogOutput;
 }
 
-/** Finds out whose the folders are. Renames some of them. */
+/** Matches partition directories to replicas. Renames strays and promoted future logs. */
 export function claimFolders(options: ClaimOptions): Steps<ClaimedFolders> {
   return new Claim(options).result();
 }
@@ -41,87 +42,92 @@ class Claim {
 
   *result(): Steps<ClaimedFolders> {
     const { folders, directories } = this.options;
-    for (const folder of folders.ofKind("unknown")) this.leaveAlone(folder);
+    for (const partitionDir of folders.ofKind("unknown")) this.leaveAlone(partitionDir);
     const current = new Map<string, LogFolder>();
     const future = new Map<string, LogFolder>();
-    for (const folder of folders.current()) {
-      if (this.isOurs(folder)) this.claim(folder, current);
+    for (const partitionDir of folders.current()) {
+      if (this.isOurs(partitionDir)) this.claim(partitionDir, current);
       yield;
     }
-    for (const folder of folders.future()) if (this.isOurs(folder)) this.claim(folder, future);
+    for (const partitionDir of folders.future()) {
+      if (this.isOurs(partitionDir)) this.claim(partitionDir, future);
+    }
     const promoted = new Set<string>();
     const unreachable = new Set<string>();
-    for (const [name, folder] of future) {
+    for (const [name, partitionDir] of future) {
       if (current.has(name)) continue;
       future.delete(name);
-      const isAssigned = folder.directory.id === this.directoryOf(name);
+      const isAssigned = partitionDir.directory.id === this.directoryOf(name);
       if (isAssigned && directories.some(({ isOffline }) => isOffline)) unreachable.add(name);
       else if (isAssigned) {
         promoted.add(name);
-        current.set(name, folders.promote(folder));
-        this.options.logger.info("the copy of a log takes its place after a crash", {
+        current.set(name, folders.promote(partitionDir));
+        this.options.logger.info("promoted future log after an interrupted move", {
           log: name,
-          directory: folder.directory.path,
+          directory: partitionDir.directory.path,
         });
       } else if (!this.mayBeOffline(name)) {
-        this.putAside(folder, "the log that this folder is a copy of is not there");
+        this.putAside(partitionDir, "future log has no current log");
       }
     }
     return { current, future, promoted, unreachable };
   }
 
-  /** The id of the directory that a partition of this node lies in, as the controller knows it. */
+  /** Returns the ID of the log directory that the controller has recorded for the local replica. */
   private directoryOf(name: string): string | undefined {
     const { image, nodeId } = this.options;
-    const named = parsePartitionDirectoryName(name);
-    if (named === null) return undefined;
-    const partition = image.topicsByName.get(named.topic)?.partitions[named.partition];
+    const parsed = parsePartitionDirectoryName(name);
+    if (parsed === null) return undefined;
+    const partition = image.topicsByName.get(parsed.topic)?.partitions[parsed.partition];
     return partition?.directories[partition.replicas.indexOf(nodeId)];
   }
 
-  /** Whether the partition may lie in a directory that cannot be looked into. */
+  /** Whether the replica may be in an offline log directory. */
   private mayBeOffline(name: string): boolean {
     const { directories } = this.options;
     const assigned = directories.find(({ id }) => id === this.directoryOf(name));
     return assigned?.isOffline ?? directories.some(({ isOffline }) => isOffline);
   }
 
-  /** A folder may be of a topic that is gone, or of an earlier one of its name. */
-  private isOurs(folder: LogFolder): boolean {
+  /** A directory may belong to a deleted topic or to an earlier topic with the same name. */
+  private isOurs(partitionDir: LogFolder): boolean {
     const { folders, image } = this.options;
-    const named = parsePartitionDirectoryName(folder.partition);
-    const topic = named === null ? undefined : image.topicsByName.get(named.topic);
-    const isReplica = this.directoryOf(folder.partition) !== undefined;
-    if (isReplica && folders.belongsTo(folder, topic!.id)) return true;
-    this.putAside(folder, "folder belongs to no partition of this node");
+    const parsed = parsePartitionDirectoryName(partitionDir.partition);
+    const topic = parsed === null ? undefined : image.topicsByName.get(parsed.topic);
+    const isReplica = this.directoryOf(partitionDir.partition) !== undefined;
+    if (isReplica && folders.belongsTo(partitionDir, topic!.id)) return true;
+    this.putAside(partitionDir, "directory does not belong to any replica on this broker");
     return false;
   }
 
   /**
-   * Notes a partition's folder. Of two the one counts that the controller knows of; the other is of a
-   * move that was interrupted, or was begun anew while the directory of the first was not there.
+   * Claims a partition directory. If there are two, the one in the assigned log directory wins. The
+   * other is left over from an interrupted move, or was created while the first one's log directory
+   * was missing.
    */
-  private claim(folder: LogFolder, claimed: Map<string, LogFolder>): void {
-    const { partition: name, directory } = folder;
+  private claim(partitionDir: LogFolder, claimed: Map<string, LogFolder>): void {
+    const { partition: name, directory } = partitionDir;
     const other = claimed.get(name);
-    const isRight = other === undefined || directory.id === this.directoryOf(name);
-    if (isRight) claimed.set(name, folder);
-    const loser = isRight ? other : folder;
-    if (loser !== undefined) this.putAside(loser, "the partition lies in another directory");
+    const wins = other === undefined || directory.id === this.directoryOf(name);
+    if (wins) claimed.set(name, partitionDir);
+    const loser = wins ? other : partitionDir;
+    if (loser !== undefined) this.putAside(loser, "replica is assigned to another log directory");
   }
 
-  private putAside(folder: LogFolder, why: string): void {
-    const keptAs = this.options.folders.putAside(folder);
-    this.options.logger.warn(`${why}; it is kept aside`, {
-      folder: folder.name,
-      directory: folder.directory.path,
+  private putAside(partitionDir: LogFolder, reason: string): void {
+    const keptAs = this.options.folders.putAside(partitionDir);
+    this.options.logger.warn(`${reason}; renamed it as a stray log`, {
+      folder: partitionDir.name,
+      directory: partitionDir.directory.path,
       keptAs,
     });
   }
 
-  /** What is none of Kafka's is nobody's to rename. */
-  private leaveAlone({ name: folder, directory }: LogFolder): void {
-    const message = "folder is no partition's; Apache Kafka would not start with it";
-    this.options.logger.warn(message, { folder, directory: directory.path });
+  /** Directories that are not named like partitions are never renamed. */
+  private leaveAlone({ name: partitionDir, directory }: LogFolder): void {
+    const message =
+      "ignoring directory that is not in the form topic-partition; Apache Kafka would fail to " +
+      "start with it";
+    this.options.logger.warn(message, { folder: partitionDir, directory: directory.path });
   }
 }

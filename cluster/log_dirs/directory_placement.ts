@@ -12,7 +12,10 @@ export const PREFERRED_DIRECTORIES_MAX = 10_000;
  * (`LogManager.maybeUpdatePreferredLogDir`). They are not persisted, as in Kafka.
  */
 export class PreferredDirectories {
-  /** Keyed by `TOPIC-N`. With `max`, every broker would preallocate room for all entries. */
+  /**
+   * Keyed by `TOPIC-N`. Uses `maxSize`, because `max` would preallocate all entries on every
+   * broker.
+   */
   private readonly directories = new LRUCache<string, LogDirectory>({
     maxSize: PREFERRED_DIRECTORIES_MAX,
     sizeCalculation: () => 1,
@@ -32,8 +35,9 @@ export class PreferredDirectories {
 }
 
 /**
- * The directory that the image says, or undefined: any. Throws KAFKA_STORAGE_ERROR where it may be
- * one that is offline: what lies there must not begin anew elsewhere (KIP-858).
+ * Returns the assigned log directory, or undefined if any may be used. Throws KAFKA_STORAGE_ERROR
+ * if the assigned one may be offline, because its replicas must not be recreated empty elsewhere
+ * (KIP-858).
  */
 export function assignedDirectory(
   directories: readonly LogDirectory[],
@@ -42,19 +46,24 @@ export function assignedDirectory(
   const assigned = directories.find(({ id }) => id === directoryId);
   if (assigned !== undefined || directoryId === UNASSIGNED_DIRECTORY) return assigned;
   if (!directories.some(({ isOffline }) => isOffline)) return undefined;
-  throw new KafkaError("KAFKA_STORAGE_ERROR", "it may lie in a directory that is offline");
+  throw new KafkaError("KAFKA_STORAGE_ERROR", "The replica may be in an offline log directory");
 }
 
-/** The directory that a client names. Throws `KafkaError` where no replica can be put there. */
+/**
+ * Returns the log directory with this path. Throws `KafkaError` if it is unknown, offline or
+ * cordoned.
+ */
 export function requireDirectory(
   directories: readonly LogDirectory[],
   path: string,
 ): LogDirectory {
   const directory = directories.find(({ absolutePath }) => absolutePath === path);
   if (directory === undefined) {
-    throw new KafkaError("LOG_DIR_NOT_FOUND", `${path} is not one of log.dirs`);
+    throw new KafkaError("LOG_DIR_NOT_FOUND", `Log dir ${path} is not found in log.dirs`);
   }
-  if (directory.isOffline) throw new KafkaError("KAFKA_STORAGE_ERROR", `${path} is offline`);
+  if (directory.isOffline) {
+    throw new KafkaError("KAFKA_STORAGE_ERROR", `Log directory ${path} is offline`);
+  }
   if (!directory.isCordoned) return directory;
-  throw new KafkaError("INVALID_REPLICA_ASSIGNMENT", `${path} is cordoned`);
+  throw new KafkaError("INVALID_REPLICA_ASSIGNMENT", `Log directory ${path} is cordoned`);
 }

@@ -2,7 +2,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { TestManager } from "../../storage/testing/test_manager.ts";
 import { PREFERRED_DIRECTORIES_MAX, PreferredDirectories } from "./directory_placement.ts";
 
-Deno.test("preferred directories: the last wish for a partition counts, until it is fulfilled", () => {
+Deno.test("PreferredDirectories: the latest preference applies until it is deleted", () => {
   const [a, b] = new TestManager(undefined, ["/a", "/b"]).manager.directories;
   const preferred = new PreferredDirectories();
   preferred.set("t-0", a);
@@ -12,7 +12,7 @@ Deno.test("preferred directories: the last wish for a partition counts, until it
   assertEquals(preferred.get("t-0"), undefined);
 });
 
-Deno.test("preferred directories: the oldest wish is forgotten for one too many", () => {
+Deno.test("PreferredDirectories: evicts the oldest preference when full", () => {
   const [a] = new TestManager().manager.directories;
   const preferred = new PreferredDirectories();
   for (let i = 0; i <= PREFERRED_DIRECTORIES_MAX; i++) preferred.set(`t-${i}`, a);

@@ -46,7 +46,7 @@ Deno.test("directory reports: many assignments are split into bounded requests",
   assertEquals(sent.map(({ length }) => length), [2250, 2250, 500]);
 });
 
-Deno.test("directory reports: nothing is retried after the stop", async () => {
+Deno.test("directory reports: nothing is retried after stop()", async () => {
   const { reports, sent, passTime } = reportsWith(1);
   void reports.assign(to("a"));
   reports.stop();

@@ -76,7 +76,10 @@ export class ReplicaDirectories {
   /** Validates the target of AlterReplicaLogDirs. Throws `KafkaError`. */
   requireTarget(partition: TopicPartition, path: string): LogDirectory {
     if (!canHaveFuture(partition)) {
-      throw new KafkaError("INVALID_TOPIC_EXCEPTION", `The name of ${partition.topic} is too long`);
+      throw new KafkaError(
+        "INVALID_TOPIC_EXCEPTION",
+        `The topic name ${partition.topic} is too long.`,
+      );
     }
     return requireDirectory(this.options.logs.directories, path);
   }
@@ -86,7 +89,7 @@ export class ReplicaDirectories {
     this.preferred.set(partitionDirectoryName(partition), directory);
   }
 
-  /** Queues a correction if `image` has the replica in another directory than its log is in. */
+  /** Queues a correction if the directory in `image` differs from the log's actual directory. */
   check(partition: Partition, image: PartitionImage): void {
     const { log } = partition;
     // During a move the controller learns the target directory first.
@@ -127,7 +130,10 @@ export class ReplicaDirectories {
     if (logs.directoryIdOf(log) === directory.id) return;
     const offline = logs.directories.find(({ isOffline }) => isOffline);
     if (offline !== undefined) {
-      throw new KafkaError("KAFKA_STORAGE_ERROR", `Nothing moves while ${offline.path} is offline`);
+      throw new KafkaError(
+        "KAFKA_STORAGE_ERROR",
+        `Cannot move replicas while log directory ${offline.path} is offline`,
+      );
     }
     this.moves.begin(log, directory);
   }
@@ -149,13 +155,13 @@ export class ReplicaDirectories {
     }
   }
 
-  private resumeMove(log: PartitionLog, folder: LogFolder): void {
+  private resumeMove(log: PartitionLog, futureDir: LogFolder): void {
     try {
-      this.moves.resume(log, folder);
+      this.moves.resume(log, futureDir);
     } catch (error) {
-      this.options.logger.error("the move of a replica does not go on", {
+      this.options.logger.error("failed to resume replica move", {
         log: log.name,
-        folder: folderPath(folder),
+        folder: folderPath(futureDir),
         error: error instanceof Error ? error.message : String(error),
       });
     }

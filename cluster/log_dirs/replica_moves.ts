@@ -1,9 +1,9 @@
 /**
- * Moves of this node's replicas between its log directories (KIP-113), as `ReplicaAlterLogDirsThread`
- * makes them in Kafka: what the log has is copied into a future log in the other directory, piece by
- * piece between the turns of the event loop; once that has caught up the controller is told where the
- * replica will lie (KIP-858); when it knows, and the copy has everything, the copy takes the log's
- * place within one turn.
+ * Moves replicas between this broker's log directories (KIP-113; `ReplicaAlterLogDirsThread` in
+ * Kafka). The log is copied incrementally to a future log in the target directory. Once that has
+ * caught up, the new directory is reported to the controller (KIP-858). When the assignment is
+ * committed and the copy is complete, the future log replaces the current log within one event loop
+ * iteration.
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { isDiskFailure } from "../../lib/fs/files.ts";
@@ -17,50 +17,50 @@ import type { LogManager } from "../../storage/manager/log_manager.ts";
 import type { DirectoryAssignment } from "./directory_reports.ts";
 import type { ReplicationQuota } from "../replication/replication_quota.ts";
 
-/** How much is copied in one turn of the event loop, at most, in bytes, but for the last piece. */
+/** Bytes to copy per event loop iteration. The last chunk may exceed the limit. */
 export const STEP_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface ReplicaMovesOptions {
   readonly logs: LogManager;
   readonly clock: Clock;
   readonly logger: LogOutput;
-  /** Runs something in a later turn of the event loop. */
+  /** Runs a function in a later event loop iteration. */
   readonly later: (run: () => void) => void;
   readonly quota: ReplicationQuota;
-  /** How many moves go on at one time. */
+  /** Maximum number of concurrent moves. */
   readonly movesMax: () => number;
-  /** How long a move waits that was throttled or has failed, in milliseconds. */
+  /** Delay before a throttled or failed move continues. */
   readonly backoffMs: () => number;
-  /** Tells the controller where a replica lies; fulfils once that is committed. */
+  /** Reports a replica's directory to the controller and resolves once it is committed. */
   readonly assign: (assignment: DirectoryAssignment) => Promise<void>;
-  /** The same without waiting for it. */
+  /** Like `assign`, but does not wait. */
   readonly report: (assignment: DirectoryAssignment) => void;
-  /** A log has taken another's place. */
+  /** Called when a future log has replaced the current log. */
   readonly onReplaced: (old: PartitionLog, log: PartitionLog) => void;
 }
 
-/** What the controller knows of a move. */
-type Told = "no" | "asked" | "yes";
+/** The state of a move's AssignReplicasToDirs request. */
+type AssignmentState = "unsent" | "inFlight" | "committed";
 
 interface Move {
   readonly log: PartitionLog;
   readonly directory: LogDirectory;
   /** The id of the directory that the log is in. It is no longer known once that directory fails. */
   readonly sourceId: string;
-  told: Told;
+  told: AssignmentState;
   /** True once an assignment was sent. A request that failed may still have been committed. */
   mayBeAssigned: boolean;
   isOver: boolean;
   pause: Timer | null;
-  /** What came in the way last. */
+  /** The last error message, used to avoid logging it repeatedly. */
   problem: string;
 }
 
 export class ReplicaMoves {
-  /** By partition (`TOPIC-N`). */
+  /** Keyed by `TOPIC-N`. */
   private readonly moves = new Map<string, Move>();
   private readonly underWay = new Set<Move>();
-  /** Those that have something to do, in turn. */
+  /** Round-robin queue of the moves that can make progress. */
   private ready: Move[] = [];
   private isScheduled = false;
   private readonly share: LoopShare;
@@ -70,34 +70,36 @@ export class ReplicaMoves {
     this.share = new LoopShare(options.clock);
   }
 
-  /** The directory that a log is on its way to. */
+  /** Returns the target directory if the log is being moved. */
   targetOf(log: PartitionLog): LogDirectory | undefined {
     return this.moves.get(log.name)?.directory;
   }
 
-  /** Begins to move a log. Throws what the disk throws, KAFKA_STORAGE_ERROR for an offline log. */
+  /**
+   * Starts moving a log. Throws file system errors, and KAFKA_STORAGE_ERROR if the log is offline.
+   */
   begin(log: PartitionLog, directory: LogDirectory): void {
     const { logs, logger } = this.options;
     logs.futures.create(log, directory, copyStart(log));
-    logger.info("replica is being moved", { log: log.name, to: directory.path });
+    logger.info("started moving replica", { log: log.name, to: directory.path });
     this.add(log, directory);
   }
 
   /**
-   * Goes on with a move that an earlier run began; a copy that is damaged, or has what the log has not,
-   * is begun anew. Throws what the disk throws.
+   * Resumes a move after a restart. Starts over if the future log is corrupt or has diverged from
+   * the current log. Throws file system errors.
    */
-  resume(log: PartitionLog, folder: LogFolder): void {
+  resume(log: PartitionLog, futureDir: LogFolder): void {
     const { logs, logger } = this.options;
-    const { directory } = folder;
-    const copy = this.openCopy(log, folder);
-    // Before anything is written in the place of what the log has lost, if it has.
+    const { directory } = futureDir;
+    const copy = this.openCopy(log, futureDir);
+    // Check now, before new appends reuse any offsets that the current log lost in a crash.
     if (copy === null || !isPrefixOf(copy, log) || this.mayMissCompaction(copy, log)) {
-      if (copy === null) logs.folders.giveUp(folder);
+      if (copy === null) logs.folders.giveUp(futureDir);
       else logs.futures.drop(log.partition);
       return this.begin(log, directory);
     }
-    logger.info("the move of a replica goes on", {
+    logger.info("resumed moving replica", {
       log: log.name,
       to: directory.path,
       offset: copy.logEndOffset,
@@ -114,16 +116,16 @@ export class ReplicaMoves {
     return (source?.cleanedOffset(log) ?? 0) > copy.logEndOffset;
   }
 
-  /** The copy in a folder, or null where it cannot be used. Throws what the disk throws. */
-  private openCopy(log: PartitionLog, folder: LogFolder): PartitionLog | null {
+  /** Opens the future log, or returns null if it is corrupt. Throws on a disk failure. */
+  private openCopy(log: PartitionLog, futureDir: LogFolder): PartitionLog | null {
     const { logs, logger } = this.options;
     try {
-      return logs.futures.open(log, folder);
+      return logs.futures.open(log, futureDir);
     } catch (error) {
       if (isDiskFailure(error)) throw error;
-      logger.warn("the copy of a log is damaged; it is begun anew", {
+      logger.warn("future log is corrupt; restarting the move", {
         log: log.name,
-        folder: folderPath(folder),
+        folder: folderPath(futureDir),
         error: error instanceof Error ? error.message : String(error),
       });
       return null;
@@ -136,7 +138,7 @@ export class ReplicaMoves {
       log,
       directory,
       sourceId,
-      told: "no",
+      told: "unsent",
       mayBeAssigned: false,
       isOver: false,
       pause: null,
@@ -145,7 +147,7 @@ export class ReplicaMoves {
     this.fill();
   }
 
-  /** Gives up a move; the controller is told, if it knew, that the replica stays where it is. */
+  /** Cancels a move, and reverts the directory assignment if it may have reached the controller. */
   cancel(log: PartitionLog): void {
     const move = this.moves.get(log.name);
     if (move === undefined) return;
@@ -158,7 +160,10 @@ export class ReplicaMoves {
     if (mayBeAssigned) this.options.report(assignment(log, sourceId));
   }
 
-  /** The disk has failed under a log; what is left of its move is of no use until the next start. */
+  /**
+   * Handles a disk failure of the current or the future log. The move cannot continue until a
+   * restart.
+   */
   logFailed(log: PartitionLog): void {
     const move = this.moves.get(log.name);
     if (move === undefined) return;
@@ -168,7 +173,7 @@ export class ReplicaMoves {
     this.revertAssignment(move);
   }
 
-  /** The partition is given up. */
+  /** Ends the move of a partition that is being removed from this broker. */
   forget(log: PartitionLog): void {
     const move = this.moves.get(log.name);
     if (move !== undefined) this.end(move);
@@ -176,7 +181,7 @@ export class ReplicaMoves {
     if (log.isOffline) this.options.logs.futures.drop(log.partition);
   }
 
-  /** Begins nothing any more. What was copied is gone on with after the next start. */
+  /** Stops all moves. They resume after a restart. */
   stop(): void {
     this.stopped = true;
     for (const move of this.moves.values()) this.end(move);
@@ -190,7 +195,7 @@ export class ReplicaMoves {
     this.fill();
   }
 
-  /** As many as may go on at one time do, by the names of their partitions, as in Kafka. */
+  /** Starts waiting moves up to the concurrency limit, in partition order as in Kafka. */
   private fill(): void {
     if (this.stopped) return;
     const free = Math.max(1, this.options.movesMax()) - this.underWay.size;
@@ -237,11 +242,11 @@ export class ReplicaMoves {
     this.share.endStep(() => this.recordsLeft());
   }
 
-  /** How many records the moves that go on have to copy. */
+  /** Returns the number of records that the running moves have left to copy. */
   private recordsLeft(): number {
     let left = 0;
-    for (const { log, pause } of this.underWay) {
-      if (pause !== null) continue;
+    for (const { log, pause: backoffTimer } of this.underWay) {
+      if (backoffTimer !== null) continue;
       const copy = this.options.logs.futures.of(log.partition)?.log;
       if (copy !== undefined) left += log.logEndOffset - copy.logEndOffset;
     }
@@ -253,7 +258,7 @@ export class ReplicaMoves {
     const { log, directory } = move;
     const { log: copy } = logs.futures.of(log.partition)!;
     // The copy takes over the log's producer state, which is incomplete during a truncation.
-    if (move.told === "yes") log.finishTruncation();
+    if (move.told === "committed") log.finishTruncation();
     if (!isPrefixOf(copy, log)) {
       this.cancel(log);
       return this.begin(log, directory);
@@ -270,13 +275,13 @@ export class ReplicaMoves {
   }
 
   private caughtUp(move: Move, copy: PartitionLog): void {
-    if (move.told === "no") this.tell(move, copy);
-    else if (move.told === "yes") this.replace(move);
+    if (move.told === "unsent") this.tell(move, copy);
+    else if (move.told === "committed") this.replace(move);
   }
 
-  /** Brings the bulk of the copy to the device, then tells the controller where the replica will be. */
+  /** Fsyncs the bulk of the future log, then reports the target directory to the controller. */
   private tell(move: Move, copy: PartitionLog): void {
-    move.told = "asked";
+    move.told = "inFlight";
     copy.sync()
       .then(() => {
         if (move.isOver) return;
@@ -285,12 +290,12 @@ export class ReplicaMoves {
       })
       .then(
         () => {
-          move.told = "yes";
+          move.told = "committed";
           this.continue(move);
         },
         (error) => {
           if (move.isOver) return;
-          move.told = "no";
+          move.told = "unsent";
           this.noteProblem(move, error);
           this.continueLater(move);
         },
@@ -318,13 +323,13 @@ export class ReplicaMoves {
   }
 
   private noteProblem(move: Move, error: unknown): void {
-    const problem = error instanceof Error ? error.message : String(error);
-    if (move.problem === problem) return;
-    move.problem = problem;
-    this.options.logger.error("the move of a replica does not get on", {
+    const errorMessage = error instanceof Error ? error.message : String(error);
+    if (move.problem === errorMessage) return;
+    move.problem = errorMessage;
+    this.options.logger.error("failed to move replica", {
       log: move.log.name,
       to: move.directory.path,
-      error: problem,
+      error: errorMessage,
     });
   }
 }

@@ -1,6 +1,7 @@
 /**
- * A node that is killed, or loses its power, before any file operation of a move: after the next start
- * every acknowledged record is there once, in order, and the move comes to an end.
+ * Kills the broker, or simulates a power failure, before each file operation of a move. After a
+ * restart, every acknowledged record must be present exactly once and in order, and the move must
+ * finish.
  */
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
@@ -15,7 +16,7 @@ import { partition, TestReplicas, topic } from "../testing/test_replicas.ts";
 
 const DIRECTORIES = ["/a", "/b"];
 const PRODUCER = 7;
-/** So that the log has several segments before the move and rolls in it. */
+/** Enough for the log to have several segments before the move. */
 const BATCHES_BEFORE = 6;
 const RECORDS_PER_BATCH = 3;
 
@@ -30,18 +31,18 @@ function configs(values: Record<string, string>): MetadataRecord[] {
   );
 }
 
-/** What a life of the node leaves. */
-interface Left {
+/** The state that survives a crash. */
+interface CrashState {
   readonly files: MemoryFiles;
-  /** What the controller has committed by then. */
+  /** The metadata records committed before the crash. */
   readonly committed: readonly MetadataRecord[];
-  /** How many batches were acknowledged. */
+  /** The number of acknowledged batches. */
   readonly acknowledged: number;
   readonly died: boolean;
 }
 
-/** Writes numbered batches, acknowledged as acks=all is. */
-class Writer {
+/** Produces numbered batches with acks=all. */
+class Producer {
   private sent = 0;
   acknowledged = 0;
 
@@ -63,12 +64,12 @@ class Writer {
   }
 }
 
-/** Moves a log while it is written, until the disk has been asked `operations` times. */
-async function live(
+/** Moves a log while producing to it, and crashes after `operations` file operations. */
+async function runUntilCrash(
   operations: number,
   settings: Record<string, string>,
-  leave: (files: MemoryFiles) => MemoryFiles,
-): Promise<Left> {
+  crash: (files: MemoryFiles) => MemoryFiles,
+): Promise<CrashState> {
   const node = new TestReplicas(new MemoryFiles(), DIRECTORIES, new BrokerConfig(new Map()));
   node.start(
     topic("t"),
@@ -76,21 +77,21 @@ async function live(
     ...configs(settings),
   );
   node.logs.manager.start();
-  const writer = new Writer(node);
+  const producer = new Producer(node);
   for (let i = 0; i < BATCHES_BEFORE; i++) {
-    writer.send();
+    producer.send();
     await node.endTurn();
     if (i % 2 === 1) node.logs.clock.advance(60_000);
   }
-  writer.look();
-  let left = operations;
-  let died: Left | null = null;
+  producer.look();
+  let remaining = operations;
+  let died: CrashState | null = null;
   node.files.failure = () => {
-    if (died === null && left-- === 0) {
+    if (died === null && remaining-- === 0) {
       died = {
-        files: leave(node.files),
+        files: crash(node.files),
         committed: [...node.committed],
-        acknowledged: writer.acknowledged,
+        acknowledged: producer.acknowledged,
         died: true,
       };
     }
@@ -98,70 +99,73 @@ async function live(
   };
   try {
     node.replicas.alterLogDirectory("t", 0, "/b");
-    for (let turns = 0; turns < 8 && died === null; turns++) {
-      writer.send();
+    for (let iteration = 0; iteration < 8 && died === null; iteration++) {
+      producer.send();
       await node.endTurn();
-      if (died === null) writer.look();
-      if (turns === 5) node.logs.clock.advance(60_000);
+      if (died === null) producer.look();
+      if (iteration === 5) node.logs.clock.advance(60_000);
     }
   } catch (error) {
     if (died === null) throw error;
   }
   node.files.failure = () => null;
   return died ?? {
-    files: leave(node.files),
+    files: crash(node.files),
     committed: [...node.committed],
-    acknowledged: writer.acknowledged,
+    acknowledged: producer.acknowledged,
     died: false,
   };
 }
 
-/** Starts the node again, holds its log against what was acknowledged, and lets the move end. */
-async function check(left: Left, operations: number): Promise<string> {
-  const node = new TestReplicas(left.files, DIRECTORIES, new BrokerConfig(new Map()));
-  const folders = () =>
+/**
+ * Restarts the broker, checks that no acknowledged record is lost, and waits for the move to
+ * finish.
+ */
+async function check(remaining: CrashState, operations: number): Promise<string> {
+  const node = new TestReplicas(remaining.files, DIRECTORIES, new BrokerConfig(new Map()));
+  const partitionDirs = () =>
     DIRECTORIES.flatMap((path) => node.folders(path).map((name) => [path, name]));
-  const found = folders().map(([path, name]) => `${path}/${name.replace(/\.[0-9a-f]+/, "")}`)
+  const found = partitionDirs().map(([path, name]) => `${path}/${name.replace(/\.[0-9a-f]+/, "")}`)
     .join(" ");
-  node.start(...left.committed);
+  node.start(...remaining.committed);
   node.logs.manager.start();
   const expected = (count: number) => Array.from({ length: count }, (_, i) => `${PRODUCER}:${i}`);
   const before = node.values("t");
   const where = `killed before operation ${operations}: ${found}`;
-  assert(before.length >= left.acknowledged * RECORDS_PER_BATCH, where);
+  assert(before.length >= remaining.acknowledged * RECORDS_PER_BATCH, where);
   assertEquals(before, expected(before.length), where);
-  const to = found === "/a/t-0" ? "/a" : "/b"; // Without a copy there is no move to go on with.
+  const to = found === "/a/t-0" ? "/a" : "/b"; // Without a future log there is no move to resume.
   await node.until(() => node.replicas.require("t", 0).log.directory === `${to}/t-0`);
   assertEquals(node.values("t"), expected(before.length), where);
-  // What comes next has its place, and what was there is known.
+  // The log end offset and producer state must have survived.
   const replica = node.replicas.require("t", 0);
   const next = producerBatch(PRODUCER, 0, before.length, { count: 1 });
   assertEquals(replica.append(next.bytes, "client", 1).firstOffset, before.length, where);
   await node.endTurn();
   assertEquals(node.assignedDirectory, `id-of-${to}`, where);
   node.logs.clock.advance(60_000);
-  assertEquals(folders(), [[to, "t-0"]], where);
+  assertEquals(partitionDirs(), [[to, "t-0"]], where);
   node.logs.manager.abandon();
   return found;
 }
 
-async function everywhere(
+async function crashAtEveryOperation(
   settings: Record<string, string>,
-  leave: (files: MemoryFiles) => MemoryFiles,
+  crash: (files: MemoryFiles) => MemoryFiles,
 ): Promise<Set<string>> {
   const outcomes = new Set<string>();
   for (let operations = 0;; operations++) {
-    const left = await live(operations, settings, leave);
-    outcomes.add(await check(left, operations));
-    if (!left.died) break;
+    const remaining = await runUntilCrash(operations, settings, crash);
+    outcomes.add(await check(remaining, operations));
+    if (!remaining.died) break;
   }
   return outcomes;
 }
 
 const SEGMENTS = { "segment.ms": "50000", "file.delete.delay.ms": "1000" };
 
-Deno.test("killed before any file operation of a move, a node has lost and doubled nothing", async () => {
-  const outcomes = await everywhere(SEGMENTS, (files) => files.copy());
+Deno.test("moves: a kill before any file operation loses and duplicates no records", async () => {
+  const outcomes = await crashAtEveryOperation(SEGMENTS, (files) => files.copy());
   assertEquals(
     [...outcomes].sort(),
     [
@@ -174,10 +178,10 @@ Deno.test("killed before any file operation of a move, a node has lost and doubl
   );
 });
 
-Deno.test("without power before any file operation, with flush.messages=1, neither", async () => {
+Deno.test("moves: with flush.messages=1, a power failure before any file operation loses no records", async () => {
   const random = new SeededRandom(1);
   for (let round = 0; round < 3; round++) {
-    await everywhere(
+    await crashAtEveryOperation(
       { ...SEGMENTS, "flush.messages": "1" },
       (files) => files.afterPowerLoss(random),
     );

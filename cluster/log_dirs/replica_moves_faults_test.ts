@@ -15,7 +15,7 @@ const COMPACTED = {
   "delete.retention.ms": "0",
 };
 
-/** Appends a record in a segment of its own. A null value is a tombstone. */
+/** Appends a record and rolls the segment. A null value is a tombstone. */
 function put(node: TestReplicas, key: string, value: string | null): void {
   const record = { ...textRecord("", undefined, key), value: value === null ? null : bytes(value) };
   node.replicas.require("t", 0).append(buildBatch([record]), "client", 1);
@@ -45,16 +45,16 @@ function liveKeys(node: TestReplicas): string[] {
   return [...keys];
 }
 
-async function endTurns(node: TestReplicas, count = 20): Promise<void> {
+async function runIterations(node: TestReplicas, count = 20): Promise<void> {
   for (let i = 0; i < count; i++) await node.endTurn();
 }
 
 async function compact(node: TestReplicas): Promise<void> {
   node.logs.clock.advance(CLEANER_BACKOFF_MS);
-  await endTurns(node);
+  await runIterations(node);
 }
 
-/** Holds every assignment at the controller until the result is called. */
+/** Blocks all assignment requests until the returned function is called. */
 function holdAssignments(node: TestReplicas): () => void {
   const { promise, resolve } = Promise.withResolvers<void>();
   node.beforeAssignment = () => promise;
@@ -76,7 +76,7 @@ Deno.test("a move stops a compaction that is in progress, so a deleted key stays
   const release = holdAssignments(node);
   node.files.slowness = null;
   slowDisk.resolve();
-  await endTurns(node);
+  await runIterations(node);
   assertEquals(logOf(node).size, size);
   release();
   await node.until(isMoved(node, "/b"));
@@ -88,7 +88,7 @@ Deno.test("a copy that missed a compaction is not resumed, so a deleted key stay
   put(node, "deleted", "value");
   holdAssignments(node);
   move(node, "/b");
-  await endTurns(node);
+  await runIterations(node);
   // The node runs without the target directory, while the tombstone is written and removed.
   const without = node.crashed(["/a"]).start(...node.committed);
   without.logs.manager.start();
@@ -102,7 +102,7 @@ Deno.test("a copy that missed a compaction is not resumed, so a deleted key stay
   assertEquals(liveKeys(restored), ["a", "b", "c"]);
 });
 
-Deno.test("if the source directory fails during a move, the controller learns that the replica was there", async () => {
+Deno.test("if the source directory fails during a move, the assignment reverts to it", async () => {
   const node = nodeWith();
   node.append("t", "a");
   const release = holdAssignments(node);
@@ -113,7 +113,7 @@ Deno.test("if the source directory fails during a move, the controller learns th
   await node.endTurn();
   assertEquals(node.errorOf("t"), "KAFKA_STORAGE_ERROR");
   release();
-  await endTurns(node);
+  await runIterations(node);
   assertEquals(node.assignedDirectory, "id-of-/a");
 });
 
@@ -125,10 +125,10 @@ Deno.test("a move that is canceled after its assignment timed out reverts the as
     throw new KafkaError("REQUEST_TIMED_OUT");
   };
   move(node, "/b");
-  await endTurns(node);
+  await runIterations(node);
   move(node, "/a");
   node.logs.clock.advance(60_000);
-  await endTurns(node);
+  await runIterations(node);
   // The request that timed out may have been committed.
   assertEquals(node.assigned.at(-1)![0].directoryId, "id-of-/a");
 });
@@ -144,7 +144,8 @@ Deno.test("a copy does not replace a log whose truncation is still rebuilding th
   move(node, "/b");
   await node.until(() => node.assigned.length > 0);
   release();
-  await settle(); // The controller knows the new directory, and the swap is due in the next turn.
+  // The assignment is committed, and the swap is due in the next event loop iteration.
+  await settle();
   node.append("t", "truncated");
   // The truncation yields after its first steps, as it does for a large log.
   const { clock } = node.logs;
@@ -156,7 +157,7 @@ Deno.test("a copy does not replace a log whose truncation is still rebuilding th
   truncation.then(() => isTruncated = true);
   clock.monotonic = () => monotonic() + elapsedMs;
   assert(!isTruncated);
-  await endTurns(node);
+  await runIterations(node);
   await node.until(() => (clock.advance(100), isTruncated && isMoved(node, "/b")()));
   assertEquals(replica.append(producerBatch(7, 0, 0).bytes, "client", 1).duplicate, true);
 });

@@ -23,7 +23,7 @@ import {
 import { TestReplicas, topic } from "../testing/test_replicas.ts";
 import { Deadline } from "../../lib/testing/wait.ts";
 
-Deno.test("moves: a log goes to another directory with all that it has", async () => {
+Deno.test("moves: a log moves to another directory with all of its records", async () => {
   const node = nodeWith();
   node.append("t", "a", "b");
   node.append("t", "c");
@@ -47,7 +47,7 @@ Deno.test("moves: a log goes to another directory with all that it has", async (
   assertEquals(again.assigned, []);
 });
 
-Deno.test("moves: the checkpoints of both directories follow", async () => {
+Deno.test("moves: update the checkpoints of both directories", async () => {
   const node = nodeWith();
   node.append("t", "a", "b", "c");
   node.replicas.require("t", 0).deleteRecords(2);
@@ -69,7 +69,7 @@ Deno.test("moves: the checkpoints of both directories follow", async () => {
   }
 });
 
-Deno.test("moves: what is written meanwhile comes along, whatever waits goes on", async () => {
+Deno.test("moves: concurrent appends are copied and acknowledged", async () => {
   const node = nodeWith();
   node.append("t", "0");
   move(node, "/b");
@@ -92,8 +92,8 @@ Deno.test("moves: what is written meanwhile comes along, whatever waits goes on"
   }
 });
 
-/** A disk on which syncing files of one folder takes until somebody allows it. */
-class SlowFolder extends MemoryFiles {
+/** A file system on which fsync under /a blocks until `allowed` resolves. */
+class SlowDirectory extends MemoryFiles {
   allowed: Promise<void> | null = null;
 
   override openExisting(path: string): FileHandle {
@@ -103,8 +103,8 @@ class SlowFolder extends MemoryFiles {
   }
 }
 
-Deno.test("moves: what waits for the device under the old log is told by the new one", async () => {
-  const files = new SlowFolder();
+Deno.test("moves: a write that awaits the old log's fsync is acknowledged by the new log", async () => {
+  const files = new SlowDirectory();
   const node = new TestReplicas(files, DIRECTORIES).start(
     topic("t"),
     placed("/a"),
@@ -127,22 +127,22 @@ Deno.test("moves: what waits for the device under the old log is told by the new
   assertEquals([replica.log.isOffline, node.values("t")], [false, ["a", "b"]]);
 });
 
-/** The disk as it is in the moment in which a log has taken another's place. */
-function whenMoved(node: TestReplicas, take: () => MemoryFiles): () => MemoryFiles {
-  let taken: MemoryFiles | null = null;
+/** Captures the file system at the moment the future log replaces the current log. */
+function whenMoved(node: TestReplicas, capture: () => MemoryFiles): () => MemoryFiles {
+  let captured: MemoryFiles | null = null;
   const replica = node.replicas.require("t", 0);
   replica.watch({
     partitionChanged() {
-      if (isMoved(node, "/b")()) taken ??= take();
+      if (isMoved(node, "/b")()) captured ??= capture();
     },
   });
-  return () => taken!;
+  return () => captured!;
 }
 
-Deno.test("moves: what is acknowledged with flush.messages=1 is on the device of the new directory", async () => {
+Deno.test("moves: with flush.messages=1, acknowledged records are fsynced in the new directory", async () => {
   const node = nodeWith({ "flush.messages": "1" });
   node.append("t", "a");
-  const taken = whenMoved(node, () => poweredOff(node));
+  const captured = whenMoved(node, () => poweredOff(node));
   const replica = node.replicas.require("t", 0);
   let acknowledged: number | null = null;
   node.beforeAssignment = async () => {
@@ -156,18 +156,18 @@ Deno.test("moves: what is acknowledged with flush.messages=1 is on the device of
     return isMoved(node, "/b")();
   });
   assertEquals(acknowledged, 0);
-  const later = node.crashed(DIRECTORIES, taken()).start(...node.committed);
+  const later = node.crashed(DIRECTORIES, captured()).start(...node.committed);
   assertEquals(later.values("t"), ["a", "b"]);
 });
 
-Deno.test("moves: records that were deleted do not come back by a kill right after the move", async () => {
+Deno.test("moves: deleted records stay deleted after a kill right after the move", async () => {
   const node = nodeWith();
   node.append("t", "a", "b", "c");
   node.replicas.require("t", 0).deleteRecords(2);
-  const taken = whenMoved(node, () => node.files.copy());
+  const captured = whenMoved(node, () => node.files.copy());
   move(node, "/b");
   await node.until(isMoved(node, "/b"));
-  const later = node.crashed(DIRECTORIES, taken()).start(...node.committed);
+  const later = node.crashed(DIRECTORIES, captured()).start(...node.committed);
   assertEquals(logOf(later).logStartOffset, 2);
 });
 
@@ -177,7 +177,7 @@ function poweredOff(node: TestReplicas): MemoryFiles {
   return files;
 }
 
-Deno.test("moves: readers of the old log come to an end, also where its files are not open", async () => {
+Deno.test("moves: reads of the old log can finish even if its files are closed", async () => {
   const node = nodeWith();
   node.append("t", "a", "b");
   const old = logOf(node);
@@ -191,7 +191,7 @@ Deno.test("moves: readers of the old log come to an end, also where its files ar
   assertEquals(node.files.paths.filter((path) => path.startsWith("/a/t-0")), []);
 });
 
-Deno.test("moves: duplicates are known in the new log, also of records that are gone", async () => {
+Deno.test("moves: the new log detects duplicates, even of deleted records", async () => {
   const node = nodeWith({ "segment.bytes": "1048576" });
   const replica = node.replicas.require("t", 0);
   for (let i = 0; i < 4; i++) replica.append(producerBatch(7, 0, i).bytes, "client", 1);
@@ -212,7 +212,7 @@ Deno.test("moves: duplicates are known in the new log, also of records that are 
   assertEquals([last.duplicate, last.firstOffset], [true, 4]);
 });
 
-Deno.test("moves: a log keeps its start, and leader epochs without a record", async () => {
+Deno.test("moves: preserve the log start offset and leader epochs without records", async () => {
   const node = nodeWith();
   node.append("t", "a", "b", "c");
   node.replicas.require("t", 0).deleteRecords(1);
@@ -232,7 +232,7 @@ Deno.test("moves: a log keeps its start, and leader epochs without a record", as
   assertEquals([logOf(again).logStartOffset, logOf(again).logEndOffset], [1, 3]);
 });
 
-Deno.test("moves: an empty log that does not begin at 0 still does not", async () => {
+Deno.test("moves: an empty log keeps its nonzero start offset", async () => {
   const node = nodeWith();
   node.append("t", "a", "b");
   node.replicas.require("t", 0).deleteRecords(2);
@@ -244,7 +244,7 @@ Deno.test("moves: an empty log that does not begin at 0 still does not", async (
   assertEquals([logOf(again).logStartOffset, logOf(again).logEndOffset], [2, 3]);
 });
 
-Deno.test("moves: records that are deleted while they are copied are not in the copy", async () => {
+Deno.test("moves: records deleted during the move are not in the new log", async () => {
   const node = nodeWith({ "segment.bytes": "1048576" });
   fill(node, 12, 1_000_000);
   move(node, "/b");
@@ -253,6 +253,6 @@ Deno.test("moves: records that are deleted while they are copied are not in the 
   assert(future().logEndOffset > 0 && future().logEndOffset < 9);
   node.replicas.require("t", 0).deleteRecords(10);
   await node.until(isMoved(node, "/b"));
-  node.logs.clock.advance(0); // Many segments are deleted in several turns.
+  node.logs.clock.advance(0); // Segments are deleted incrementally.
   assertEquals([logOf(node).logStartOffset, logOf(node).segments.first.baseOffset], [10, 10]);
 });

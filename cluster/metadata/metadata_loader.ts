@@ -1,6 +1,6 @@
 /**
- * Follows the metadata log and keeps the image of what is committed. Records of a metadata
- * transaction (KIP-868) count together, once it has ended.
+ * Replays the committed metadata log and maintains the current image. The records of a metadata
+ * transaction (KIP-868) are applied together when it ends.
  */
 import { atOnce, mapInSteps, type Pacer, type Steps } from "../../lib/async/pacer.ts";
 import { decodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
@@ -11,18 +11,20 @@ import { compareImages } from "../image/compare.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../image/metadata_image.ts";
 import { MetadataTransaction } from "./metadata_transaction.ts";
 
-/** What a new image was made of (`LoaderManifest`). */
+/** The source of a new image (`LoaderManifest`). */
 export type ImageOrigin = { readonly kind: "snapshot" } | {
   readonly kind: "log";
-  /** How many bytes of the log came in since the image before. */
+  /** Log bytes consumed since the previous image. */
   readonly bytes: number;
-  /** When the last batch was appended, in milliseconds since 1970. */
+  /** Append time of the last batch, as Unix time in milliseconds. */
   readonly timestampMs: number;
-  /** Whether it holds all of the log up to its offset: not, where a transaction has begun by then. */
+  /**
+   * False if a transaction is open, in which case the image lacks some records before its offset.
+   */
   readonly isComplete: boolean;
 };
 
-/** Told of every new image, in order. */
+/** Called for every new image, in order. */
 export type ImageListener = (
   image: MetadataImage,
   changes: ImageChanges,
@@ -36,19 +38,19 @@ export class MetadataLoader implements RaftListener {
   private bytesSinceImage = 0;
   private readonly listeners: ImageListener[] = [];
 
-  /** Without a pacer, what takes long is done at once. */
+  /** Without a pacer, batches are applied without yielding. */
   constructor(private readonly pacer?: Pacer) {}
 
   get image(): MetadataImage {
     return this.current;
   }
 
-  /** Calls `listener` for every image from now on. */
+  /** Registers a listener for all future images. */
   onImage(listener: ImageListener): void {
     this.listeners.push(listener);
   }
 
-  /** A snapshot stands for all of the log before its end, whatever was known of that. */
+  /** Replaces the current image with the contents of a snapshot. */
   handleSnapshot(id: SnapshotId, values: readonly Uint8Array[]): void {
     const records = values.map(decodeMetadataRecord);
     this.transaction = new MetadataTransaction();
@@ -80,7 +82,7 @@ export class MetadataLoader implements RaftListener {
   }
 
   handleLeaderChange(): void {
-    // Who leads is of no concern to the image.
+    // The image does not depend on the quorum leader.
   }
 
   private publish(image: MetadataImage, changes: ImageChanges, origin: ImageOrigin): void {

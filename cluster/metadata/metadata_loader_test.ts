@@ -19,7 +19,7 @@ const feature = (featureLevel: number) =>
 
 class TestLoader {
   readonly loader = new MetadataLoader();
-  /** Level and offset of every image that was told. */
+  /** The feature level and offset of every published image. */
   readonly told: [level: number | undefined, offset: number][] = [];
   readonly origins: ImageOrigin[] = [];
   private offset = 0;
@@ -65,7 +65,7 @@ function loaderOfTopics() {
   return { loader: test.loader, commit: test.commit.bind(test) };
 }
 
-Deno.test("loader: every committed batch makes an image, told in order", () => {
+Deno.test("MetadataLoader: publishes one image per committed batch, in order", () => {
   const test = new TestLoader();
   assertStrictEquals(test.loader.image, EMPTY_IMAGE);
   test.commit(feature(1), feature(2));
@@ -76,7 +76,7 @@ Deno.test("loader: every committed batch makes an image, told in order", () => {
   assertEquals(test.told.length, 3);
 });
 
-Deno.test("loader: a metadata transaction makes one image, at its end", () => {
+Deno.test("MetadataLoader: publishes a metadata transaction as one image when it ends", () => {
   const test = new TestLoader();
   test.commit(feature(1), metadataRecord("BeginTransactionRecord", 0, {}), feature(2));
   assertEquals(test.told, [[1, 2]]);
@@ -89,7 +89,7 @@ Deno.test("loader: a metadata transaction makes one image, at its end", () => {
   assertEquals(test.told.at(-1), [3, 7]);
 });
 
-Deno.test("loader: an image says what of the log it was made of, and whether of all of it", () => {
+Deno.test("MetadataLoader: reports each image's origin and whether it is complete", () => {
   const test = new TestLoader();
   const [begin, end] = [
     metadataRecord("BeginTransactionRecord", 0, {}),
@@ -108,20 +108,20 @@ Deno.test("loader: an image says what of the log it was made of, and whether of 
   ]);
 });
 
-Deno.test("loader: a snapshot stands for everything before it", () => {
-  const { loader, told } = new TestLoader();
+Deno.test("MetadataLoader: loads an image from a snapshot", () => {
+  const { loader, told: published } = new TestLoader();
   const values = [feature(1), feature(2)].map(encodeMetadataRecord);
   loader.handleSnapshot({ endOffset: 100, epoch: 4 }, values);
-  assertEquals(told, [[2, 99]]);
+  assertEquals(published, [[2, 99]]);
   assertEquals(loader.image.epoch, 4);
 });
 
-Deno.test("loader: a snapshot of another node takes away what it does not have", () => {
+Deno.test("MetadataLoader: a later snapshot removes the topics and configs that it lacks", () => {
   const { loader, commit } = loaderOfTopics();
   commit(topic(1, "gone"), partition(1), topic(2, "same"), partition(2), topic(3, "grows"));
   commit(config("gone"), config("same"), config("grows"));
   let changes: ImageChanges | null = null;
-  loader.onImage((_image, told) => void (changes = told));
+  loader.onImage((_image, published) => void (changes = published));
   const values = [topic(2, "same"), partition(2), topic(3, "grows"), partition(3), topic(4, "new")];
   loader.handleSnapshot(
     { endOffset: 100, epoch: 4 },
@@ -134,7 +134,7 @@ Deno.test("loader: a snapshot of another node takes away what it does not have",
   assertEquals([...configs], ["2/gone", "2/grows"]);
 });
 
-Deno.test("loader: a snapshot ends a transaction that is open", () => {
+Deno.test("MetadataLoader: a snapshot discards an open transaction", () => {
   const test = new TestLoader();
   test.commit(metadataRecord("BeginTransactionRecord", 0, {}), feature(9));
   test.loader.handleSnapshot({ endOffset: 2, epoch: 1 }, [feature(1)].map(encodeMetadataRecord));
@@ -142,7 +142,7 @@ Deno.test("loader: a snapshot ends a transaction that is open", () => {
   assertEquals(test.told.at(-1), [3, 2]);
 });
 
-Deno.test("loader: records of a newer Kafka and damaged ones are errors, not passed over", () => {
+Deno.test("MetadataLoader: throws on unknown and corrupt records", () => {
   const commit = (...bytes: number[]) => () =>
     new MetadataLoader().handleCommit({
       baseOffset: 0,
@@ -158,7 +158,7 @@ Deno.test("loader: records of a newer Kafka and damaged ones are errors, not pas
   assertThrows(commit(1, 2, 0, 5), DecodeError);
 });
 
-Deno.test("loader: Apache Kafka's own metadata log comes to the cluster that it had", async () => {
+Deno.test("MetadataLoader: replays a metadata log written by Apache Kafka", async () => {
   const files = new MemoryFiles();
   const prefix = "kafka/__cluster_metadata-0/";
   for (const [path, content] of await readTestArchive("kafka_4_3_1/logs.tar.gz")) {
@@ -200,7 +200,7 @@ Deno.test("loader: Apache Kafka's own metadata log comes to the cluster that it 
   assertEquals(image.controllers.get(1)!.endpoints[0].name, "CONTROLLER");
   assertEquals(image.nextProducerId, 1000);
   assertEquals([...image.configs.get("2/compacted")!.keys()].length, 6);
-  // It was shut down in order: nobody leads, the last replica is eligible.
+  // After a clean shutdown there is no leader, and the last replica is in the ELR.
   const { isr, elr, lastKnownElr, leader, leaderEpoch } = partitionOf(image, "none", 2)!;
   assertEquals([isr, elr, lastKnownElr, leader, leaderEpoch], [[], [1], [1], -1, 1]);
   assertEquals(partitionOf(image, "none", 0)!.directories, ["wKNRWo4DhcPg8WH6I9Erew"]);

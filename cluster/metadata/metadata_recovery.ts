@@ -40,7 +40,10 @@ const GAPS: RecoveryGaps = {
 /** Epochs are 32-bit integers. Recovery leaves half of their range for normal operation. */
 const EPOCH_MAX = 2 ** 30;
 
-/** Whether a recovery lies between two images. Elections alone do not advance the epoch that far. */
+/**
+ * Whether a recovery happened between two images. Elections alone do not advance the epoch that
+ * far.
+ */
 export function spansRecovery(before: MetadataImage, after: MetadataImage): boolean {
   return after.epoch - before.epoch > GAPS.raftEpoch / 2;
 }
@@ -93,7 +96,10 @@ export class MetadataRecovery {
     return this.member.known;
   }
 
-  /** The voters that recovery removes. Throws `DirectoryUnusableError` if this node is no voter, or the only one. */
+  /**
+   * Returns the voters that recovery removes. Throws `DirectoryUnusableError` if this node is not a
+   * voter or is the only one.
+   */
   otherVoterIds(): number[] {
     const { nodeId, known: { voterIds } } = this;
     if (!voterIds.includes(nodeId)) {
@@ -143,9 +149,12 @@ export class MetadataRecovery {
   }
 }
 
-/** Does what `cluster recover --apply` does, without locking the directory. */
-export async function recoverMetadata(world: OneLogOptions, dataDirectory: string): Promise<void> {
-  const recovery = new MetadataRecovery(world, dataDirectory);
+/** Equivalent to `cluster recover --apply`, but does not lock the directory. */
+export async function recoverMetadata(
+  environment: OneLogOptions,
+  dataDirectory: string,
+): Promise<void> {
+  const recovery = new MetadataRecovery(environment, dataDirectory);
   try {
     await recovery.apply();
   } finally {

@@ -60,7 +60,7 @@ Deno.test("recovery can be repeated after it failed at any disk operation", asyn
   }
 });
 
-Deno.test("recovery makes a replaced disk the voter, under its own directory id", async () => {
+Deno.test("recovery on a replaced disk registers the voter with the new directory ID", async () => {
   using quorum = await TestQuorum.started(new SeededRandom(2));
   const survivor = await stoppedMember(quorum);
   survivor.directoryId = CLUSTER_ID;
@@ -70,7 +70,7 @@ Deno.test("recovery makes a replaced disk the voter, under its own directory id"
   assertEquals(survivor.leads, true);
 });
 
-Deno.test("recovery of a static quorum keeps kraft.version 0, and rejects a node that is no voter", async () => {
+Deno.test("recovery of a static quorum keeps kraft.version 0 and rejects a non-voter", async () => {
   const voter = await TestVoter.started();
   await voter.node.append(RECORDS).committed;
   await voter.node.close();

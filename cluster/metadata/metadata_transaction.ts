@@ -1,6 +1,6 @@
 /**
- * Metadata transactions (KIP-868): the records between a beginning and its end count together once
- * the end has come, or never. With them what does not fit one batch is still written as a whole.
+ * Buffers the records of a metadata transaction (KIP-868) until it ends, and drops them if it
+ * aborts. Transactions make changes atomic that do not fit in one batch.
  */
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 
@@ -12,7 +12,7 @@ export class MetadataTransaction {
     return this.open !== null;
   }
 
-  /** Takes in records in the order of the log. Returns those that count from now on. */
+  /** Consumes records in log order and returns those that are ready to apply. */
   settle(records: Iterable<MetadataRecord>): MetadataRecord[] {
     const settled: MetadataRecord[] = [];
     for (const record of records) {

@@ -11,30 +11,30 @@ const feature = (featureLevel: number) =>
 
 const [A, B, C, D] = [1, 2, 3, 4].map(feature);
 
-/** What counts after each batch. */
+/** Returns the records released by each batch. */
 function settled(...batches: MetadataRecord[][]): MetadataRecord[][] {
   const transaction = new MetadataTransaction();
   return batches.map((batch) => transaction.settle(batch));
 }
 
-Deno.test("metadata transactions: records outside of one count at once", () => {
+Deno.test("MetadataTransaction: records outside a transaction are released immediately", () => {
   assertEquals(settled([A], [B, C]), [[A], [B, C]]);
 });
 
-Deno.test("metadata transactions: records of one count together, at its end", () => {
+Deno.test("MetadataTransaction: records in a transaction are released when it ends", () => {
   assertEquals(settled([BEGIN, A, B, END]), [[A, B]]);
   assertEquals(settled([BEGIN, A], [B], [END]), [[], [], [A, B]]);
 });
 
-Deno.test("metadata transactions: records of one that is aborted never count", () => {
+Deno.test("MetadataTransaction: records in an aborted transaction are dropped", () => {
   assertEquals(settled([BEGIN, A], [B, ABORT], [C]), [[], [], [C]]);
 });
 
-Deno.test("metadata transactions: what stands before and behind one in a batch counts at once", () => {
+Deno.test("MetadataTransaction: records before and after a transaction are released with their batch", () => {
   assertEquals(settled([A, BEGIN, B], [C, END, D]), [[A], [B, C, D]]);
 });
 
-Deno.test("metadata transactions: one is open from its beginning to its end", () => {
+Deno.test("MetadataTransaction: isOpen is true between the begin and the end or abort marker", () => {
   const transaction = new MetadataTransaction();
   const isOpen = (record: MetadataRecord) => {
     transaction.settle([record]);

@@ -1,10 +1,8 @@
 /**
- * Decides when a snapshot of the metadata is due, and writes it (`SnapshotGenerator` in Kafka): after
- * so many bytes of committed records, or so much time, since the last one. Where nothing is new there
- * is nothing to write.
+ * Writes a metadata snapshot once enough bytes have been committed or enough time has passed since
+ * the last one (`SnapshotGenerator` in Kafka). No snapshot is written without new records.
  *
- * The image does not change while it is written, so that can be done in steps, between which others have
- * their turn.
+ * Images are immutable, so a snapshot can be written incrementally, yielding to the event loop.
  */
 import { afterSockets, type Clock, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -32,7 +30,7 @@ export interface SnapshotGeneratorOptions {
   readonly intervalMs: number;
 }
 
-/** An image that no snapshot holds yet. */
+/** An image that has not been written to a snapshot yet. */
 interface Unsaved {
   readonly image: MetadataImage;
   readonly timestampMs: number;
@@ -50,14 +48,13 @@ export class SnapshotGenerator {
     this.lastSnapshotMs = options.clock.monotonic();
   }
 
-  /** Takes in a new image and what it was made of. */
   handleImage(image: MetadataImage, origin: ImageOrigin): void {
     if (origin.kind === "snapshot") {
       this.unsaved = null;
       return this.resetCounters();
     }
     this.bytes += origin.bytes;
-    // Of what a transaction has begun, a snapshot would lose the first part.
+    // A snapshot taken inside a transaction would lose the transaction's earlier records.
     this.unsaved = origin.isComplete ? { image, timestampMs: origin.timestampMs } : null;
     this.check();
   }
@@ -67,7 +64,7 @@ export class SnapshotGenerator {
     this.lastSnapshotMs = this.options.clock.monotonic();
   }
 
-  /** Writes a snapshot if one is due; otherwise sees to being called when time makes it due. */
+  /** Starts a snapshot if one is due, and otherwise sets a timer for the interval. */
   private check(): void {
     const { clock, bytesMax, intervalMs } = this.options;
     if (this.closed || this.running !== null || this.unsaved === null) return;
@@ -78,8 +75,10 @@ export class SnapshotGenerator {
       if (waitMs !== Infinity) this.timer ??= clock.schedule(waitMs, () => this.onTimer());
       return;
     }
-    const reason = this.bytes >= bytesMax ? `${this.bytes} bytes are new` : "it is time";
-    // The run begins in a later turn: by then a newer image may be there.
+    const reason = this.bytes >= bytesMax
+      ? `${this.bytes} bytes committed since the last snapshot`
+      : "snapshot interval elapsed";
+    // Start in a later event loop iteration, when a newer image may be available.
     this.running = new Promise<void>((resolve) => afterSockets(clock, resolve))
       .then(() => this.write(reason))
       .finally(() => {
@@ -110,15 +109,15 @@ export class SnapshotGenerator {
       await writer.freeze();
       logger.info("metadata snapshot written", { ...id, reason });
     } catch (error) {
-      // The log still holds everything; the next one is tried when it is due.
+      // The log still has all records. Retry when the next snapshot is due.
       this.unsaved ??= unsaved;
-      logger.error("metadata snapshot cannot be written", { ...id, error: String(error) });
+      logger.error("failed to write metadata snapshot", { ...id, error: String(error) });
     } finally {
       this.discard(writer);
     }
   }
 
-  /** Returns whether all records were written: not, where the node stops meanwhile. */
+  /** Returns false if the generator was closed before all records were written. */
   private *writeRecords(writer: SnapshotWriter, image: MetadataImage): Steps<boolean> {
     for (const record of imageRecords(image)) {
       if (this.closed) return false;
@@ -128,16 +127,18 @@ export class SnapshotGenerator {
     return true;
   }
 
-  /** A file that cannot be removed now is removed by the next start. */
+  /** A file that cannot be deleted now is deleted at the next startup. */
   private discard(writer: SnapshotWriter | null): void {
     try {
       writer?.discard();
     } catch (error) {
-      this.options.logger.warn("unfinished metadata snapshot stays", { error: String(error) });
+      this.options.logger.warn("failed to delete incomplete metadata snapshot", {
+        error: String(error),
+      });
     }
   }
 
-  /** Writes no more snapshots; fulfils once none is being written. */
+  /** Stops generating snapshots and resolves once none is in progress. */
   async close(): Promise<void> {
     this.closed = true;
     this.timer?.cancel();

@@ -27,10 +27,10 @@ const feature = (featureLevel: number) =>
 const BEGIN = metadataRecord("BeginTransactionRecord", 0, {});
 const END = metadataRecord("EndTransactionRecord", 0, {});
 
-/** What makes no snapshot by itself: neither bytes nor time. */
+/** Limits that never trigger a snapshot. */
 const NEVER = { bytesMax: Infinity, intervalMs: 0 };
 
-/** The same clock, which goes on by a millisecond whenever it is looked at. */
+/** Wraps a clock so that it advances by 1 ms on every monotonic read. */
 const ticking = (clock: ManualClock): Clock => ({
   now: () => clock.now(),
   schedule: (delayMs, run) => clock.schedule(delayMs, run),
@@ -40,13 +40,13 @@ const ticking = (clock: ManualClock): Clock => ({
   },
 });
 
-/** A voter whose committed records come to an image, and that to snapshots. */
+/** A single voter connected to a loader and a snapshot generator. */
 class TestGenerator {
   readonly voter: TestVoter;
   readonly loader = new MetadataLoader();
   readonly generator: SnapshotGenerator;
   readonly errors: string[] = [];
-  /** What is to be done in later turns. */
+  /** Callbacks deferred to later event loop iterations. */
   readonly later: (() => void)[] = [];
 
   private constructor(files: MemoryFiles, limits: { bytesMax: number; intervalMs: number }) {
@@ -79,27 +79,27 @@ class TestGenerator {
     await this.settle();
   }
 
-  /** Does what later turns are for, until nothing is left. Returns how many there were. */
+  /** Runs deferred callbacks until none remain, and returns how many ran. */
   async settle(): Promise<number> {
-    let turns = 0;
+    let iterations = 0;
     for (let idle = 0; idle < 20; idle++) {
       this.voter.clock.advance(0);
       const run = this.later.shift();
       if (run !== undefined) {
-        turns++;
+        iterations++;
         idle = 0;
         run();
       }
       await Promise.resolve();
     }
-    return turns;
+    return iterations;
   }
 
   get files(): MemoryFiles {
     return this.voter.files;
   }
 
-  /** Where the snapshots end. */
+  /** The end offsets of all snapshots. */
   get ends(): number[] {
     return listSnapshots(this.files, DIRECTORY).map(({ endOffset }) => endOffset);
   }
@@ -117,12 +117,12 @@ class TestGenerator {
   }
 }
 
-Deno.test("snapshots: one is written after so many bytes, named by the last record in it", async () => {
+Deno.test("SnapshotGenerator: writes a snapshot at the byte limit, named by its end offset", async () => {
   const test = await TestGenerator.started({ ...NEVER, bytesMax: 150 });
   await test.commit(feature(1));
   assertEquals(test.ends, []);
   await test.commit(feature(2));
-  // Offset 0 is the leader's own record.
+  // Offset 0 is the leader change record.
   assertEquals(test.ends, [3]);
   assertEquals(test.records(3).map(({ data }) => (data as { featureLevel: number }).featureLevel), [
     2,
@@ -134,7 +134,7 @@ Deno.test("snapshots: one is written after so many bytes, named by the last reco
   await test.close();
 });
 
-Deno.test("snapshots: one is written after so much time, where anything is new", async () => {
+Deno.test("SnapshotGenerator: writes a snapshot after the interval if there are new records", async () => {
   const test = await TestGenerator.started({ ...NEVER, intervalMs: 1000 });
   test.voter.clock.advance(10_000);
   await test.settle();
@@ -154,7 +154,7 @@ Deno.test("snapshots: one is written after so much time, where anything is new",
   await test.close();
 });
 
-Deno.test("snapshots: without a limit of time only bytes count", async () => {
+Deno.test("SnapshotGenerator: an interval of 0 disables time-based snapshots", async () => {
   const test = await TestGenerator.started(NEVER);
   await test.commit(feature(1));
   test.voter.clock.advance(1e9);
@@ -163,7 +163,7 @@ Deno.test("snapshots: without a limit of time only bytes count", async () => {
   await test.close();
 });
 
-Deno.test("snapshots: what a start found in the log counts, what it found in a snapshot does not", async () => {
+Deno.test("SnapshotGenerator: at startup, replayed log bytes count toward the limit but snapshot bytes do not", async () => {
   const limits = { ...NEVER, bytesMax: 300 };
   const first = await TestGenerator.started(limits);
   for (const level of [1, 2, 3]) await first.commit(feature(level));
@@ -177,7 +177,7 @@ Deno.test("snapshots: what a start found in the log counts, what it found in a s
   await third.close();
 });
 
-Deno.test("snapshots: none is taken of what a transaction has begun", async () => {
+Deno.test("SnapshotGenerator: writes no snapshot while a transaction is open", async () => {
   const test = await TestGenerator.started({ ...NEVER, bytesMax: 1 });
   await test.commit(feature(1), BEGIN, feature(2));
   await test.commit(feature(3));
@@ -187,7 +187,7 @@ Deno.test("snapshots: none is taken of what a transaction has begun", async () =
   await test.close();
 });
 
-Deno.test("snapshots: a large image is written in many steps, and is that of one moment", async () => {
+Deno.test("SnapshotGenerator: writes a large image incrementally and consistently", async () => {
   const test = await TestGenerator.started({ ...NEVER, bytesMax: 100_000 });
   const topics = (from: number, to: number) =>
     Array.from(
@@ -196,24 +196,24 @@ Deno.test("snapshots: a large image is written in many steps, and is that of one
     );
   const { node } = test.voter;
   await node.append(topics(0, 3000).map(encodeMetadataRecord)).committed;
-  // Each turn, something changes meanwhile.
-  let turns = 0;
+  // Commit more records between iterations.
+  let iterations = 0;
   for (let idle = 0; idle < 20; idle++) {
     test.voter.clock.advance(0);
     const run = test.later.shift();
     if (run !== undefined) {
       idle = 0;
       run();
-      if (turns++ < 10) {
+      if (iterations++ < 10) {
         const { committed } = node.append(
-          topics(3000 + turns, 3001 + turns).map(encodeMetadataRecord),
+          topics(3000 + iterations, 3001 + iterations).map(encodeMetadataRecord),
         );
         await committed;
       }
     }
     await Promise.resolve();
   }
-  assert(turns > 10, `${turns} turns`);
+  assert(iterations > 10, `${iterations} event loop iterations`);
   const [endOffset, ...more] = test.ends;
   assertEquals(more, []);
   const names = test.records(endOffset).map(({ data }) => (data as { name: string }).name);
@@ -224,7 +224,7 @@ Deno.test("snapshots: a large image is written in many steps, and is that of one
   await test.close();
 });
 
-Deno.test("snapshots: stopping gives up what is begun", async () => {
+Deno.test("SnapshotGenerator: close() discards a snapshot in progress", async () => {
   const test = await TestGenerator.started({ ...NEVER, bytesMax: 100_000 });
   const records = Array.from(
     { length: 3000 },
@@ -241,13 +241,13 @@ Deno.test("snapshots: stopping gives up what is begun", async () => {
   assertEquals([listLeftovers(test.files, DIRECTORY), test.ends], [[], []]);
 });
 
-Deno.test("snapshots: a disk that fails is reported, and the next one is tried when it is due", async () => {
+Deno.test("SnapshotGenerator: logs a disk failure and retries when the next snapshot is due", async () => {
   const test = await TestGenerator.started({ ...NEVER, intervalMs: 1000 });
   test.files.failure = (operation, path) =>
     operation === "sync" && path.endsWith(".part") ? new Error("the disk is full") : null;
   test.voter.clock.advance(1000);
   await test.commit(feature(1));
-  assertEquals(test.errors, ["metadata snapshot cannot be written"]);
+  assertEquals(test.errors, ["failed to write metadata snapshot"]);
   assertEquals([test.ends, listLeftovers(test.files, DIRECTORY)], [[], []]);
   test.files.failure = () => null;
   test.voter.clock.advance(1000);
@@ -256,7 +256,7 @@ Deno.test("snapshots: a disk that fails is reported, and the next one is tried w
   await test.close();
 });
 
-Deno.test("snapshots: with whatever happens between and after them, a start finds the same image", async () => {
+Deno.test("SnapshotGenerator: a restart restores the same image after random changes", async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const cluster = new RandomCluster(seed);
     for (let i = 0; i < 60; i++) cluster.step();

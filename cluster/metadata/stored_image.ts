@@ -1,4 +1,4 @@
-/** The metadata as the folder of a stopped node has it, read without touching anything. */
+/** Reads the metadata image from a stopped node's directory without modifying it. */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { segmentOffsets } from "../../raft/log/log_check.ts";
 import { findStart } from "../../raft/log/log_start.ts";
@@ -9,8 +9,8 @@ import type { MetadataImage } from "../image/metadata_image.ts";
 import { MetadataLoader } from "./metadata_loader.ts";
 
 /**
- * Replays the newest snapshot of a metadata log and what follows it. The log is its only voter's:
- * all of it is committed. Throws `MalformedFileError` where decisions are missing or damaged.
+ * Replays the latest snapshot and the log after it. Treats every record as committed, as it is for
+ * a single voter. Throws `MalformedFileError` if records are missing or corrupt.
  */
 export function readStoredImage(files: FileSystem, metadataLog: string): MetadataImage {
   const loader = new MetadataLoader();

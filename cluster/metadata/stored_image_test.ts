@@ -7,7 +7,7 @@ import { snapshotBytes } from "../../raft/log/snapshot.ts";
 import { readStoredImage } from "./stored_image.ts";
 import { idOf } from "../testing/test_cluster.ts";
 
-const FOLDER = "/data/__cluster_metadata-0";
+const DIRECTORY = "/data/__cluster_metadata-0";
 
 const topic = (number: number) =>
   metadataRecord("TopicRecord", 0, { name: `t${number}`, topicId: idOf(number) });
@@ -21,28 +21,28 @@ function batch(baseOffset: number, ...records: Records): Uint8Array {
 
 function log(files: MemoryFiles, baseOffset: number, ...batches: Uint8Array[]): void {
   const name = `${String(baseOffset).padStart(20, "0")}.log`;
-  files.put(`${FOLDER}/${name}`, new Uint8Array(batches.flatMap((bytes) => [...bytes])));
+  files.put(`${DIRECTORY}/${name}`, new Uint8Array(batches.flatMap((bytes) => [...bytes])));
 }
 
-const namesIn = (files: MemoryFiles) => [...readStoredImage(files, FOLDER).topicsByName.keys()];
+const namesIn = (files: MemoryFiles) => [...readStoredImage(files, DIRECTORY).topicsByName.keys()];
 
-Deno.test("stored image: all segments of the log are replayed, control records left out", () => {
+Deno.test("readStoredImage: replays all segments and skips control records", () => {
   const files = new MemoryFiles();
-  const place = { baseOffset: 0, leaderEpoch: 1, timestamp: 0 };
-  log(files, 0, leaderChangeBatch(1, [], 0, place), batch(1, topic(1), topic(2)));
+  const position = { baseOffset: 0, leaderEpoch: 1, timestamp: 0 };
+  log(files, 0, leaderChangeBatch(1, [], 0, position), batch(1, topic(1), topic(2)));
   log(files, 3, batch(3, metadataRecord("RemoveTopicRecord", 0, { topicId: idOf(1) }), topic(3)));
   assertEquals(namesIn(files), ["t2", "t3"]);
 });
 
-Deno.test("stored image: what the newest snapshot holds is not replayed again", () => {
+Deno.test("readStoredImage: skips records covered by the latest snapshot", () => {
   const files = new MemoryFiles();
   log(files, 0, batch(0, topic(1)), batch(1, topic(2)), batch(2, topic(3)));
   const removed = snapshotBytes([topic(2)].map(encodeMetadataRecord), 0);
-  files.put(`${FOLDER}/00000000000000000002-0000000001.checkpoint`, removed);
+  files.put(`${DIRECTORY}/00000000000000000002-0000000001.checkpoint`, removed);
   assertEquals(namesIn(files), ["t2", "t3"]);
 });
 
-Deno.test("stored image: a transaction counts once it has ended", () => {
+Deno.test("readStoredImage: applies a transaction only if it has ended", () => {
   const files = new MemoryFiles();
   const begin = metadataRecord("BeginTransactionRecord", 0, { name: "two" });
   const end = metadataRecord("EndTransactionRecord", 0, {});

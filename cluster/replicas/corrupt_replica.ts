@@ -8,7 +8,10 @@ import { NO_LEADER, type PartitionImage } from "../image/metadata_image.ts";
 import type { EpochEnd } from "./partition_reading.ts";
 import type { ComparedReplica } from "../replication/log_comparison.ts";
 
-/** No other log can contain a log whose end is unknown. */
+/**
+ * Used if the log end is unknown. It compares higher than any other, so no other log is assumed to
+ * contain this one.
+ */
 const UNKNOWN_END: EpochEnd = { epoch: 2 ** 31 - 1, endOffset: Infinity };
 
 export function isCorruption(error: unknown): boolean {

@@ -1,23 +1,28 @@
-/** What DeleteRecords does with a log. */
+/** Applies DeleteRecords to a log. */
 import { KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 
-/** The offset that stands for the high watermark. */
+/** The sentinel offset for the high watermark. */
 export const HIGH_WATERMARK = -1;
 
 /**
- * Lets a log begin at `offset`. Returns where it begins now. Throws `KafkaError` as DeleteRecords answers it.
+ * Advances the log start offset to `offset` and returns the new start offset. Throws `KafkaError`
+ * with the DeleteRecords error code.
  */
 export function deleteRecordsBefore(offset: number, log: PartitionLog): number {
   if (log.config.compact && !log.config.delete) {
     throw new KafkaError(
       "POLICY_VIOLATION",
-      `${log.name} is compacted; its records cannot be deleted by offset`,
+      `Records of partition ${log.name} can not be deleted due to the configured policy (the ` +
+        "topic is compacted)",
     );
   }
   const target = offset === HIGH_WATERMARK ? log.highWatermark : offset;
   if (!(target >= 0 && target < Infinity)) {
-    throw new KafkaError("OFFSET_OUT_OF_RANGE", `${log.name} cannot begin at offset ${offset}`);
+    throw new KafkaError(
+      "OFFSET_OUT_OF_RANGE",
+      `The offset ${offset} for partition ${log.name} is not valid`,
+    );
   }
   log.raiseLogStart(target);
   return log.logStartOffset;

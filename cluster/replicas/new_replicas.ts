@@ -1,6 +1,6 @@
 /**
- * New replicas whose logs are yet to be made: each takes a few files and a sync, and everybody would
- * wait while those of a thousand partitions are made.
+ * A queue of new replicas whose logs have not been created yet. Each log needs several files and an
+ * fsync, so creating a thousand in one go would block the event loop.
  */
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 
@@ -10,9 +10,9 @@ export class NewReplicas {
   private work: void | Promise<void> = undefined;
 
   constructor(
-    /** Makes the log of a replica, unless it is there by now, or not wanted any more. */
+    /** Creates a replica's log, unless it already exists or is no longer assigned. */
     private readonly makeLog: (topic: string, index: number) => void,
-    /** Called when none is waiting. */
+    /** Called when the queue becomes empty. */
     private readonly onMade: () => void,
   ) {}
 
@@ -30,19 +30,19 @@ export class NewReplicas {
     this.onMade();
   }
 
-  /** Makes some logs now, and the others while clients are served. */
+  /** Creates the queued logs incrementally, starting now. */
   makeInSteps(pacer: Pacer): void {
     if (this.isWorking) return;
     this.isWorking = true;
     this.work = pacer.run(this.make());
   }
 
-  /** Fulfils once the logs of all that are waiting are made; undefined where none is. */
+  /** Resolves once all queued logs are created. Undefined if none are queued. */
   get allMade(): Promise<void> | undefined {
     return (this.isWorking && this.work) || undefined;
   }
 
-  /** Makes none of those that are waiting. */
+  /** Drops all queued replicas. */
   clear(): void {
     this.waiting.clear();
   }

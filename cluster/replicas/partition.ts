@@ -1,9 +1,9 @@
 /**
- * One partition that this node has a replica of: its log, and what the controller decided about it.
+ * A local replica of a partition: its log and its state from the controller.
  *
- * A leader serves in the epoch that the metadata log gave it and in no other. The high watermark is
- * the smallest end offset of the in-sync set; it follows what is on file, and does not advance while
- * that set is smaller than `min.insync.replicas` asks for (KIP-966).
+ * A leader serves only in the epoch assigned by the metadata log. The high watermark is the
+ * smallest flushed end offset in the ISR, and does not advance while the ISR is smaller than
+ * `min.insync.replicas` (KIP-966).
  */
 import { type TopicTraffic, UNCOUNTED } from "../../metrics/topic_traffic.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -32,15 +32,15 @@ import { Leadership, type LeadershipHost } from "../replication/leadership.ts";
 
 export { NO_LEADER_EPOCH };
 
-/** acks that wait for the whole in-sync set. */
+/** The acks value that waits for the full ISR. */
 export const ACKS_ALL = -1;
 
-/** Told whenever readers may find more, or no longer anything, in a partition. */
+/** Notified when a partition has new data to read or its state changes. */
 export type PartitionWatcher = Watcher<Partition>;
 
-/** What partitions ask of their node. */
+/** The broker services that partitions depend on. */
 export interface PartitionHost extends LeadershipHost {
-  /** Whether the controller may take this node for gone, and have others lead. */
+  /** Whether the broker's session may have expired, so that its partitions may have failed over. */
   readonly isOutOfSession: boolean;
   /** Whether the node has stopped replicating and is about to close its logs. */
   readonly isStopped?: boolean;
@@ -48,14 +48,16 @@ export interface PartitionHost extends LeadershipHost {
 
 export class Partition extends Watchable {
   private epoch = NO_LEADER_EPOCH;
-  /** Where the log ended when this node began to lead in the present epoch. */
+  /** The log end offset when this broker became leader in the current epoch. */
   private epochStartOffset = 0;
-  /** Everything before it is on file, and on the device where the topic asks for that. */
+  /**
+   * Records before this offset are written to the page cache, and fsynced if the topic requires it.
+   */
   private flushedOffset: number;
   private state: PartitionImage | null = null;
-  /** Set while a follower's log is being cut: nothing may be appended until this fulfils. */
+  /** Set while a follower's log is being truncated. Nothing may be appended until it resolves. */
   cut: Promise<void> | null = null;
-  /** What a leader keeps of its followers; null where there are none. */
+  /** The leader's follower state, or null if this broker is not the leader or has no followers. */
   private leadership: Leadership | null = null;
   /** The first epoch of this node's uninterrupted leadership; infinite if it is not the leader. */
   private leaderSinceEpoch = Infinity;
@@ -77,14 +79,14 @@ export class Partition extends Watchable {
     return this.currentLog;
   }
 
-  /** The log lies in another directory now: this one has all that the old one had. */
+  /** Switches to the log's complete copy in another log directory. */
   replaceLog(log: PartitionLog): void {
     this.currentLog = log;
     log.onRetention = () => this.notify();
     this.notify();
   }
 
-  /** What the controller decided last. */
+  /** The latest partition state from the controller. */
   get image(): PartitionImage | null {
     return this.state;
   }
@@ -105,20 +107,19 @@ export class Partition extends Watchable {
     return this.state?.isr.length ?? 0;
   }
 
-  /** Replicas that must be in sync for a write with acks=all. */
+  /** The minimum ISR size for a write with acks=all. */
   get minInSync(): number {
     return Math.min(this.log.config.minInsyncReplicas, this.state?.replicas.length ?? 1);
   }
 
-  /** Whether enough replicas are in sync for a write with acks=all. */
+  /** Whether the ISR is large enough for a write with acks=all. */
   get takesAcksAll(): boolean {
     return this.inSyncCount >= this.minInSync;
   }
 
   /**
-   * Takes over the controller's decision. Decisions come in the order of the metadata log, but for one that
-   * this node has asked for: it may know that before the log tells it. A log that is offline stays what it
-   * was: nothing is done with it any more.
+   * Applies partition state from the controller. Updates arrive in metadata log order, except that
+   * an AlterPartition response can overtake the log. Updates are ignored if the log is offline.
    */
   applyImage(image: PartitionImage): void {
     if (this.log.isOffline) return this.leadership?.dropProposal();
@@ -160,47 +161,53 @@ export class Partition extends Watchable {
     this.leadership?.dropProposal();
   }
 
-  /** Whether the log is not being cut, or could be at once: a leader appends to it. */
+  /**
+   * Finishes any truncation in progress so that a leader can append. Returns false if that fails.
+   */
   private isWhole(): boolean {
     try {
       if (this.cut !== null) this.log.finishTruncation();
       return true;
     } catch {
-      return false; // Descriptors are short.
+      return false; // Out of file descriptors.
     }
   }
 
-  /** What was appended before `endOffset` is as safe as this node makes it. */
+  /** Records that everything before `endOffset` has reached its required local durability. */
   flushed(endOffset: number): void {
     if (this.log.isOffline) return;
-    const isMore = endOffset > this.flushedOffset;
-    if (isMore) this.flushedOffset = endOffset;
-    if (this.raiseHighWatermark() || isMore) this.notify();
+    const hasAdvanced = endOffset > this.flushedOffset;
+    if (hasAdvanced) this.flushedOffset = endOffset;
+    if (this.raiseHighWatermark() || hasAdvanced) this.notify();
   }
 
-  /** Whether all that was appended is as safe as this node makes it. */
+  /** Whether all appended records have reached their required local durability. */
   get isFlushed(): boolean {
     return this.flushedOffset >= this.log.logEndOffset;
   }
 
   /**
-   * Whether this leader hears neither the controller nor any follower: others lead by now, as far as it can know,
-   * and clients are to look for them.
+   * Whether this leader has lost contact with the controller and all followers. Leadership has
+   * probably moved, so clients should refresh their metadata.
    */
   get isCutOff(): boolean {
     return this.leadership !== null && this.host.isOutOfSession && !this.leadership.isHeard;
   }
 
-  /** Throws NOT_LEADER_OR_FOLLOWER where the leader is cut off. Followers may come back nevertheless. */
+  /**
+   * Throws NOT_LEADER_OR_FOLLOWER if the leader is isolated. Follower fetches skip this check so
+   * that they can reconnect.
+   */
   requireInTouch(): void {
     if (!this.isCutOff) return;
     throw new KafkaError(
       "NOT_LEADER_OR_FOLLOWER",
-      `Node ${this.host.nodeId} reaches neither the controller nor a follower of ${this.log.name}`,
+      `Broker ${this.host.nodeId} cannot reach the controller or any follower of ` +
+        `${this.log.name}`,
     );
   }
 
-  /** Appends what the leader of the present epoch has sent. Returns whether the log has grown. */
+  /** Appends records fetched from the current leader. Returns true if the log grew. */
   appendFetched(data: FetchedData): boolean {
     const { log } = this;
     const { logEndOffset, highWatermark, logStartOffset } = log;
@@ -209,18 +216,18 @@ export class Partition extends Watchable {
     return log.logEndOffset > logEndOffset;
   }
 
-  /** Has `work` cut the log. Settles as that does. */
+  /** Runs `work`, which truncates the log, and blocks appends until it settles. */
   cutBy(work: () => Promise<unknown>): Promise<void> {
-    const cut = work().then(() => {}).finally(() => {
+    const truncation = work().then(() => {}).finally(() => {
       this.flushedOffset = Math.min(this.flushedOffset, this.log.logEndOffset);
       this.cut = null;
       this.notify();
     });
-    this.cut = cut.catch(() => {});
-    return cut;
+    this.cut = truncation.catch(() => {});
+    return truncation;
   }
 
-  /** Without others, what this node has on file is what all have. */
+  /** Without followers, the high watermark is the flushed offset. */
   private raiseHighWatermark(): boolean {
     if (!this.isLeader || this.inSyncCount < this.minInSync) return false;
     const { log, leadership, flushedOffset } = this;
@@ -230,8 +237,8 @@ export class Partition extends Watchable {
   }
 
   /**
-   * A follower that has everything before `fetch.offset` fetches on. Throws NOT_LEADER_OR_FOLLOWER where
-   * this node does not lead it, or it has registered anew since (KIP-903).
+   * Records a follower's fetch, which acknowledges everything before `fetch.offset`. Throws
+   * NOT_LEADER_OR_FOLLOWER if this broker is not its leader or its broker epoch is stale (KIP-903).
    */
   followerFetched(replica: number, fetch: FollowerFetch): void {
     const { leadership, log } = this;
@@ -239,15 +246,16 @@ export class Partition extends Watchable {
     if (!leadership || !follower || this.host.isReplaced(replica, fetch.brokerEpoch)) {
       throw new KafkaError(
         "NOT_LEADER_OR_FOLLOWER",
-        `Broker ${replica} of epoch ${fetch.brokerEpoch} does not follow node ${this.host.nodeId}`,
+        `Replica ${replica} with broker epoch ${fetch.brokerEpoch} is not a recognized ` +
+          `follower of broker ${this.host.nodeId}`,
       );
     }
     // If another session skips this partition as idle, its next request must correct what a stale fetch reports.
     const { logStartOffset, hasSession } = follower;
-    const isNews = leadership.fetched(follower, fetch, log.logEndOffset);
+    const hasProgressed = leadership.fetched(follower, fetch, log.logEndOffset);
     const expanded = leadership.expandedBy(follower, log.highWatermark);
     if (expanded !== null) this.propose(expanded);
-    const isRaised = isNews && this.raiseHighWatermark();
+    const isRaised = hasProgressed && this.raiseHighWatermark();
     if (isRaised || hasSession || fetch.logStartOffset > logStartOffset) this.notify();
   }
 
@@ -256,18 +264,20 @@ export class Partition extends Watchable {
     return this.leadership?.find(replica);
   }
 
-  /** Where the last replica begins whose broker lives. */
+  /** The smallest log start offset of all live replicas. */
   get lowWatermark(): number {
     const { logStartOffset } = this.log;
     return this.leadership?.lowWatermark(logStartOffset) ?? logStartOffset;
   }
 
-  /** The followers in sync that have an offset; none where this node does not lead. */
+  /**
+   * Returns the in-sync followers that can serve `offset`. Empty if this broker is not the leader.
+   */
   followersWith(offset: number): readonly Follower[] {
     return this.leadership?.with(offset) ?? [];
   }
 
-  /** The process of a follower is gone: it leaves the in-sync set without the time it had to catch up. */
+  /** Removes a dead follower from the ISR without waiting for `replica.lag.time.max.ms`. */
   followerLost(replica: number): void {
     this.follower(replica)?.lost();
     this.shrinkInSync();
@@ -279,7 +289,7 @@ export class Partition extends Watchable {
     if (this.raiseHighWatermark() || this.leadership !== null) this.notify();
   }
 
-  /** Asks for an in-sync set without those that have lagged too long. */
+  /** Proposes an ISR without the followers that have lagged for too long. */
   shrinkInSync(): void {
     const shrunk = this.leadership?.shrunk(this.log.logEndOffset) ?? null;
     if (shrunk !== null && !this.log.isOffline) this.propose(shrunk);
@@ -287,30 +297,34 @@ export class Partition extends Watchable {
 
   private propose(isr: readonly number[]): void {
     const { topicId, index, leadership, state } = this;
-    leadership!.propose(isr, { topicId, index, image: state! }, (set) => {
-      // In another epoch the metadata log has the word.
-      if (set === null) this.followersChanged();
-      else if (set.leaderEpoch === this.epoch) this.applyImage({ ...this.state!, ...set });
+    leadership!.propose(isr, { topicId, index, image: state! }, (accepted) => {
+      // If the leader epoch has changed, wait for the metadata log to deliver the new state.
+      if (accepted === null) this.followersChanged();
+      else if (accepted.leaderEpoch === this.epoch) {
+        this.applyImage({ ...this.state!, ...accepted });
+      }
     });
   }
 
   /**
-   * Checks that the log can be used, the epoch that a client believes in, and that this node leads.
-   * Throws KAFKA_STORAGE_ERROR, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER.
+   * Checks that the log is online, that the client's leader epoch is current and, if `leaderOnly`,
+   * that this broker is the leader. Throws KAFKA_STORAGE_ERROR, FENCED_LEADER_EPOCH,
+   * UNKNOWN_LEADER_EPOCH or NOT_LEADER_OR_FOLLOWER.
    */
   requireServing(currentLeaderEpoch: number, leaderOnly: boolean): void {
     requireReadable(this.log, this.epoch, currentLeaderEpoch);
     if (leaderOnly && !this.isLeader) {
       throw new KafkaError(
         "NOT_LEADER_OR_FOLLOWER",
-        `Node ${this.host.nodeId} does not lead ${this.log.name} in epoch ${this.epoch}`,
+        `Leader not local for partition ${this.log.name} on broker ${this.host.nodeId} in ` +
+          `epoch ${this.epoch}`,
       );
     }
   }
 
   /**
-   * Appends a batch as the leader; `transaction` says how a transactional one comes to be written.
-   * Throws `KafkaError` as Produce answers it.
+   * Appends a batch as the leader. `transaction` is the context of a transactional batch. Throws
+   * `KafkaError` with the Produce error code.
    */
   append(
     bytes: Uint8Array,
@@ -320,13 +334,16 @@ export class Partition extends Watchable {
   ): AppendInfo {
     this.traffic.producing();
     this.requireServing(NO_LEADER_EPOCH, true);
-    if (this.host.isStopped) throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "The node has stopped");
-    // A coordinator has asked before it changed its state.
+    if (this.host.isStopped) {
+      throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "The broker is shutting down");
+    }
+    // A coordinator makes this check itself, before it changes its state.
     if (origin === "client" || acks === ACKS_ALL) this.requireInTouch();
     if (acks === ACKS_ALL && !this.takesAcksAll) {
       throw new KafkaError(
         "NOT_ENOUGH_REPLICAS",
-        `${this.inSyncCount} replicas of ${this.log.name} are in sync, ${this.minInSync} needed`,
+        `The size of the current ISR (${this.inSyncCount}) is insufficient to satisfy the ` +
+          `min.isr requirement of ${this.minInSync} for partition ${this.log.name}`,
       );
     }
     const info = this.log.appendAsLeader(bytes, this.epoch, origin, transaction);
@@ -334,19 +351,25 @@ export class Partition extends Watchable {
     return info;
   }
 
-  /** See `PartitionLog.beginVerification`. Throws `KafkaError` where this node does not lead. */
+  /** See `PartitionLog.beginVerification`. Throws `KafkaError` if this broker is not the leader. */
   beginVerification(batch: ProducedBy, bumpsEpoch: boolean): VerificationGuard | null {
     this.requireServing(NO_LEADER_EPOCH, true);
     return this.log.beginVerification(batch, bumpsEpoch);
   }
 
-  /** What became of an acks=1 write up to `offset`: done (NONE), failed, or null: not yet. */
+  /**
+   * Returns the error code of an acks=1 write that ends at `offset`, or null if it is still
+   * pending.
+   */
   localResult(offset: number): number | null {
     if (this.log.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR;
     return this.flushedOffset >= offset ? ErrorCode.NONE : null;
   }
 
-  /** What became of an acks=all write up to `offset`: done (NONE), failed, or null: not yet. */
+  /**
+   * Returns the error code of an acks=all write that ends at `offset`, or null if it is still
+   * pending.
+   */
   replicationResult(offset: number): number | null {
     if (this.log.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR;
     if (!this.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
@@ -358,35 +381,41 @@ export class Partition extends Watchable {
       : ErrorCode.NONE;
   }
 
-  /** The offset that a reader may read up to. */
+  /** Returns the exclusive upper bound for reads at this isolation level. */
   upperOffset(isolation: Isolation): number {
     return upperOffsetOf(this.log, isolation);
   }
 
-  /** Reads from the log. Throws `KafkaError` as Fetch answers it. */
+  /** Reads from the log. Throws `KafkaError` with the Fetch error code. */
   read(options: ReadOptions): ReadInfo {
     this.requireServing(options.currentLeaderEpoch, options.leaderOnly);
     return readLog(this.log, options);
   }
 
-  /** Where an epoch ends here; both -1 where nothing is known of it (`endOffsetForEpoch`). */
+  /**
+   * Returns the end offset of a leader epoch (`endOffsetForEpoch`). Both fields are -1 if it is
+   * unknown.
+   */
   epochEnd(epoch: number): EpochEnd {
     return epochEndOf(this.log, epoch);
   }
 
-  /** The epoch of the last record, or -1, and the offset after it. */
+  /** The latest leader epoch, or -1, and the log end offset. */
   get logEnd(): EpochEnd {
     return { epoch: this.log.leaderEpochs.latestEpoch, endOffset: this.log.logEndOffset };
   }
 
-  /** After an election the high watermark may lag: clients are not told of what is before it. */
+  /**
+   * True after an election until the high watermark reaches the epoch's start offset. Until then it
+   * may appear to have moved backward and must not be reported to clients.
+   */
   get isWatermarkLagging(): boolean {
     return this.epochStartOffset > this.log.highWatermark;
   }
 
   /**
-   * Lets the log begin at `offset` (-1: at the high watermark). Returns where it begins now.
-   * Throws `KafkaError` as DeleteRecords answers it.
+   * Advances the log start offset to `offset` (-1 for the high watermark) and returns the new start
+   * offset. Throws `KafkaError` with the DeleteRecords error code.
    */
   deleteRecords(offset: number): number {
     this.requireServing(NO_LEADER_EPOCH, true);

@@ -1,26 +1,25 @@
-/** Reading from a partition's log for clients and other replicas, and finding where their logs went another way. */
+/** Reads a partition's log for consumers and followers, and detects log divergence. */
 import { KafkaError } from "../../protocol/errors.ts";
 import { UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET } from "../../storage/log/leader_epochs.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogSlice } from "../../storage/log/log_slice.ts";
 import type { AbortedTransaction } from "../../storage/segment/transaction_index.ts";
 
-/** Up to where a reader may read (`FetchIsolation`). */
+/** The upper bound of a read (`FetchIsolation`). */
 export type Isolation = "logEnd" | "highWatermark" | "committed";
 
-/** A leader epoch that a client did not give. */
+/** The value for a leader epoch that the client did not specify. */
 export const NO_LEADER_EPOCH = -1;
 
-/** What a reader asks of a partition. */
 export interface ReadOptions {
   readonly offset: number;
   readonly bytesMax: number;
-  /** Return the first batch whole, even where it is larger than `bytesMax`. */
+  /** Return the first batch even if it is larger than `bytesMax`. */
   readonly minOneBatch: boolean;
   readonly isolation: Isolation;
-  /** The epoch the reader believes in, or -1. */
+  /** The leader epoch known to the fetcher, or -1. */
   readonly currentLeaderEpoch: number;
-  /** The epoch of the last record the reader has, or -1 (KIP-595's truncation on fetch). */
+  /** The epoch of the fetcher's last record, or -1. Used to detect divergence (KIP-595). */
   readonly lastFetchedEpoch: number;
   readonly leaderOnly: boolean;
 }
@@ -34,17 +33,17 @@ export interface ReadInfo {
   readonly highWatermark: number;
   readonly lastStableOffset: number;
   readonly logStartOffset: number;
-  /** Null where there is nothing to return. */
+  /** Null if there are no records to return. */
   readonly slice: LogSlice | null;
-  /** The aborted transactions in it; null for readers that do not ask for what is committed. */
+  /** The aborted transactions in the slice, or null unless the read is read_committed. */
   readonly abortedTransactions: readonly AbortedTransaction[] | null;
-  /** There is something, but its first batch does not fit what may be returned. */
+  /** True if there are records but the first batch exceeds `bytesMax`. */
   readonly tooLarge: boolean;
-  /** Set where the reader's log and this one went different ways. */
+  /** Set if the fetcher's log has diverged from this one. */
   readonly divergingEpoch: EpochEnd | null;
 }
 
-/** The offset that a reader may read up to. */
+/** Returns the exclusive upper bound for reads at this isolation level. */
 export function upperOffsetOf(log: PartitionLog, isolation: Isolation): number {
   if (isolation === "highWatermark") return log.highWatermark;
   return isolation === "committed" ? log.lastStableOffset : log.logEndOffset;
@@ -56,16 +55,20 @@ export function upperOffsetOf(log: PartitionLog, isolation: Isolation): number {
  */
 export function requireReadable(log: PartitionLog, epoch: number, clientEpoch: number): void {
   if (log.isOffline) {
-    throw new KafkaError("KAFKA_STORAGE_ERROR", `${log.name} is in an offline directory`);
+    throw new KafkaError(
+      "KAFKA_STORAGE_ERROR",
+      `Partition ${log.name} is in an offline log directory`,
+    );
   }
   if (clientEpoch === NO_LEADER_EPOCH || clientEpoch === epoch) return;
   throw new KafkaError(
     clientEpoch < epoch ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH",
-    `${log.name} is in leader epoch ${epoch}, not ${clientEpoch}`,
+    `The request's leader epoch ${clientEpoch} does not match the current leader epoch ` +
+      `${epoch} of ${log.name}`,
   );
 }
 
-/** Reads from the log. Throws `KafkaError` as Fetch answers it. */
+/** Reads from the log. Throws `KafkaError` with the Fetch error code. */
 export function readLog(log: PartitionLog, options: ReadOptions): ReadInfo {
   const { highWatermark, lastStableOffset, logStartOffset } = log;
   const divergingEpoch = divergence(log, options);
@@ -98,19 +101,24 @@ function divergence(log: PartitionLog, { lastFetchedEpoch, offset }: ReadOptions
   if (end.endOffset === UNDEFINED_EPOCH_OFFSET || end.epoch === UNDEFINED_EPOCH) {
     throw new KafkaError(
       "OFFSET_OUT_OF_RANGE",
-      `${log.name} knows nothing of epoch ${lastFetchedEpoch}`,
+      `Could not determine the end offset of the last fetched epoch ${lastFetchedEpoch} for ` +
+        `partition ${log.name}`,
     );
   }
   if (offset < log.logStartOffset) {
     throw new KafkaError(
       "OFFSET_OUT_OF_RANGE",
-      `${log.name} begins at ${log.logStartOffset}, after ${offset}`,
+      `Received request for offset ${offset} for partition ${log.name}, but the log start ` +
+        `offset is ${log.logStartOffset}`,
     );
   }
   return end.epoch < lastFetchedEpoch || end.endOffset < offset ? end : null;
 }
 
-/** Where an epoch ends in a log; both -1 where nothing is known of it (`endOffsetForEpoch`). */
+/**
+ * Returns the end offset of a leader epoch (`endOffsetForEpoch`). Both fields are -1 if it is
+ * unknown.
+ */
 export function epochEndOf(log: PartitionLog, epoch: number): EpochEnd {
   const end = log.leaderEpochs.endOffsetFor(epoch, log.logEndOffset);
   return end.endOffset === UNDEFINED_EPOCH_OFFSET

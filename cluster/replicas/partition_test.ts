@@ -15,7 +15,9 @@ const ACKS_ALL = -1;
 
 const errorOf = (run: () => unknown): ErrorName => assertThrows(run, KafkaError).errorName;
 
-/** What the controller decided: this node, 1, leads alone, changed as given. */
+/**
+ * Returns partition state with broker 1 as the leader and only replica, with the given overrides.
+ */
 function imageOf(fields: Partial<PartitionImage> = {}): PartitionImage {
   return {
     replicas: [1],
@@ -33,7 +35,7 @@ function imageOf(fields: Partial<PartitionImage> = {}): PartitionImage {
   };
 }
 
-/** A partition on node 1, and how often whoever waits there was woken. */
+/** A partition on broker 1 that counts watcher notifications. */
 class TestPartition {
   readonly test: TestLog;
   readonly partition: Partition;
@@ -52,7 +54,7 @@ class TestPartition {
     return this.test.log;
   }
 
-  /** Appends one batch; it is on file after `flush`. */
+  /** Appends one batch without flushing it. */
   append(...values: string[]) {
     return this.partition.append(textBatch(values), "client", ACKS_ONE);
   }
@@ -85,14 +87,14 @@ class TestPartition {
   }
 }
 
-Deno.test("partition: before the controller has decided, nobody leads", () => {
+Deno.test("Partition: has no leader before it receives state from the controller", () => {
   const { partition } = new TestPartition(null);
   assertEquals([partition.image, partition.leaderId, partition.leaderEpoch], [null, -1, -1]);
   assertEquals(partition.isLeader, false);
   assertEquals(errorOf(() => partition.requireServing(-1, true)), "NOT_LEADER_OR_FOLLOWER");
 });
 
-Deno.test("partition: it serves in its own leader epoch and in no other", () => {
+Deno.test("Partition: rejects requests with a different leader epoch", () => {
   const { partition } = new TestPartition(imageOf({ leaderEpoch: 5 }));
   partition.requireServing(-1, true);
   partition.requireServing(5, true);
@@ -102,7 +104,7 @@ Deno.test("partition: it serves in its own leader epoch and in no other", () => 
   assertEquals(errorOf(() => partition.requireServing(5, true)), "FENCED_LEADER_EPOCH");
 });
 
-Deno.test("partition: once another node leads, nobody waits for what this one has proposed", () => {
+Deno.test("Partition: drops a pending ISR proposal when another broker becomes leader", () => {
   const led = imageOf({ replicas: [1, 2], isr: [1, 2] });
   for (const failure of [null, new Error("the disk is full")]) {
     const { partition, host, log } = new TestPartition(led);
@@ -114,17 +116,17 @@ Deno.test("partition: once another node leads, nobody waits for what this one ha
   }
 });
 
-Deno.test("partition: a follower serves whoever may read from one, in its epoch", () => {
+Deno.test("Partition: a follower serves follower reads in its current epoch", () => {
   const { partition } = new TestPartition(imageOf({ leader: 2, replicas: [1, 2], leaderEpoch: 5 }));
   assertEquals([partition.isLeader, partition.leaderId], [false, 2]);
   partition.requireServing(5, false);
   assertEquals(errorOf(() => partition.requireServing(5, true)), "NOT_LEADER_OR_FOLLOWER");
-  // The epoch is looked at first: it tells the client more.
+  // The epoch is checked first because that error is more specific.
   assertEquals(errorOf(() => partition.requireServing(4, true)), "FENCED_LEADER_EPOCH");
   assertEquals(errorOf(() => partition.requireServing(6, false)), "UNKNOWN_LEADER_EPOCH");
 });
 
-Deno.test("partition: only the leader appends, in its own epoch", () => {
+Deno.test("Partition: only the leader appends, and it stamps its current epoch", () => {
   const test = new TestPartition(imageOf({ leaderEpoch: 3 }));
   assertEquals(test.append("a", "b").lastOffset, 1);
   test.partition.applyImage(imageOf({ leaderEpoch: 4 }));
@@ -139,7 +141,7 @@ Deno.test("partition: only the leader appends, in its own epoch", () => {
   assertEquals(test.log.logEndOffset, 3);
 });
 
-Deno.test("partition: the same leader in the same epoch begins no new one", () => {
+Deno.test("Partition: an update in the same leader epoch adds no epoch entry", () => {
   const test = new TestPartition(imageOf({ leaderEpoch: 3 }));
   test.appendAndFlush("a");
   test.partition.applyImage(imageOf({ leaderEpoch: 3, partitionEpoch: 1 }));
@@ -147,7 +149,7 @@ Deno.test("partition: the same leader in the same epoch begins no new one", () =
   assertEquals(test.partition.image!.partitionEpoch, 1);
 });
 
-Deno.test("partition: the high watermark follows what is on file", () => {
+Deno.test("Partition: the high watermark follows the flushed offset", () => {
   const test = new TestPartition();
   test.append("a");
   assertEquals([test.log.logEndOffset, test.log.highWatermark], [1, 0]);
@@ -157,7 +159,7 @@ Deno.test("partition: the high watermark follows what is on file", () => {
   assertEquals(test.values("highWatermark"), ["a"]);
 });
 
-Deno.test("partition: a decision of the controller does not commit what is not on file", () => {
+Deno.test("Partition: a state update does not commit unflushed records", () => {
   const test = new TestPartition();
   test.appendAndFlush("a");
   test.append("b");
@@ -167,7 +169,7 @@ Deno.test("partition: a decision of the controller does not commit what is not o
   assertEquals(test.log.highWatermark, 2);
 });
 
-Deno.test("partition: what was on file when a log was opened is committed once it is led", async () => {
+Deno.test("Partition: records in a reopened log are committed when the broker becomes leader", async () => {
   const { test } = new TestPartition();
   test.append("a", "b");
   await test.reopen();
@@ -177,7 +179,7 @@ Deno.test("partition: what was on file when a log was opened is committed once i
   assertEquals(test.log.highWatermark, 2);
 });
 
-Deno.test("partition: with others in sync, what this node has alone is not committed", () => {
+Deno.test("Partition: records are not committed until the whole ISR has them", () => {
   const test = new TestPartition(imageOf({ replicas: [1, 2], isr: [1, 2] }));
   test.appendAndFlush("a");
   assertEquals(test.log.highWatermark, 0);
@@ -185,7 +187,7 @@ Deno.test("partition: with others in sync, what this node has alone is not commi
   assertEquals(test.log.highWatermark, 1);
 });
 
-Deno.test("partition: below the minimum in sync the high watermark stands still", () => {
+Deno.test("Partition: the high watermark does not advance below min ISR", () => {
   const image = imageOf({ replicas: [1, 2], isr: [1] });
   const test = new TestPartition(image, { minInsyncReplicas: 2 });
   assertEquals(
@@ -200,14 +202,14 @@ Deno.test("partition: below the minimum in sync the high watermark stands still"
   assertEquals(test.log.highWatermark, 1);
 });
 
-Deno.test("partition: no more replicas must be in sync than there are", () => {
+Deno.test("Partition: min ISR is capped at the replication factor", () => {
   const test = new TestPartition(imageOf(), { minInsyncReplicas: 3 });
   test.partition.append(textBatch(["a"]), "client", ACKS_ALL);
   test.flush();
   assertEquals(test.log.highWatermark, 1);
 });
 
-Deno.test("partition: a write to all in sync is done once the high watermark has passed it", () => {
+Deno.test("Partition: an acks=all write completes when the high watermark passes it", () => {
   const test = new TestPartition();
   const result = (offset: number) => {
     const code = test.partition.replicationResult(offset);
@@ -224,7 +226,7 @@ Deno.test("partition: a write to all in sync is done once the high watermark has
   assertEquals(result(2), "NOT_LEADER_OR_FOLLOWER");
 });
 
-Deno.test("partition: whoever waits is woken by what may be read, and by every decision", () => {
+Deno.test("Partition: notifies watchers of readable records and of every state update", () => {
   const test = new TestPartition();
   assertEquals(test.wakes, 0);
   test.append("a");
@@ -244,7 +246,7 @@ Deno.test("partition: whoever waits is woken by what may be read, and by every d
   assertEquals(test.wakes, 14);
 });
 
-Deno.test("partition: a reader reads up to what it may see", () => {
+Deno.test("Partition: reads respect the isolation level", () => {
   const test = new TestPartition();
   test.appendAndFlush("committed");
   const open = textBatch(["open"], {
@@ -268,7 +270,7 @@ Deno.test("partition: a reader reads up to what it may see", () => {
   assertEquals(uppers, [1, 2, 3]);
 });
 
-Deno.test("partition: a first batch that does not fit is left out where that is asked for", () => {
+Deno.test("Partition: an oversized first batch is omitted unless minOneBatch is set", () => {
   const test = new TestPartition();
   test.partition.append(batchOfSize(500), "client", ACKS_ONE);
   test.flush();
@@ -280,7 +282,7 @@ Deno.test("partition: a first batch that does not fit is left out where that is 
   assertEquals(test.read({ bytesMax: 0, minOneBatch: false }).tooLarge, false);
 });
 
-Deno.test("partition: reads outside of what there is are refused", () => {
+Deno.test("Partition: rejects out-of-range reads", () => {
   const test = new TestPartition();
   test.appendAndFlush("a", "b");
   test.partition.deleteRecords(1);
@@ -289,7 +291,7 @@ Deno.test("partition: reads outside of what there is are refused", () => {
   assertEquals(test.read({ offset: 2 }).slice, null);
 });
 
-Deno.test("partition: reads are refused in another epoch, and by who does not lead", () => {
+Deno.test("Partition: rejects reads with the wrong epoch and leader-only reads on a follower", () => {
   const test = new TestPartition(imageOf({ leaderEpoch: 5 }));
   assertEquals(errorOf(() => test.read({ currentLeaderEpoch: 4 })), "FENCED_LEADER_EPOCH");
   assertEquals(errorOf(() => test.read({ currentLeaderEpoch: 6 })), "UNKNOWN_LEADER_EPOCH");
@@ -309,7 +311,7 @@ function partitionOfEpochs(): TestPartition {
   return test;
 }
 
-Deno.test("partition: where an epoch ends is where the next begins, or the log ends", () => {
+Deno.test("Partition: an epoch ends at the start of the next epoch or at the log end offset", () => {
   const { partition } = partitionOfEpochs();
   const ends = [0, 1, 2, 3, 4, 5, -1].map((epoch) => partition.epochEnd(epoch));
   assertEquals(ends, [
@@ -323,7 +325,7 @@ Deno.test("partition: where an epoch ends is where the next begins, or the log e
   ]);
 });
 
-Deno.test("partition: a reader whose log went another way is told where", () => {
+Deno.test("Partition: returns the diverging epoch to a fetcher whose log has diverged", () => {
   const test = partitionOfEpochs();
   const diverging = (lastFetchedEpoch: number, offset: number) => {
     const { divergingEpoch, slice } = test.read({ lastFetchedEpoch, offset });
@@ -340,7 +342,7 @@ Deno.test("partition: a reader whose log went another way is told where", () => 
   assertEquals(errorOf(() => test.read({ lastFetchedEpoch: 3, offset: 1 })), "OFFSET_OUT_OF_RANGE");
 });
 
-Deno.test("partition: after an election clients wait until the high watermark is known", () => {
+Deno.test("Partition: the high watermark lags after an election until it reaches the epoch start", () => {
   const image = imageOf({ replicas: [1, 2], isr: [1, 2] });
   const test = new TestPartition(image);
   test.appendAndFlush("a");
@@ -351,7 +353,7 @@ Deno.test("partition: after an election clients wait until the high watermark is
   assertEquals(test.partition.isWatermarkLagging, false);
 });
 
-Deno.test("deleting records: the log begins where it is told, or at the high watermark", () => {
+Deno.test("deleteRecords: advances the log start offset to the given offset or the high watermark", () => {
   const test = new TestPartition();
   test.appendAndFlush("a", "b", "c");
   assertEquals(test.partition.deleteRecords(1), 1);
@@ -360,7 +362,7 @@ Deno.test("deleting records: the log begins where it is told, or at the high wat
   assertEquals(test.log.logStartOffset, 3);
 });
 
-Deno.test("deleting records: not beyond the high watermark, and at no offset that there is not", () => {
+Deno.test("deleteRecords: rejects invalid offsets and offsets beyond the high watermark", () => {
   const test = new TestPartition();
   test.appendAndFlush("a");
   for (const offset of [2, -2, Infinity, -Infinity, NaN]) {
@@ -369,7 +371,7 @@ Deno.test("deleting records: not beyond the high watermark, and at no offset tha
   }
 });
 
-Deno.test("deleting records: not from a topic that is only compacted, and by the leader only", () => {
+Deno.test("deleteRecords: rejects compact-only topics and followers", () => {
   const compacted = new TestPartition(imageOf(), { compact: true, delete: false });
   assertEquals(errorOf(() => compacted.partition.deleteRecords(0)), "POLICY_VIOLATION");
   const both = new TestPartition(imageOf(), { compact: true, delete: true });
@@ -378,11 +380,10 @@ Deno.test("deleting records: not from a topic that is only compacted, and by the
   assertEquals(errorOf(() => follower.partition.deleteRecords(0)), "NOT_LEADER_OR_FOLLOWER");
 });
 
-Deno.test("partition: once its disk has failed it serves nothing any more", () => {
+Deno.test("Partition: rejects all requests after a disk failure", () => {
   const test = new TestPartition();
   test.appendAndFlush("a");
-  test.test.files.failure = (operation) =>
-    operation === "write" ? new Error("the disk is gone") : null;
+  test.test.files.failure = (operation) => operation === "write" ? new Error("disk failure") : null;
   test.append("b");
   assertThrows(() => test.log.flush());
   const { partition } = test;

@@ -1,6 +1,6 @@
 /**
- * Logs of replicas that are given up and yet to be deleted: each has files to close and a folder to
- * rename, and everybody would wait while those of a thousand partitions are.
+ * A queue of the logs of removed replicas. Deleting a log closes its files and renames its
+ * directory, so deleting a thousand in one go would block the event loop.
  */
 import { atOnce, type Pacer, type Steps } from "../../lib/async/pacer.ts";
 import { partitionDirectoryName, type TopicPartition } from "../../storage/topic_partition.ts";
@@ -15,7 +15,7 @@ export class GivenUpLogs {
     this.waiting.set(partitionDirectoryName(partition), partition);
   }
 
-  /** Deletes the log that would be in the way of a new one. */
+  /** Deletes a queued log immediately so that its name can be reused. */
   makeWay(name: string): void {
     const partition = this.waiting.get(name);
     if (partition === undefined) return;

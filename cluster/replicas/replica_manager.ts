@@ -1,6 +1,6 @@
 /**
- * The partitions that this node has replicas of, kept in step with the metadata image: logs are
- * opened and given up, leaders appointed, settings changed, as the image says.
+ * Manages this broker's replicas. Applies each metadata image by opening and deleting logs,
+ * switching between leader and follower, and updating log configs.
  */
 import type { TopicTraffics } from "../../metrics/topic_traffic.ts";
 import { atOnce, type Pacer, type Steps } from "../../lib/async/pacer.ts";
@@ -35,15 +35,15 @@ import { TopicLogConfigs } from "./topic_log_configs.ts";
 
 export interface ReplicaManagerOptions extends ReplicationOptions, ReplicaDirectoriesOptions {
   readonly pacer: Pacer;
-  /** Where partitions count; absent: nowhere. */
+  /** Per-topic traffic metrics. If omitted, traffic is not recorded. */
   readonly traffic?: TopicTraffics;
 }
 
-/** A new replica whose log is made when it is first asked for, or a little later. */
-const WAITING = Symbol("waiting");
+/** A new replica whose log will be created on first use or shortly in the background. */
+const PENDING = Symbol("waiting");
 
-/** What is known of a partition's replica here; undefined where this node has none. */
-type Slot = Replica | typeof WAITING | undefined;
+/** The state of a local replica, or undefined if this broker does not host the partition. */
+type Slot = Replica | typeof PENDING | undefined;
 
 function isUsable(replica: Slot): replica is Partition {
   return replica instanceof Partition && !replica.log.isOffline;
@@ -51,7 +51,7 @@ function isUsable(replica: Slot): replica is Partition {
 
 export class ReplicaManager {
   private image: MetadataImage = EMPTY_IMAGE;
-  /** By topic name, then partition number; holes where this node has no replica. */
+  /** Keyed by topic name and indexed by partition. The arrays are sparse. */
   private readonly replicas = new Map<string, Slot[]>();
   private readonly newReplicas: NewReplicas;
   private readonly givenUp: GivenUpLogs;
@@ -93,9 +93,9 @@ export class ReplicaManager {
   }
 
   /**
-   * Recovers and opens the logs that `image` assigns to this broker, yielding to the event loop; other
-   * directories are put aside. Nothing is replicated before `start`. Throws `JobAbortedError` if
-   * recovery was stopped.
+   * Recovers and opens the logs that `image` assigns to this broker, yielding to the event loop.
+   * Other partition directories are renamed as strays. Nothing is replicated before `start`. Throws
+   * `JobAbortedError` if recovery was stopped.
    */
   async recover(image: MetadataImage): Promise<void> {
     const { pacer } = this.options;
@@ -138,13 +138,13 @@ export class ReplicaManager {
 
   private *openAll(startup: StartupLogs): Steps<void> {
     for (const topic of this.image.topicsByName.values()) {
-      const known: Slot[] = [];
+      const slots: Slot[] = [];
       for (const [index, { replicas }] of topic.partitions.entries()) {
         yield;
         if (this.isStopped) return;
         if (!replicas.includes(this.options.nodeId)) continue;
-        this.replicas.set(topic.name, known);
-        known[index] = this.open(topic, index, startup);
+        this.replicas.set(topic.name, slots);
+        slots[index] = this.open(topic, index, startup);
       }
     }
   }
@@ -154,9 +154,9 @@ export class ReplicaManager {
     this.logConfigs.clear();
   }
 
-  /** Follows one new image. */
+  /** Applies a new metadata image. */
   applyImage(image: MetadataImage, changes: ImageChanges): void {
-    // The logs are being closed. The next start handles whatever changes from here on.
+    // The logs are being closed. Later changes are applied at the next startup.
     if (this.isStopped) return;
     this.setImage(image);
     for (const topic of changes.removedTopics.values()) this.removeTopic(topic);
@@ -175,24 +175,24 @@ export class ReplicaManager {
     this.directories.reports.send();
   }
 
-  /** Fulfils once all replicas that are new have their logs; undefined where they do. */
+  /** Resolves once the logs of all new replicas are created. Undefined if none are pending. */
   get allMade(): Promise<void> | undefined {
     return this.newReplicas.allMade;
   }
 
   private applyTopic(topic: TopicImage): void {
     const { nodeId } = this.options;
-    const known = this.replicas.get(topic.name) ?? [];
+    const slots = this.replicas.get(topic.name) ?? [];
     topic.partitions.forEach((image, index) => {
-      if (!image.replicas.includes(nodeId)) return this.giveUp(known, topic.name, index);
-      const replica = known[index];
+      if (!image.replicas.includes(nodeId)) return this.giveUp(slots, topic.name, index);
+      const replica = slots[index];
       if (replica instanceof Partition) this.applyPartition(replica, image);
-      else if (replica instanceof CorruptReplica) this.applyCorrupt(known, replica, image);
-      if (known[index] !== undefined) return;
-      known[index] = WAITING;
+      else if (replica instanceof CorruptReplica) this.applyCorrupt(slots, replica, image);
+      if (slots[index] !== undefined) return;
+      slots[index] = PENDING;
       this.newReplicas.add(topic.name, index);
     });
-    if (known.some((replica) => replica !== undefined)) this.replicas.set(topic.name, known);
+    if (slots.some((replica) => replica !== undefined)) this.replicas.set(topic.name, slots);
     else this.replicas.delete(topic.name);
   }
 
@@ -203,27 +203,30 @@ export class ReplicaManager {
     if (before?.directories !== image.directories) this.directories.check(partition, image);
   }
 
-  private applyCorrupt(known: Slot[], replica: CorruptReplica, image: PartitionImage): void {
+  private applyCorrupt(slots: Slot[], replica: CorruptReplica, image: PartitionImage): void {
     const { nodeId, logger } = this.options;
     replica.image = image;
     if (!replica.isLedByOther(nodeId)) {
       this.replication.comparison.update(replica);
       return this.directories.markLost(replica);
     }
-    logger.warn("replicating a corrupt log again from its leader; the old files are kept aside", {
-      log: `${replica.topic}-${replica.index}`,
-      leader: image.leader,
-    });
-    this.giveUp(known, replica.topic, replica.index);
+    logger.warn(
+      "replacing corrupt log by replicating it from the leader; the old files are preserved",
+      {
+        log: `${replica.topic}-${replica.index}`,
+        leader: image.leader,
+      },
+    );
+    this.giveUp(slots, replica.topic, replica.index);
   }
 
-  /** What this node has of a partition. */
+  /** Returns the local replica, creating its log first if that is pending. */
   private replicaOf(topic: string, index: number): Replica | undefined {
-    const known = this.replicas.get(topic);
-    const replica = known?.[index];
-    if (replica !== WAITING) return replica;
+    const slots = this.replicas.get(topic);
+    const replica = slots?.[index];
+    if (replica !== PENDING) return replica;
     const image = this.image.topicsByName.get(topic)!;
-    const opened = known![index] = this.open(image, index, null);
+    const opened = slots![index] = this.open(image, index, null);
     if (opened instanceof Partition) this.applyPartition(opened, image.partitions[index]);
     return opened;
   }
@@ -235,10 +238,10 @@ export class ReplicaManager {
     return replica;
   }
 
-  private giveUp(known: Slot[], topic: string, index: number): void {
-    const replica = known[index];
-    known[index] = undefined;
-    if (replica === undefined || replica === WAITING) return;
+  private giveUp(slots: Slot[], topic: string, index: number): void {
+    const replica = slots[index];
+    slots[index] = undefined;
+    if (replica === undefined || replica === PENDING) return;
     this.givenUp.add({ topic, partition: index });
     if (replica === OFFLINE) return;
     if (replica instanceof CorruptReplica) return this.replication.comparison.forget(replica);
@@ -249,15 +252,15 @@ export class ReplicaManager {
   }
 
   private removeTopic({ name }: TopicImage): void {
-    const known = this.replicas.get(name);
-    if (known === undefined) return;
+    const slots = this.replicas.get(name);
+    if (slots === undefined) return;
     this.replicas.delete(name);
     this.options.traffic?.forget(name);
-    known.forEach((_, index) => this.giveUp(known, name, index));
+    slots.forEach((_, index) => this.giveUp(slots, name, index));
   }
 
   private reconfigure(topic: string): void {
-    // A new topic's logs are not open yet, and take what applies when they are.
+    // Logs that are not open yet get the current config when they are opened.
     const open = this.replicas.get(topic)?.filter((replica) => replica instanceof Partition) ?? [];
     if (open.length === 0) return;
     const config = this.logConfigs.of(topic);
@@ -281,46 +284,52 @@ export class ReplicaManager {
   }
 
   /**
-   * Moves a replica to another log directory, or remembers that it is to be made there. A move to
-   * elsewhere that is under way ends. Throws `KafkaError` as AlterReplicaLogDirs answers it.
+   * Moves a replica to another log directory, or records the preference if the replica does not
+   * exist yet. Cancels a move to a different directory. Throws `KafkaError` with the
+   * AlterReplicaLogDirs error code.
    */
   alterLogDirectory(topic: string, index: number, path: string): void {
-    const at = { topic, partition: index };
-    const directory = this.directories.requireTarget(at, path);
+    const topicPartition = { topic, partition: index };
+    const directory = this.directories.requireTarget(topicPartition, path);
     const replica = this.replicas.get(topic)?.[index];
-    if (replica === undefined || replica === WAITING) this.directories.prefer(at, directory);
+    if (replica === undefined || replica === PENDING) {
+      this.directories.prefer(topicPartition, directory);
+    }
     this.directories.move(this.require(topic, index, "REPLICA_NOT_AVAILABLE").log, directory);
   }
 
-  /** Whether this node leads the partition by its own word, and others do by now (`Partition.isCutOff`). */
+  /**
+   * Whether this broker is an isolated leader that has probably been replaced
+   * (`Partition.isIsolated`).
+   */
   leadsInVain(topic: string, index: number): boolean {
     return this.replication.isOutOfSession && this.find(topic, index)?.isCutOff === true;
   }
 
-  /** How fast what is being moved may leave this node. */
+  /** The leader-side replication throttle. */
   get leaderThrottle(): ReplicationThrottle {
     return this.replication.leaderThrottle;
   }
 
-  /** A follower fetches: it lives. */
+  /** Records a follower's fetch as a sign of liveness. */
   followerAsks(brokerId: number): void {
     this.replication.followerAsks(brokerId);
   }
 
-  /** A follower has ended its connection: if its process is gone, nothing waits for it any longer. */
+  /** Handles a follower's disconnect. If its process is dead, partitions stop waiting for it. */
   followerLeft(brokerId: number): void {
     this.replication.followerLeft(brokerId);
   }
 
-  /** Ends in order: what was given up is deleted first. */
+  /** Shuts down gracefully, completing pending log deletions first. */
   close(): void {
     this.givenUp.deleteAll();
     this.stop();
   }
 
   /**
-   * Makes no logs and begins no move any more. What was copied is gone on with after the next start,
-   * which makes the logs that are missing, too.
+   * Stops replication, log creation and replica moves. The next startup resumes the moves and
+   * creates any missing logs.
    */
   stop(): void {
     this.isStopped = true;
@@ -334,18 +343,18 @@ export class ReplicaManager {
     return this.byLog.values();
   }
 
-  /** How many replicas this node has, and how many of them it cannot use. */
+  /** Returns the total and offline numbers of local replicas. */
   countReplicas(): { all: number; offline: number } {
     const counts = { all: 0, offline: 0 };
     for (const replica of [...this.replicas.values()].flat()) {
       if (replica === undefined) continue;
       counts.all++;
-      if (!isUsable(replica) && replica !== WAITING) counts.offline++;
+      if (!isUsable(replica) && replica !== PENDING) counts.offline++;
     }
     return counts;
   }
 
-  /** The partition, where this node has a usable replica of it. */
+  /** Returns the partition if this broker has an online replica of it. */
   find(topic: string, index: number): Partition | undefined {
     const replica = this.replicaOf(topic, index);
     return isUsable(replica) ? replica : undefined;
@@ -358,9 +367,8 @@ export class ReplicaManager {
   }
 
   /**
-   * The partition. Throws KAFKA_STORAGE_ERROR where its log cannot be used, NOT_LEADER_OR_FOLLOWER
-   * (or what is wanted instead) where other nodes have it, UNKNOWN_TOPIC_OR_PARTITION where there is
-   * none.
+   * Returns the partition. Throws KAFKA_STORAGE_ERROR if its log is offline, `notHere` if it is
+   * hosted only on other brokers, and UNKNOWN_TOPIC_OR_PARTITION if it does not exist.
    */
   require(topic: string, index: number, notHere: ErrorName = "NOT_LEADER_OR_FOLLOWER"): Partition {
     const replica = this.replicaOf(topic, index);

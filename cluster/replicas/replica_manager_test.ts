@@ -13,7 +13,7 @@ const config = (key: string, value: string | null) =>
     value,
   });
 
-Deno.test("replicas: a node opens what the image gives it, and only that", () => {
+Deno.test("ReplicaManager: opens only the replicas assigned to this broker", () => {
   const node = new TestReplicas().start(
     topic("t"),
     partition(0),
@@ -30,7 +30,7 @@ Deno.test("replicas: a node opens what the image gives it, and only that", () =>
   assertEquals(node.errorOf("none"), "UNKNOWN_TOPIC_OR_PARTITION");
 });
 
-Deno.test("replicas: new topics and partitions are opened as they are committed", () => {
+Deno.test("ReplicaManager: opens new topics and partitions when they are committed", () => {
   const node = new TestReplicas().start();
   node.commit(topic("t"), partition(0));
   const { log } = node.replicas.require("t", 0);
@@ -41,7 +41,7 @@ Deno.test("replicas: new topics and partitions are opened as they are committed"
   assertEquals(metadata, `version: 0\ntopic_id: ${idOf(2)}`);
 });
 
-Deno.test("replicas: leaders come and go with the image", () => {
+Deno.test("ReplicaManager: applies leader changes", () => {
   const node = new TestReplicas().start(topic("t"), partition(0, 1, { replicas: [1, 2] }));
   const replica = node.replicas.require("t", 0);
   let wakes = 0;
@@ -55,7 +55,7 @@ Deno.test("replicas: leaders come and go with the image", () => {
   assertEquals(wakes, 2);
 });
 
-Deno.test("replicas: a deleted topic's folders go, after the delay", () => {
+Deno.test("ReplicaManager: deletes a removed topic's directories after the delay", () => {
   const node = new TestReplicas().start(topic("t"), partition(0), partition(1));
   node.append("t", "a");
   const replica = node.replicas.require("t", 0);
@@ -70,7 +70,7 @@ Deno.test("replicas: a deleted topic's folders go, after the delay", () => {
   assertEquals(node.folders(), []);
 });
 
-Deno.test("replicas: a replica that goes to other nodes is given up", () => {
+Deno.test("ReplicaManager: deletes a replica that is reassigned to other brokers", () => {
   const node = new TestReplicas().start(
     topic("t"),
     partition(0, 1, { replicas: [1, 2] }),
@@ -85,7 +85,7 @@ Deno.test("replicas: a replica that goes to other nodes is given up", () => {
   assertEquals(node.count("t", 0), 0);
 });
 
-Deno.test("replicas: a topic that is made again under its name begins empty", () => {
+Deno.test("ReplicaManager: a recreated topic starts empty", () => {
   const node = new TestReplicas().start(topic("t"), partition(0));
   node.append("t", "a", "b");
   node.commit(removal(), topic("t", 2), partition(0, 2));
@@ -97,7 +97,7 @@ Deno.test("replicas: a topic that is made again under its name begins empty", ()
   assertEquals(node.count("t"), 1);
 });
 
-Deno.test("replicas: after a start the logs are as they were", async () => {
+Deno.test("ReplicaManager: logs survive a crash and a clean restart", async () => {
   const records = [topic("t"), partition(0), topic("u", 2), partition(0, 2)];
   const node = new TestReplicas().start(...records);
   node.append("t", "a", "b");
@@ -110,30 +110,30 @@ Deno.test("replicas: after a start the logs are as they were", async () => {
   assertEquals(stopped.said, []);
 });
 
-Deno.test("replicas: a folder of a topic that is gone is kept aside at the start", () => {
+Deno.test("ReplicaManager: directories of a deleted topic become strays at startup", () => {
   const node = new TestReplicas().start(topic("t"), partition(0), partition(1));
   node.append("t", "a");
   const later = node.crashed().start(topic("t", 2), partition(0, 2));
   assertEquals(later.count("t"), 0);
-  const [own, ...kept] = later.folders();
-  assertEquals(own, "t-0");
-  assertEquals(kept.length, 2);
-  for (const name of kept) assert(/^t-[01]\.[0-9a-f]{32}-stray$/.test(name), name);
+  const [current, ...strays] = later.folders();
+  assertEquals(current, "t-0");
+  assertEquals(strays.length, 2);
+  for (const name of strays) assert(/^t-[01]\.[0-9a-f]{32}-stray$/.test(name), name);
   assertEquals(later.said.length, 2);
-  // What is kept aside is nobody's partition at the next start either.
+  // Stray directories are ignored at later startups.
   const again = later.crashed().start(topic("t", 2), partition(0, 2));
   assertEquals(again.folders().length, 3);
   assertEquals(again.said, []);
 });
 
-Deno.test("replicas: folders of replicas that moved to other nodes are kept aside", () => {
+Deno.test("ReplicaManager: directories of reassigned replicas become strays at startup", () => {
   const node = new TestReplicas().start(topic("t"), partition(0));
   const later = node.crashed().start(topic("t"), partition(0, 1, { replicas: [2] }));
   assertEquals(later.errorOf("t"), "NOT_LEADER_OR_FOLLOWER");
   assertEquals(later.folders().map((name) => name.endsWith("-stray")), [true]);
 });
 
-Deno.test("replicas: what an earlier run had begun to delete is deleted after the start", () => {
+Deno.test("ReplicaManager: finishes interrupted deletions after a restart", () => {
   const node = new TestReplicas().start(topic("t"), partition(0));
   node.commit(removal());
   assertEquals(node.folders().length, 1);
@@ -143,7 +143,7 @@ Deno.test("replicas: what an earlier run had begun to delete is deleted after th
   assertEquals(later.folders(), []);
 });
 
-Deno.test("replicas: a folder that does not say whose it is is kept aside", () => {
+Deno.test("ReplicaManager: a directory without partition.metadata becomes a stray", () => {
   const node = new TestReplicas().start(topic("t"), partition(0));
   node.append("t", "a");
   const later = node.crashed();
@@ -151,10 +151,12 @@ Deno.test("replicas: a folder that does not say whose it is is kept aside", () =
   later.start(topic("t"), partition(0));
   assertEquals(later.count("t"), 0);
   assertEquals(later.folders().length, 2);
-  assertEquals(later.said, ["folder belongs to no partition of this node; it is kept aside"]);
+  assertEquals(later.said, [
+    "directory does not belong to any replica on this broker; renamed it as a stray log",
+  ]);
 });
 
-Deno.test("replicas: a log that cannot be opened is offline, the others serve", () => {
+Deno.test("ReplicaManager: a log that fails to open is offline and does not affect others", () => {
   const node = new TestReplicas().start(topic("t"), partition(0), partition(1));
   const later = node.crashed();
   later.files.putText("/data/t-0/partition.metadata", "damaged");
@@ -162,8 +164,8 @@ Deno.test("replicas: a log that cannot be opened is offline, the others serve", 
   assertEquals(later.errorOf("t", 0), "KAFKA_STORAGE_ERROR");
   assertEquals(later.replicas.find("t", 0), undefined);
   assertEquals(later.count("t", 1), 0);
-  assertEquals(later.said, ["log cannot be opened; the partition is offline"]);
-  // A decision about it, and its end, are of no consequence here.
+  assertEquals(later.said, ["failed to open log; the partition is offline"]);
+  // State changes, config changes and deletion are safe for an offline replica.
   later.commit(change({ leader: 1 }));
   assertEquals(later.errorOf("t", 0), "KAFKA_STORAGE_ERROR");
   later.commit(config("retention.ms", "1"));
@@ -171,7 +173,7 @@ Deno.test("replicas: a log that cannot be opened is offline, the others serve", 
   assertEquals(later.errorOf("t", 0), "UNKNOWN_TOPIC_OR_PARTITION");
 });
 
-Deno.test("replicas: settings of a topic hold from the start, and change at once", () => {
+Deno.test("ReplicaManager: topic configs apply at startup and change dynamically", () => {
   const node = new TestReplicas().start(
     topic("t"),
     partition(0),
@@ -185,7 +187,7 @@ Deno.test("replicas: settings of a topic hold from the start, and change at once
   assertEquals(log.config.maxMessageBytes, 1_048_588);
 });
 
-Deno.test("replicas: the broker's defaults hold where a topic says nothing, and change at once", () => {
+Deno.test("ReplicaManager: dynamic broker defaults apply unless the topic overrides them", () => {
   const node = new TestReplicas().start(
     topic("t"),
     partition(0),
@@ -197,7 +199,7 @@ Deno.test("replicas: the broker's defaults hold where a topic says nothing, and 
   assertEquals([log.config.maxMessageBytes, log.config.segmentBytes], [700, 2_000_000]);
 });
 
-Deno.test("replicas: a new replica lies in the directory that the image names", async () => {
+Deno.test("ReplicaManager: creates a replica in its assigned directory", async () => {
   const node = new TestReplicas(undefined, ["/a", "/b"]).start();
   const at = (path: string) => ({ directory: `id-of-${path}` });
   node.commit(
@@ -211,7 +213,7 @@ Deno.test("replicas: a new replica lies in the directory that the image names", 
   assertEquals(node.assigned, []);
 });
 
-Deno.test("replicas: where the image names no directory, the emptiest is taken and told", async () => {
+Deno.test("ReplicaManager: places an unassigned replica in the least used directory and reports it", async () => {
   const node = new TestReplicas(undefined, ["/a", "/b"]).start();
   node.commit(topic("t"), ...[0, 1, 2, 3].map((i) => partition(i, 1, { directory: "unassigned" })));
   await node.until(() => node.assigned.length > 0);
@@ -226,7 +228,7 @@ Deno.test("replicas: where the image names no directory, the emptiest is taken a
   assertEquals(node.assigned.length, 1);
 });
 
-Deno.test("replicas: a log that was moved to another directory is found there, and told", () => {
+Deno.test("ReplicaManager: finds a manually moved log and reports its directory", () => {
   const records = [topic("t"), partition(0, 1, { directory: "id-of-/a" })];
   const node = new TestReplicas(undefined, ["/a", "/b"]).start(...records);
   node.append("t", "a");
@@ -237,7 +239,7 @@ Deno.test("replicas: a log that was moved to another directory is found there, a
   assertEquals(later.assigned, [[{ topicId: idOf(1), partition: 0, directoryId: "id-of-/b" }]]);
 });
 
-Deno.test("replicas: of two folders of a partition, that of another topic is kept aside", () => {
+Deno.test("ReplicaManager: a duplicate directory with another topic ID becomes a stray", () => {
   const records = [topic("t"), partition(0, 1, { directory: "id-of-/a" })];
   const node = new TestReplicas(undefined, ["/a", "/b"]).start(...records);
   node.append("t", "a");
@@ -249,15 +251,18 @@ Deno.test("replicas: of two folders of a partition, that of another topic is kep
   assertEquals(later.assigned, []);
 });
 
-Deno.test("replicas: folders that Apache Kafka would not start with are named and left alone", () => {
+Deno.test("ReplicaManager: logs non-partition directories and leaves them untouched", () => {
   const node = new TestReplicas();
   node.files.putText("/data/lost+found/file", "x");
   node.start(topic("t"), partition(0));
   assertEquals(node.folders(), ["lost+found", "t-0"]);
-  assertEquals(node.said, ["folder is no partition's; Apache Kafka would not start with it"]);
+  assertEquals(node.said, [
+    "ignoring directory that is not in the form topic-partition; Apache Kafka would fail to " +
+    "start with it",
+  ]);
 });
 
-Deno.test("replicas: what is flushed may be read", () => {
+Deno.test("ReplicaManager: records become readable once they are flushed", () => {
   const node = new TestReplicas().start(topic("t"), partition(0));
   const replica = node.replicas.require("t", 0);
   let wakes = 0;
@@ -271,14 +276,14 @@ Deno.test("replicas: what is flushed may be read", () => {
 const A = { directory: "id-of-/a" };
 const future = "t-0.00112233445566778899aabbccddeeff-future";
 
-/** A node with two directories that was killed with a log in the first. */
+/** Returns a crashed node with two log directories and a log in the first. */
 function killedWithLog(): TestReplicas {
   const node = new TestReplicas(undefined, ["/a", "/b"]).start(topic("t"), partition(0, 1, A));
   node.append("t", "a");
   return node.crashed();
 }
 
-Deno.test("replicas: of two folders of one partition the one counts that the controller knows of", () => {
+Deno.test("ReplicaManager: of two directories for one partition, the assigned one wins", () => {
   for (const path of ["/a", "/b"]) {
     const later = killedWithLog();
     later.files.putText("/b/t-0/partition.metadata", `version: 0\ntopic_id: ${idOf(1)}`);
@@ -290,7 +295,7 @@ Deno.test("replicas: of two folders of one partition the one counts that the con
   }
 });
 
-Deno.test("replicas: where the controller knows of neither folder, the first one counts", () => {
+Deno.test("ReplicaManager: if neither directory is the assigned one, the first wins", () => {
   const later = killedWithLog();
   later.files.putText("/b/t-0/partition.metadata", `version: 0\ntopic_id: ${idOf(1)}`);
   later.start(topic("t"), partition(0, 1, { directory: "id-of-/c" }));
@@ -298,7 +303,7 @@ Deno.test("replicas: where the controller knows of neither folder, the first one
   assertEquals(later.folders("/b").map((name) => name.endsWith("-stray")), [true]);
 });
 
-Deno.test("replicas: a future log alone is the log where the controller knows of it", () => {
+Deno.test("ReplicaManager: a lone future log in the assigned directory is promoted", () => {
   const later = killedWithLog();
   later.files.rename("/a/t-0", `/b/${future}`);
   later.start(topic("t"), partition(0, 1, { directory: "id-of-/b" }));
@@ -306,7 +311,7 @@ Deno.test("replicas: a future log alone is the log where the controller knows of
   assertEquals(later.assigned, []);
 });
 
-Deno.test("replicas: a future log alone that the controller knows nothing of is kept aside", () => {
+Deno.test("ReplicaManager: a lone future log outside the assigned directory becomes a stray", () => {
   const later = killedWithLog();
   later.files.rename("/a/t-0", `/b/${future}`);
   later.start(topic("t"), partition(0, 1, A));
@@ -314,14 +319,14 @@ Deno.test("replicas: a future log alone that the controller knows nothing of is 
   assertEquals(later.folders("/b").map((name) => /^t-0\.[0-9a-f]{32}-stray$/.test(name)), [true]);
 });
 
-Deno.test("replicas: a future log of a topic that is gone is kept aside", () => {
+Deno.test("ReplicaManager: a future log of a deleted topic becomes a stray", () => {
   const later = killedWithLog();
   later.files.rename("/a/t-0", `/b/${future}`);
   later.start(topic("t", 2), partition(0, 2, A));
   assertEquals(later.folders("/b").map((name) => name.endsWith("-stray")), [true]);
 });
 
-Deno.test("replicas: a future log that cannot be opened, or has more than the log, is no harm", async () => {
+Deno.test("ReplicaManager: a move starts over if the future log is corrupt or ahead of the current log", async () => {
   const later = killedWithLog();
   later.files.putText(`/b/${future}/partition.metadata`, "?");
   later.start(topic("t"), partition(0, 1, A));

@@ -1,6 +1,6 @@
 /**
- * Opens the log of a replica: the one that was found at startup, or a new one in the directory that it
- * is assigned to. It also detects replicas that have lost records while the broker was stopped.
+ * Opens a replica's log: the one found at startup, or a new one in its assigned directory. Also
+ * detects replicas that lost records while the broker was stopped.
  */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { TopicTraffics } from "../../metrics/topic_traffic.ts";
@@ -21,10 +21,10 @@ import { Partition } from "./partition.ts";
 import type { Replication } from "../replication/replication.ts";
 import type { StartupLogs } from "./startup_logs.ts";
 
-/** A replica whose log cannot be used until the next start. */
+/** A replica whose log cannot be used until a restart. */
 export const OFFLINE = Symbol("offline");
 
-const HEALS_ITSELF = "the log is replicated again automatically once another replica leads; " +
+const SELF_HEALING_NOTE = "the log is replicated again automatically once another replica leads; " +
   "repair it only if the partition stays without a leader";
 
 export type Replica = Partition | CorruptReplica | typeof OFFLINE;
@@ -77,12 +77,12 @@ export class ReplicaOpener {
 
   private openLog(topic: TopicImage, index: number, startup: StartupLogs | null): PartitionLog {
     const { logs, placement, configOf } = this.options;
-    const at = { topic: topic.name, partition: index };
-    const name = partitionDirectoryName(at);
+    const topicPartition = { topic: topic.name, partition: index };
+    const name = partitionDirectoryName(topicPartition);
     if (startup?.folders.unreachable.has(name)) throw new KafkaError("KAFKA_STORAGE_ERROR");
     const directory = startup?.folders.current.get(name)?.directory ??
       placement.directoryFor(name, topic.partitions[index]);
-    const log = logs.open(at, topic.id, configOf(topic.name), directory);
+    const log = logs.open(topicPartition, topic.id, configOf(topic.name), directory);
     placement.logOpened(name);
     return log;
   }
@@ -120,17 +120,17 @@ export class ReplicaOpener {
       this.unreachable++;
       return;
     }
-    this.options.logger.error("log cannot be opened; the partition is offline", {
+    this.options.logger.error("failed to open log; the partition is offline", {
       log: name,
       error: error instanceof Error ? error.message : String(error),
-      ...canHeal && { note: HEALS_ITSELF },
+      ...canHeal && { note: SELF_HEALING_NOTE },
     });
   }
 
-  /** Logs the replicas in offline directories with one line. */
+  /** Logs one line for all replicas in offline directories. */
   logUnreachable(): void {
     if (this.unreachable === 0) return;
-    this.options.logger.error("partitions are offline with their log directory", {
+    this.options.logger.error("partitions are offline because their log directory is offline", {
       partitions: this.unreachable,
     });
     this.unreachable = 0;

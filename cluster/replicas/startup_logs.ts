@@ -1,6 +1,6 @@
 /**
- * The logs that a starting broker finds on disk, for one metadata image: which directory holds which
- * replica, their recovery, and which of them lack records that they had before the stop.
+ * The logs found on disk at startup for one metadata image. Tracks each replica's directory, runs
+ * recovery, and determines the offset that each log had reached before the shutdown.
  */
 import type { LogConfig } from "../../storage/log/log_config.ts";
 import { folderPath, type LogFolder } from "../../storage/manager/partition_directories.ts";
@@ -30,20 +30,22 @@ export class StartupLogs {
   /** Throws `JobAbortedError` if recovery was stopped. */
   async recover(): Promise<void> {
     const { current, future } = this.folders;
-    const logs = [...current.values(), ...future.values()].map((folder) => this.logIn(folder));
+    const logs = [...current.values(), ...future.values()].map((partitionDir) =>
+      this.logIn(partitionDir)
+    );
     this.outcomes = await this.options.logs.recover(logs);
   }
 
-  private logIn(folder: LogFolder): LogToOpen {
-    const partition = parsePartitionDirectoryName(folder.partition)!;
+  private logIn(partitionDir: LogFolder): LogToOpen {
+    const partition = parsePartitionDirectoryName(partitionDir.partition)!;
     const { id: topicId, partitions } = this.image.topicsByName.get(partition.topic)!;
     const state = partitions[partition.partition];
     return {
       partition,
       topicId,
       config: this.options.configOf(partition.topic),
-      directory: folder.directory,
-      path: folderPath(folder),
+      directory: partitionDir.directory,
+      path: folderPath(partitionDir),
       hasCopies: hasOtherCopy(state, this.options.nodeId),
       isReplicated: state.replicas.length > 1,
     };
@@ -51,19 +53,21 @@ export class StartupLogs {
 
   /** The result of recovering a partition's log (`TOPIC-N`), if it needed recovery. */
   resultOf(name: string): RecoveryResult | undefined {
-    const folder = this.folders.current.get(name);
-    const outcome = folder === undefined ? undefined : this.outcomes.get(folderPath(folder));
+    const partitionDir = this.folders.current.get(name);
+    const outcome = partitionDir === undefined
+      ? undefined
+      : this.outcomes.get(folderPath(partitionDir));
     return outcome instanceof Error ? undefined : outcome;
   }
 
   /** The offset up to which a log was fsynced or committed. Call it before the log is opened. */
   expectedEndOf(name: string, { isr, elr, lastKnownElr }: PartitionImage): number {
-    const folder = this.folders.current.get(name);
-    if (folder === undefined || this.folders.promoted.has(name)) {
+    const partitionDir = this.folders.current.get(name);
+    if (partitionDir === undefined || this.folders.promoted.has(name)) {
       // The log was deleted, or its directory removed from log.dirs, so its end is unknown.
       return [...isr, ...elr, ...lastKnownElr].includes(this.options.nodeId) ? Infinity : 0;
     }
-    const { recoveryPoints, highWatermarks } = folder.directory.state;
+    const { recoveryPoints, highWatermarks } = partitionDir.directory.state;
     return Math.max(recoveryPoints.get(name)?.offset ?? 0, highWatermarks.get(name)?.offset ?? 0);
   }
 }

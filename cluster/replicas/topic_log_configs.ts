@@ -1,4 +1,4 @@
-/** What the topics' configs come to for their logs, as far as it was asked for since they last changed. */
+/** Caches the effective log config of each topic. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { configRepairOf, findInternalTopic } from "../../config/internal_topics.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
@@ -13,14 +13,14 @@ export class TopicLogConfigs {
     private readonly image: () => MetadataImage,
   ) {}
 
-  /** One object for all partitions of a topic. */
+  /** Returns the config, which all partitions of the topic share. */
   of(topic: string): LogConfig {
-    let known = this.configs.get(topic);
-    if (known === undefined) {
-      known = logConfigOf(new TopicConfig(this.overridesOf(topic), this.config), this.config);
-      this.configs.set(topic, known);
+    let cached = this.configs.get(topic);
+    if (cached === undefined) {
+      cached = logConfigOf(new TopicConfig(this.overridesOf(topic), this.config), this.config);
+      this.configs.set(topic, cached);
     }
-    return known;
+    return cached;
   }
 
   /** The log of an internal topic never applies an unsafe config, even before its repair is committed. */
@@ -31,7 +31,7 @@ export class TopicLogConfigs {
     return repair ? new Map([...stored, ...Object.entries(repair.configs)]) : stored;
   }
 
-  /** Something has changed. */
+  /** Invalidates the cache after a config change. */
   clear(): void {
     this.configs.clear();
   }

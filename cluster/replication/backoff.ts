@@ -1,14 +1,14 @@
-/** How long something rests that has failed: twice as long each time, until it succeeds. */
+/** An exponential backoff timer. The delay doubles after each failure and resets on success. */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 
-/** The first rest, in milliseconds: after an election, brokers learn of it within so much of each other. */
-const FIRST_MS = 10;
+/** The initial delay. Brokers usually learn of an election within this time of each other. */
+const INITIAL_MS = 10;
 
 export class Backoff {
-  private nextMs = FIRST_MS;
+  private nextMs = INITIAL_MS;
   private timer: Timer | null = null;
 
-  /** @param onOver Called when the rest is over. */
+  /** @param onExpired Called when the backoff ends. */
   constructor(
     private readonly clock: Clock,
     private readonly msMax: () => number,
@@ -19,23 +19,25 @@ export class Backoff {
     return this.timer !== null;
   }
 
-  /** Whether it has failed so often that it will not pass by itself, as it seems. */
+  /**
+   * Whether the delay has reached its maximum, which suggests that the failure is not transient.
+   */
   get isLong(): boolean {
     return this.nextMs >= this.msMax();
   }
 
-  /** What fails during a rest does not make it longer. */
+  /** Starts a backoff. A failure during a backoff does not extend it. */
   fail(): void {
     if (this.timer !== null) return;
     this.timer = this.clock.schedule(Math.min(this.nextMs, this.msMax()), () => {
       this.timer = null;
       this.onOver();
     });
-    this.nextMs = Math.min(this.nextMs * 2, Math.max(FIRST_MS, this.msMax()));
+    this.nextMs = Math.min(this.nextMs * 2, Math.max(INITIAL_MS, this.msMax()));
   }
 
   succeed(): void {
-    this.nextMs = FIRST_MS;
+    this.nextMs = INITIAL_MS;
   }
 
   stop(): void {

@@ -1,22 +1,22 @@
-/** A partition that this node follows in one epoch of its leader, as that one is asked for it. */
+/** The fetch state of a partition that this broker follows in one leader epoch. */
 import type { FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import type { Partition } from "../replicas/partition.ts";
 
 type RequestedPartition = FetchRequest["topics"][number]["partitions"][number];
 
-/** The leader's session does not have the partition. */
-const NOT_ASKED = -1;
+/** The partition is not in the leader's fetch session. */
+const NOT_REQUESTED = -1;
 
 export class FollowedPartition {
-  private askedOffset = NOT_ASKED;
-  private askedEpoch = NOT_ASKED;
-  /** The log was moved to where the leader's is, and nothing has come since. */
+  private askedOffset = NOT_REQUESTED;
+  private askedEpoch = NOT_REQUESTED;
+  /** True if the log was reset to the leader's offset range and no fetch has succeeded since. */
   hasMoved = false;
-  /** The number of the request that asked for it last. */
+  /** The sequence number of the last request that included this partition. */
   private askedIn = 0;
 
-  /** How it is told from others in a session. */
+  /** The partition's key in a fetch session. */
   readonly key: string;
 
   constructor(readonly partition: Partition, readonly leaderEpoch: number) {
@@ -24,16 +24,16 @@ export class FollowedPartition {
   }
 
   get isAsked(): boolean {
-    return this.askedOffset !== NOT_ASKED;
+    return this.askedOffset !== NOT_REQUESTED;
   }
 
   forgetAsked(): void {
-    this.askedOffset = NOT_ASKED;
+    this.askedOffset = NOT_REQUESTED;
   }
 
   /**
-   * Asks for what follows the log as it is, in the request of this number; and for the high watermark as soon as
-   * it moves, if this node `hasReaders` (KIP-1166).
+   * Builds this partition's entry for the given request, fetching from the log end offset. If
+   * `hasReaders`, also requests a response as soon as the high watermark advances (KIP-1166).
    */
   ask(request: number, partitionMaxBytes: number, hasReaders: boolean): RequestedPartition {
     const { index, log } = this.partition;
@@ -53,8 +53,8 @@ export class FollowedPartition {
   }
 
   /**
-   * Whether the answer to this request is about the log as it is. One that comes late may speak of a log that
-   * was cut or appended to since, or of another leader's (KAFKA-18991).
+   * Whether the response to this request still applies. It is stale if the log was truncated or
+   * appended to since, or if the leader has changed (KAFKA-18991).
    */
   isAnsweredBy(request: number): boolean {
     const { log, leaderEpoch } = this.partition;

@@ -1,14 +1,14 @@
-/** What the leader of a partition knows of one of its followers (`ReplicaState` in Kafka). */
+/** The leader's view of one follower (`ReplicaState` in Kafka). */
 
-/** The follower has said nothing yet. */
+/** The follower has not fetched yet. */
 const UNKNOWN_OFFSET = -1;
 
-/** What a follower says of itself when it fetches. */
+/** The state that a follower reports in a fetch request. */
 export interface FollowerFetch {
-  /** It has everything before it, on file. */
+  /** The fetch offset. The follower has flushed all earlier records. */
   readonly offset: number;
   readonly logStartOffset: number;
-  /** The epoch of its registration; -1 where it does not say. */
+  /** The follower's broker epoch, or -1 if the request has none. */
   readonly brokerEpoch: number;
 }
 
@@ -24,17 +24,20 @@ export class FetchTimes {
 }
 
 export class Follower {
-  /** The follower has everything before it. */
+  /** The follower's log end offset. */
   endOffset = UNKNOWN_OFFSET;
   logStartOffset = UNKNOWN_OFFSET;
-  /** The epoch of the registration that fetches; null before its first fetch. */
+  /** The broker epoch in the last fetch, or null before the first fetch. */
   brokerEpoch: number | null = null;
   private fetchedMs = -Infinity;
-  /** When it fetched before that. It has lived since: it fetches again once it has its answer. */
+  /**
+   * Time of the second-to-last fetch. The follower was alive after it, because it fetches again
+   * only after receiving a response.
+   */
   private livedMs = -Infinity;
-  /** Where the leader's log ended when the follower fetched last. */
+  /** The leader's log end offset at the time of the last fetch. */
   private leaderEndOffset = UNKNOWN_OFFSET;
-  /** When it had all that the leader had at that time. */
+  /** The last time at which the follower had all of the leader's records. */
   private caughtUpMs = -Infinity;
   /** Set while the follower is caught up and its fetch session skips the partition as idle. */
   private session: FetchTimes | null = null;
@@ -68,8 +71,8 @@ export class Follower {
   }
 
   /**
-   * This node leads, or leads in a new epoch from `epochStartOffset` on: who is in sync is taken for caught
-   * up, and anybody else has to show it.
+   * Resets the state for a new leader epoch that starts at `epochStartOffset`. ISR members count as
+   * caught up; other followers must first prove it by fetching.
    */
   begin(isInSync: boolean, epochStartOffset: number, nowMs: number): void {
     this.detachSession();
@@ -81,8 +84,8 @@ export class Follower {
   }
 
   /**
-   * Takes in what the follower says. It was caught up when it last fetched if it has now what the leader had
-   * then: under load it would never be otherwise.
+   * Records a fetch. A follower that has reached the leader's end offset as of its previous fetch
+   * was caught up at that time. Without this rule it would never be caught up under load.
    */
   fetched(fetch: FollowerFetch, leaderEndOffset: number, nowMs: number): void {
     this.detachSession();
@@ -98,7 +101,7 @@ export class Follower {
     this.fetchedMs = nowMs;
   }
 
-  /** Whether readers find more here: by what it has, then by when it was caught up. */
+  /** Orders followers for follower fetching: by log end offset, then by last caught-up time. */
   isAheadOf(other: Follower): boolean {
     this.catchUpWithSession();
     other.catchUpWithSession();
@@ -107,15 +110,18 @@ export class Follower {
   }
 
   /**
-   * The controller has taken it out of the in-sync set, as its disk has failed, say: nobody waits for it before it
-   * has shown anew that it is caught up (KAFKA-15021).
+   * Handles removal from the ISR by the controller, for example after a disk failure. The high
+   * watermark does not wait for the follower until it has caught up again (KAFKA-15021).
    */
   leftSync(): void {
     this.detachSession();
     this.caughtUpMs = -Infinity;
   }
 
-  /** Its process is gone: what it had does not count for being caught up any more. */
+  /**
+   * Resets the state of a follower whose process has died, so that it no longer counts as caught
+   * up.
+   */
   lost(): void {
     this.detachSession();
     this.endOffset = UNKNOWN_OFFSET;
@@ -129,7 +135,10 @@ export class Follower {
     return this.endOffset === leaderEndOffset || nowMs - this.caughtUpMs <= lagMsMax;
   }
 
-  /** Whether it has lived within that time, for certain: what is read late may have been sent long ago. */
+  /**
+   * Whether the follower was certainly alive within the last `ms`. The latest fetch is no proof,
+   * because it may have been sent long before it was read.
+   */
   hasLivedWithin(ms: number, nowMs: number): boolean {
     this.catchUpWithSession();
     return nowMs - this.livedMs <= ms;

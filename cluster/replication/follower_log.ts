@@ -1,11 +1,11 @@
-/** What a follower does with its log as the answers of its leader say (`ReplicaFetcherThread` in Kafka). */
+/** Applies fetch responses to a follower's log (`ReplicaFetcherThread` in Kafka). */
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView, CorruptBatchError, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import { UNDEFINED_EPOCH_OFFSET } from "../../storage/log/leader_epochs.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { EpochEnd } from "../replicas/partition_reading.ts";
 
-/** What a leader has sent of one partition. */
+/** One partition's data in a fetch response. */
 export interface FetchedData {
   readonly records: Uint8Array | null;
   readonly highWatermark: number;
@@ -13,12 +13,13 @@ export interface FetchedData {
 }
 
 /**
- * Appends what a leader of this epoch has sent, and follows its high watermark and the start of its log. Returns
- * how many bytes were appended. Throws CORRUPT_MESSAGE where a batch is damaged, or cannot be this leader's.
+ * Appends fetched records and advances the high watermark and log start offset to the leader's.
+ * Returns the number of bytes appended. Throws CORRUPT_MESSAGE if a batch is corrupt or has an
+ * invalid offset or leader epoch.
  */
 export function appendFetched(log: PartitionLog, data: FetchedData, leaderEpoch: number): number {
   const { records } = data;
-  const length = records === null ? 0 : soundLength(log, records, leaderEpoch);
+  const length = records === null ? 0 : validLength(log, records, leaderEpoch);
   if (length > 0) log.appendAssigned(records!.subarray(0, length));
   log.raiseHighWatermark(data.highWatermark);
   const start = Math.min(data.logStartOffset, log.highWatermark);
@@ -26,14 +27,14 @@ export function appendFetched(log: PartitionLog, data: FetchedData, leaderEpoch:
   return length;
 }
 
-/** How many bytes the whole batches have, all of them right; the last one may be cut short. */
-function soundLength(log: PartitionLog, records: Uint8Array, leaderEpoch: number): number {
+/** Validates the complete batches and returns their total size. A partial last batch is ignored. */
+function validLength(log: PartitionLog, records: Uint8Array, leaderEpoch: number): number {
   const batch = new BatchView(records);
   let nextOffset = log.logEndOffset;
   while (sizeAt(batch, log) >= 0) {
-    const isRight = batch.magic === MAGIC_V2 && batch.baseOffset >= nextOffset &&
+    const isValid = batch.magic === MAGIC_V2 && batch.baseOffset >= nextOffset &&
       batch.lastOffsetDelta >= 0 && batch.leaderEpoch <= leaderEpoch && batch.isValid;
-    if (!isRight) throw damaged(log, `the batch at offset ${batch.baseOffset} is not right`);
+    if (!isValid) throw corruptionError(log, `invalid batch at offset ${batch.baseOffset}`);
     nextOffset = batch.nextOffset;
     batch.moveTo(batch.end);
   }
@@ -45,20 +46,20 @@ function sizeAt(batch: BatchView, log: PartitionLog): number {
     return batch.wholeSize();
   } catch (error) {
     if (!(error instanceof CorruptBatchError)) throw error;
-    throw damaged(log, error.message);
+    throw corruptionError(log, error.message);
   }
 }
 
-function damaged({ name }: PartitionLog, why: string): KafkaError {
+function corruptionError({ name }: PartitionLog, reason: string): KafkaError {
   return new KafkaError(
     "CORRUPT_MESSAGE",
-    `What the leader of ${name} has sent is damaged: ${why}`,
+    `Received corrupt records from the leader of ${name}: ${reason}`,
   );
 }
 
 /**
- * Whether the first batch that comes begins before the log, which is empty: the leader's log begins within
- * that batch. Returns where it begins, or null.
+ * Returns the base offset of the first fetched batch if the log is empty and starts inside that
+ * batch, otherwise null. This happens if the leader's log start offset is in the middle of a batch.
  */
 export function earlierStart(log: PartitionLog, records: Uint8Array | null): number | null {
   if (log.logStartOffset !== log.logEndOffset || records === null) return null;
@@ -69,14 +70,15 @@ export function earlierStart(log: PartitionLog, records: Uint8Array | null): num
 }
 
 /**
- * Where the log is to be cut whose leader ends an epoch at `end`. Where this log does not have that epoch, it
- * is cut at the end of an earlier one, and the leader is asked again (KIP-279).
+ * Returns the offset to truncate to, given the leader's end offset for an epoch. If the local log
+ * lacks that epoch, returns the end of an earlier one, and the next fetch repeats the check
+ * (KIP-279).
  */
 export function truncationOffset(log: PartitionLog, end: EpochEnd): number {
   const { logEndOffset } = log;
-  const own = log.leaderEpochs.endOffsetFor(end.epoch, logEndOffset);
-  if (own.endOffset === UNDEFINED_EPOCH_OFFSET) return Math.min(end.endOffset, logEndOffset);
-  return own.epoch === end.epoch
-    ? Math.min(own.endOffset, end.endOffset, logEndOffset)
-    : Math.min(own.endOffset, logEndOffset);
+  const local = log.leaderEpochs.endOffsetFor(end.epoch, logEndOffset);
+  if (local.endOffset === UNDEFINED_EPOCH_OFFSET) return Math.min(end.endOffset, logEndOffset);
+  return local.epoch === end.epoch
+    ? Math.min(local.endOffset, end.endOffset, logEndOffset)
+    : Math.min(local.endOffset, logEndOffset);
 }

@@ -1,16 +1,16 @@
 /**
- * The follower's half of a fetch session (KIP-227): the leader is told only what has changed since the request
- * before (`FetchSessionHandler` in Kafka).
+ * The follower side of an incremental fetch session (KIP-227; `FetchSessionHandler` in Kafka). Each
+ * request contains only the changes since the previous one.
  */
 import type { FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import type { FollowedPartition } from "./followed_partition.ts";
 
 const NO_SESSION = 0;
-/** The epoch of a request that begins a session, with all partitions in it. */
+/** The epoch of a full fetch request, which creates a session. */
 const FIRST_EPOCH = 0;
 const EPOCH_MAX = 0x7fffffff;
 
-/** The part of a request that the session decides. */
+/** The request fields that the session controls. */
 export type SessionRequest = Pick<
   FetchRequest,
   "sessionId" | "sessionEpoch" | "topics" | "forgottenTopicsData"
@@ -19,36 +19,36 @@ export type SessionRequest = Pick<
 export class FollowerSession {
   private id = NO_SESSION;
   private epoch = FIRST_EPOCH;
-  /** How many requests there were: the number of the last one. */
+  /** The sequence number of the last request. */
   private requests = 0;
-  /** Answers to requests up to this one say nothing any more. */
+  /** Responses to requests up to this sequence number are stale. */
   private overtaken = 0;
   private wasDenied = false;
   private readonly members = new Map<string, FollowedPartition>();
   private readonly changed = new Set<FollowedPartition>();
-  /** Partitions that the leader has in the session, and this node has not. */
+  /** Partitions to remove from the leader's session in the next request. */
   private readonly forgotten = new Map<string, FollowedPartition>();
 
   get isEmpty(): boolean {
     return this.members.size === 0;
   }
 
-  /** Whether the leader is to be told something. */
+  /** Whether there are changes to send to the leader. */
   get hasNews(): boolean {
     return this.changed.size > 0 || this.forgotten.size > 0;
   }
 
-  /** Whether the leader keeps the session: only then may a request follow one that is not answered. */
+  /** Whether the leader has created the session. Only then may requests be pipelined. */
   get isKept(): boolean {
     return this.epoch !== FIRST_EPOCH;
   }
 
-  /** Whether the leader has no room for a session: each request begins anew then. */
+  /** Whether the leader declined to create a session, so that every request is a full fetch. */
   get isDenied(): boolean {
     return this.wasDenied;
   }
 
-  /** Whether the session has not begun anew since this request. */
+  /** Returns false if the session was restarted after this request was sent. */
   isCurrent(request: number): boolean {
     return request > this.overtaken;
   }
@@ -57,17 +57,17 @@ export class FollowerSession {
     return this.members.get(`${topicId}/${index}`);
   }
 
-  /** The partition is to be fetched, from where its log ends. */
+  /** Adds a partition or marks it as changed, so that it is fetched from its log end offset. */
   put(followed: FollowedPartition): void {
     const { key } = followed;
-    const known = this.members.get(key);
-    if (known !== undefined && known !== followed) this.changed.delete(known);
+    const existing = this.members.get(key);
+    if (existing !== undefined && existing !== followed) this.changed.delete(existing);
     this.members.set(key, followed);
     this.changed.add(followed);
     this.forgotten.delete(key);
   }
 
-  /** The partition is not to be fetched, at least for now. */
+  /** Stops fetching a partition until it is added again. */
   remove(followed: FollowedPartition): void {
     const { key } = followed;
     if (this.members.get(key) !== followed) return;
@@ -78,17 +78,17 @@ export class FollowerSession {
   }
 
   /**
-   * The next request, and its number. An answer has `bytesMax` of a partition at most. Where this node
-   * `hasReaders`, they are not to wait for the high watermark.
+   * Returns the next request and its sequence number. `bytesMax` is the limit per partition. If
+   * `hasReaders`, the leader responds as soon as the high watermark advances.
    */
   next(bytesMax: number, hasReaders: boolean): { number: number; request: SessionRequest } {
     const number = ++this.requests;
-    const told = this.isKept ? this.changed : this.members.values();
+    const toSend = this.isKept ? this.changed : this.members.values();
     const forgotten = this.isKept ? this.forgotten.values() : [];
     const request = {
       sessionId: this.id,
       sessionEpoch: this.epoch,
-      topics: byTopic(told, (followed) => followed.ask(number, bytesMax, hasReaders)),
+      topics: byTopic(toSend, (followed) => followed.ask(number, bytesMax, hasReaders)),
       forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition.index),
     };
     this.changed.clear();
@@ -97,7 +97,7 @@ export class FollowerSession {
     return { number, request };
   }
 
-  /** The leader has answered the request that was to begin a session, and says whether it keeps one. */
+  /** Handles the session ID in the response to a full fetch request. */
   begun(id: number): void {
     if (this.isKept) return;
     this.wasDenied = id === NO_SESSION;
@@ -106,7 +106,10 @@ export class FollowerSession {
     this.epoch = 1;
   }
 
-  /** The leader does not know the session any more, or it is not known what it knows. */
+  /**
+   * Makes the next request a full fetch, because the leader's session is lost or its state is
+   * unknown.
+   */
   restart(): void {
     this.epoch = FIRST_EPOCH;
     this.overtaken = this.requests;

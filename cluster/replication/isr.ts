@@ -1,35 +1,35 @@
 /**
- * The in-sync set of a partition as its leader works with it: what the controller has committed, and what the
- * leader has proposed (KIP-497).
+ * The leader's view of a partition's ISR: the committed set and any pending proposal (KIP-497).
  *
- * A replica that is being let in counts at once: the high watermark then waits for it, and it may lead as soon
- * as the controller has agreed. One that is to leave counts until the controller has agreed.
+ * A joining replica counts immediately, because it can be elected as soon as the controller commits
+ * the change, so the high watermark must wait for it. A leaving replica counts until the change is
+ * committed.
  */
 import type { PartitionImage } from "../image/metadata_image.ts";
 
-/** A replica by the epoch of its registration (KIP-903); -1 where that is not known. */
+/** An ISR member and its broker epoch (KIP-903), which is -1 if unknown. */
 export interface ReplicaInSync {
   readonly brokerId: number;
   readonly brokerEpoch: number;
 }
 
-/** Another in-sync set that a leader asks the controller for. */
+/** An ISR change that a leader requests from the controller. */
 export interface InSyncProposal {
   readonly topicId: string;
   readonly partition: number;
   readonly leaderEpoch: number;
-  /** The version of the partition that the proposal is about. */
+  /** The partition epoch on which the proposal is based. */
   readonly partitionEpoch: number;
   readonly isr: readonly ReplicaInSync[];
-  /** False once the metadata has overtaken it: then nobody waits for an answer. */
+  /** False once newer metadata has superseded the proposal, after which its response is ignored. */
   readonly isOpen: boolean;
-  /** The controller has agreed, and this is the partition now. */
+  /** Called with the new partition state if the controller commits the change. */
   committed(state: CommittedSet): void;
-  /** The controller has said no: everything is as it was. */
+  /** Called if the controller rejects the change. */
   refused(): void;
 }
 
-/** What the controller answers where it agrees. */
+/** The partition state in a successful AlterPartition response. */
 export type CommittedSet = Pick<
   PartitionImage,
   "isr" | "leader" | "leaderEpoch" | "leaderRecoveryState" | "partitionEpoch"
@@ -44,31 +44,33 @@ export class InSyncSet {
     return this.committedSet;
   }
 
-  /** The committed set with whoever is being let in: none of them may lack what is committed. */
+  /**
+   * The committed ISR plus joining replicas. All of them must have a record before it is committed.
+   */
   get maximal(): readonly number[] {
     return this.maximalSet;
   }
 
-  /** Whether a proposal is under way: there is one at a time. */
+  /** Whether a proposal is in flight. There is at most one. */
   get isPending(): boolean {
     return this.pending;
   }
 
-  /** What the controller has decided; a proposal that was under way is over. */
+  /** Sets the committed ISR and ends any pending proposal. */
   commit(isr: readonly number[]): void {
     this.committedSet = isr;
     this.maximalSet = isr;
     this.pending = false;
   }
 
-  /** Returns the set to be proposed. */
+  /** Marks a proposal as pending and adds its joining replicas to the maximal ISR. */
   propose(isr: readonly number[]): void {
     const joining = isr.filter((replica) => !this.committedSet.includes(replica));
     this.maximalSet = [...this.committedSet, ...joining];
     this.pending = true;
   }
 
-  /** The proposal was refused, and cannot be accepted later. */
+  /** Rolls back a proposal that was rejected and can no longer be committed. */
   withdraw(): void {
     this.commit(this.committedSet);
   }

@@ -1,6 +1,6 @@
 /**
- * Brings the proposals of all partitions that this node leads to the controller (AlterPartition, KIP-497): one
- * request at a time, with all that have come up by then (`AlterPartitionManager` in Kafka).
+ * Sends ISR proposals to the controller (AlterPartition, KIP-497; `AlterPartitionManager` in
+ * Kafka). One request is in flight at a time, and it batches all queued proposals.
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -13,38 +13,43 @@ import type { Decoded, Draft } from "../../protocol/schema/schema.ts";
 import { LeaderRecoveryState } from "../image/metadata_image.ts";
 import type { InSyncProposal } from "./isr.ts";
 
-/** After how long a request is sent again that nobody could answer, in milliseconds. */
+/** Backoff after a failed request. */
 const RETRY_MS = 50;
 
 /**
- * After how long a proposal is made again about which the controller knows another state of the partition than
- * this node, in milliseconds: mostly the metadata has overtaken it by then.
+ * Backoff for a proposal based on stale partition state. Usually newer metadata has superseded it
+ * by then.
  */
 const STALE_RETRY_MS = 1000;
 
-/** The most partitions in one request. A response is applied in a single event loop iteration. */
+/**
+ * Maximum number of partitions per request. A response is applied in a single event loop iteration.
+ */
 const PARTITIONS_MAX = 1000;
 
 type Request = Draft<typeof AlterPartitionRequest>;
 type Response = Decoded<typeof AlterPartitionResponse>;
-type PartitionAnswer = Response["topics"][number]["partitions"][number];
+type PartitionResponse = Response["topics"][number]["partitions"][number];
 
-/** The controller has looked at the present state of the partition, and changed nothing. */
-const REFUSALS: ReadonlySet<ErrorName> = new Set(["INELIGIBLE_REPLICA", "OPERATION_NOT_ATTEMPTED"]);
+/** Errors which guarantee that the proposal was not and will not be committed. */
+const DEFINITE_REJECTIONS: ReadonlySet<ErrorName> = new Set([
+  "INELIGIBLE_REPLICA",
+  "OPERATION_NOT_ATTEMPTED",
+]);
 
 export interface InSyncProposalsOptions {
   readonly nodeId: number;
   readonly brokerEpoch: () => number;
   readonly clock: Clock;
   readonly logger: LogOutput;
-  /** Has the active controller answer; rejects where none can be reached. */
+  /** Sends a request to the active controller. Rejects if it cannot be reached. */
   readonly alterPartition: (request: Request) => Promise<Response>;
 }
 
 const keyOf = (topicId: string, partition: number) => `${topicId}/${partition}`;
 
 export class InSyncProposals {
-  /** The latest of each partition, until the controller has answered it. */
+  /** The latest proposal for each partition, until the controller responds. */
   private readonly unanswered = new Map<string, InSyncProposal>();
   private isAsking = false;
   private readonly timers = new Set<Timer>();
@@ -52,7 +57,7 @@ export class InSyncProposals {
 
   constructor(private readonly options: InSyncProposalsOptions) {}
 
-  /** Takes the place of an earlier proposal of the same partition. */
+  /** Queues a proposal, replacing any earlier one for the same partition. */
   add(proposal: InSyncProposal): void {
     this.unanswered.set(keyOf(proposal.topicId, proposal.partition), proposal);
     this.send();
@@ -60,11 +65,11 @@ export class InSyncProposals {
 
   private send(): void {
     if (this.isAsking || this.isStopped) return;
-    const asked = this.takeOpen();
-    if (asked.length === 0) return;
+    const batch = this.takeOpen();
+    if (batch.length === 0) return;
     this.isAsking = true;
-    this.ask(asked).then((isAnswered) => {
-      if (isAnswered) this.goOn();
+    this.ask(batch).then((succeeded) => {
+      if (succeeded) this.goOn();
       else this.later(RETRY_MS, () => this.goOn());
     });
   }
@@ -92,27 +97,29 @@ export class InSyncProposals {
     return open;
   }
 
-  /** Returns whether there was an answer. */
-  private async ask(asked: readonly InSyncProposal[]): Promise<boolean> {
+  /** Sends one request. Returns false if it failed and must be retried. */
+  private async ask(batch: readonly InSyncProposal[]): Promise<boolean> {
     const { alterPartition, logger } = this.options;
     let response: Response;
     try {
-      response = await alterPartition(this.requestOf(asked));
+      response = await alterPartition(this.requestOf(batch));
     } catch (error) {
-      logger.debug("the controller cannot be asked for in-sync sets", { error: String(error) });
+      logger.debug("failed to send ISR update (AlterPartition) to the controller", {
+        error: String(error),
+      });
       return false;
     }
     if (response.errorCode !== ErrorCode.NONE) {
       const error = errorName(response.errorCode);
-      logger.warn("the controller takes no proposals of in-sync sets", { error });
+      logger.warn("controller rejected the ISR update (AlterPartition)", { error });
       return false;
     }
-    this.settle(asked, response);
+    this.settle(batch, response);
     return true;
   }
 
-  private requestOf(asked: readonly InSyncProposal[]): Request {
-    const topics = Map.groupBy(asked, ({ topicId }) => topicId);
+  private requestOf(batch: readonly InSyncProposal[]): Request {
+    const topics = Map.groupBy(batch, ({ topicId }) => topicId);
     return {
       brokerId: this.options.nodeId,
       brokerEpoch: this.options.brokerEpoch(),
@@ -129,44 +136,48 @@ export class InSyncProposals {
     };
   }
 
-  private settle(asked: readonly InSyncProposal[], { topics }: Response): void {
-    const answers = new Map<string, PartitionAnswer>();
+  private settle(batch: readonly InSyncProposal[], { topics }: Response): void {
+    const results = new Map<string, PartitionResponse>();
     for (const { topicId, partitions } of topics) {
-      for (const answer of partitions) answers.set(keyOf(topicId, answer.partitionIndex), answer);
+      for (const result of partitions) results.set(keyOf(topicId, result.partitionIndex), result);
     }
     const stale: InSyncProposal[] = [];
-    for (const proposal of asked) {
+    for (const proposal of batch) {
       const key = keyOf(proposal.topicId, proposal.partition);
       if (this.unanswered.get(key) === proposal) this.unanswered.delete(key);
-      const answer = answers.get(key);
-      if (answer === undefined || !this.settleOne(proposal, answer)) stale.push(proposal);
+      const result = results.get(key);
+      if (result === undefined || !this.settleOne(proposal, result)) stale.push(proposal);
     }
     if (stale.length === 0) return;
     this.later(STALE_RETRY_MS, () => {
       for (const proposal of stale) {
-        // The partition may have a newer one, for which its leader waits.
+        // Do not replace a newer proposal that the leader is waiting for.
         if (!this.unanswered.has(keyOf(proposal.topicId, proposal.partition))) this.add(proposal);
       }
     });
   }
 
-  /** Returns whether the proposal is done with. */
-  private settleOne(proposal: InSyncProposal, answer: PartitionAnswer): boolean {
-    const { errorCode, isr, leaderId: leader, leaderEpoch, leaderRecoveryState } = answer;
+  /** Returns false if the proposal must be retried. */
+  private settleOne(proposal: InSyncProposal, result: PartitionResponse): boolean {
+    const { errorCode, isr, leaderId: leader, leaderEpoch, leaderRecoveryState } = result;
     if (errorCode === ErrorCode.NONE) {
-      const { partitionEpoch } = answer;
+      const { partitionEpoch } = result;
       proposal.committed({ isr, leader, leaderEpoch, leaderRecoveryState, partitionEpoch });
       return true;
     }
     const error = errorName(errorCode);
     const { topicId, partition } = proposal;
-    this.options.logger.debug("an in-sync set is refused", { topicId, partition, error });
-    if (!REFUSALS.has(error)) return false;
+    this.options.logger.debug("controller rejected the ISR update for a partition", {
+      topicId,
+      partition,
+      error,
+    });
+    if (!DEFINITE_REJECTIONS.has(error)) return false;
     proposal.refused();
     return true;
   }
 
-  /** Asks nothing any more. */
+  /** Drops all proposals and stops sending. */
   stop(): void {
     this.isStopped = true;
     for (const timer of this.timers) timer.cancel();

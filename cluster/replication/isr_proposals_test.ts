@@ -1,4 +1,4 @@
-/** How proposals reach the controller, and what comes of its answers. */
+/** Tests the batching and retrying of AlterPartition requests. */
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ErrorCode, type ErrorName } from "../../protocol/errors.ts";
@@ -14,8 +14,8 @@ import type { InSyncProposal } from "./isr.ts";
 
 type Response = Decoded<typeof AlterPartitionResponse>;
 
-/** A controller that answers when the test says so. */
-class Asked {
+/** A fake controller whose responses are triggered by the test. */
+class Fixture {
   readonly clock = new ManualClock();
   readonly requests: Decoded<typeof AlterPartitionRequest>[] = [];
   readonly outcomes: string[] = [];
@@ -45,12 +45,12 @@ class Asked {
       },
       committed: ({ isr, partitionEpoch }) =>
         void this.outcomes.push(`${name} committed ${isr} ${partitionEpoch}`),
-      refused: () => void this.outcomes.push(`${name} refused`),
+      refused: () => void this.outcomes.push(`${name} rejected`),
     };
     this.proposals.add(proposal);
   }
 
-  /** Answers what is asked at present, partition by partition. */
+  /** Responds to the request in flight, with optional errors per partition. */
   async reply(errors: Record<number, ErrorName> = {}, errorCode = 0): Promise<void> {
     const topics = this.requests.at(-1)!.topics.map(({ topicId, partitions }) => ({
       topicId,
@@ -80,8 +80,8 @@ class Asked {
   }
 }
 
-Deno.test("in-sync proposals: what comes up while the controller is asked goes together next", async () => {
-  const test = new Asked();
+Deno.test("IsrProposals: proposals queued during a request are batched in the next one", async () => {
+  const test = new Fixture();
   for (const partition of [0, 1, 2]) test.propose(partition, [1, 2]);
   assertEquals(test.asked, [[0]]);
   await test.reply();
@@ -99,8 +99,8 @@ Deno.test("in-sync proposals: what comes up while the controller is asked goes t
   assertEquals([leaderEpoch, partitionEpoch, newIsrWithEpochs.length], [3, 4, 2]);
 });
 
-Deno.test("in-sync proposals: without an answer they are made again, but for those nobody waits for", async () => {
-  const test = new Asked();
+Deno.test("IsrProposals: a failed request is retried without superseded proposals", async () => {
+  const test = new Fixture();
   let isWanted = true;
   test.propose(0, [1], () => isWanted);
   await test.fail();
@@ -116,13 +116,13 @@ Deno.test("in-sync proposals: without an answer they are made again, but for tho
   assertEquals(test.outcomes, ["1:1 committed 1 5"]);
 });
 
-Deno.test("in-sync proposals: a refusal is told, another state of the partition holds up nobody else", async () => {
-  const test = new Asked();
+Deno.test("IsrProposals: a rejection is reported, and a stale proposal does not block others", async () => {
+  const test = new Fixture();
   test.propose(9, [1]);
   for (const partition of [0, 1]) test.propose(partition, [1, 2]);
   await test.reply();
   await test.reply({ 0: "INELIGIBLE_REPLICA", 1: "INVALID_UPDATE_VERSION" });
-  assertEquals(test.outcomes, ["9:1 committed 1 5", "0:1,2 refused"]);
+  assertEquals(test.outcomes, ["9:1 committed 1 5", "0:1,2 rejected"]);
   test.propose(2, [1]);
   assertEquals(test.asked.at(-1), [2]);
   await test.reply();
@@ -132,8 +132,8 @@ Deno.test("in-sync proposals: a refusal is told, another state of the partition 
   assertEquals(test.outcomes.at(-1), "1:1,2 committed 1,2 5");
 });
 
-Deno.test("in-sync proposals: a later proposal of a partition takes the place of an earlier one", async () => {
-  const test = new Asked();
+Deno.test("IsrProposals: a newer proposal replaces an older one for the same partition", async () => {
+  const test = new Fixture();
   let isWanted = true;
   test.propose(0, [1, 2, 3], () => isWanted);
   isWanted = false;
@@ -144,20 +144,20 @@ Deno.test("in-sync proposals: a later proposal of a partition takes the place of
   assertEquals(test.outcomes.at(-1), "0:1,2 committed 1,2 5");
 });
 
-Deno.test("in-sync proposals: one that is made again does not take the place of a later one", async () => {
-  const test = new Asked();
+Deno.test("IsrProposals: a retry does not replace a newer proposal", async () => {
+  const test = new Fixture();
   test.propose(0, [1]);
   await test.reply({ 0: "FENCED_LEADER_EPOCH" });
   test.propose(1, [1, 2]);
-  test.propose(0, [1, 2]); // It waits for the answer about partition 1.
+  test.propose(0, [1, 2]); // Queued behind the request for partition 1.
   test.clock.advance(1000);
   await test.reply();
   await test.reply();
   assertEquals(test.outcomes, ["1:1,2 committed 1,2 5", "0:1,2 committed 1,2 5"]);
 });
 
-Deno.test("in-sync proposals: once stopped, nothing is asked any more", async () => {
-  const test = new Asked();
+Deno.test("IsrProposals: sends nothing after stop()", async () => {
+  const test = new Fixture();
   test.propose(0, [1]);
   await test.fail();
   test.proposals.stop();

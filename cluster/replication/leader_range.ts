@@ -1,10 +1,10 @@
-/** Asks a leader where its logs begin and end, for a follower whose own end lies outside. */
+/** Fetches the leader's start and end offsets after a follower gets OFFSET_OUT_OF_RANGE. */
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import type { FollowedPartition } from "./followed_partition.ts";
 import type { AskLeader } from "./replica_fetcher.ts";
 
-/** ListOffsets' times for the end and the beginning of a log. */
+/** ListOffsets timestamps for the log end and log start offsets. */
 const LATEST = -1;
 const EARLIEST = -2;
 
@@ -14,17 +14,18 @@ export interface LeaderRange {
 }
 
 /**
- * The ranges of those partitions that the leader tells. Rejects where it does not answer.
- * @param replicaId This node: replicas are told of what is not committed, too.
+ * Returns the offset ranges of the partitions for which the leader returns no error. Rejects if a
+ * request fails.
+ * @param replicaId This broker's ID. Replicas get the log end offset instead of the high watermark.
  */
 export async function findRanges(
-  ask: AskLeader,
+  send: AskLeader,
   replicaId: number,
   all: readonly FollowedPartition[],
 ): Promise<Map<FollowedPartition, LeaderRange>> {
   const [ends, starts] = await Promise.all([
-    findOffsets(ask, replicaId, all, LATEST),
-    findOffsets(ask, replicaId, all, EARLIEST),
+    findOffsets(send, replicaId, all, LATEST),
+    findOffsets(send, replicaId, all, EARLIEST),
   ]);
   const ranges = new Map<FollowedPartition, LeaderRange>();
   for (const followed of all) {
@@ -37,13 +38,13 @@ export async function findRanges(
 }
 
 async function findOffsets(
-  ask: AskLeader,
+  send: AskLeader,
   replicaId: number,
   all: readonly FollowedPartition[],
   timestamp: number,
 ): Promise<Map<string, number>> {
   const byName = Map.groupBy(all, ({ partition }) => partition.topic);
-  const { topics } = await ask(ListOffsets, {
+  const { topics } = await send(ListOffsets, {
     replicaId,
     topics: Array.from(byName, ([name, followed]) => ({
       name,

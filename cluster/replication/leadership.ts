@@ -1,33 +1,34 @@
 /**
- * What the leader of a partition with other replicas keeps: how far each follower has come, who is in sync, and
- * from both up to where everything is committed.
+ * The leader's state for a replicated partition: follower progress, the ISR, and the committed
+ * offset that follows from them.
  */
 import type { PartitionImage } from "../image/metadata_image.ts";
 import { Follower, type FollowerFetch } from "./follower.ts";
 import { type CommittedSet, type InSyncProposal, InSyncSet, type ReplicaInSync } from "./isr.ts";
 
-/** What a leader must know of its cluster, and asks of it. */
+/** The cluster state and services that a leader depends on. */
 export interface LeadershipHost {
   readonly nodeId: number;
-  /** Whether this node is out of session for longer than it was held up itself. */
+  /** Whether the broker's session has been lost for longer than a local pause would explain. */
   readonly isLongAway: boolean;
-  /** Monotonic, in milliseconds. */
+  /** Returns the monotonic time. */
   nowMs(): number;
-  /** How long a follower may lag and stay in sync (`replica.lag.time.max.ms`). */
+  /** How long a follower may lag and stay in the ISR (`replica.lag.time.max.ms`). */
   lagMsMax(): number;
-  /** How long a node may be silent before it counts as lost, in milliseconds. */
+  /** How long a broker may be unresponsive before it is considered failed. */
   silenceMsMax(): number;
-  /** The epoch of this node's own registration. */
+  /** This broker's epoch. */
   brokerEpoch(): number;
-  /** Whether the registration that fetches may be in sync; an epoch of -1 is any. */
+  /**
+   * Whether the broker may join the ISR with this epoch. An epoch of -1 matches any registration.
+   */
   mayBeInSync(brokerId: number, brokerEpoch: number): boolean;
-  /** Whether the broker has registered anew since it had that epoch. */
+  /** Whether the broker has since registered with a newer epoch. */
   isReplaced(brokerId: number, brokerEpoch: number): boolean;
-  /** Has the controller asked for another in-sync set. */
+  /** Sends an ISR proposal to the controller. */
   propose(proposal: InSyncProposal): void;
 }
 
-/** The partition that is led. */
 interface LedPartition {
   readonly topicId: string;
   readonly index: number;
@@ -37,16 +38,19 @@ interface LedPartition {
 export class Leadership {
   private followers: readonly Follower[] = [];
   readonly inSync = new InSyncSet();
-  /** Where the log ended when this node began to lead in the present epoch. */
+  /** The log end offset when this broker became leader in the current epoch. */
   private epochStartOffset = 0;
-  /** Who may lead besides those in sync (KIP-966). */
+  /** The eligible leader replicas (KIP-966). */
   private eligible: readonly number[] = [];
-  /** What the controller is being asked for. */
+  /** The proposal in flight. */
   private proposal: InSyncProposal | null = null;
 
   constructor(private readonly host: LeadershipHost) {}
 
-  /** Takes over a decision of the controller. `epochStartOffset` is given where it begins an epoch. */
+  /**
+   * Applies partition state from the controller. `epochStartOffset` is null unless a new leader
+   * epoch starts.
+   */
   apply({ replicas, isr, elr }: PartitionImage, epochStartOffset: number | null): void {
     const { host } = this;
     this.followers = replicas.filter((id) => id !== host.nodeId)
@@ -71,7 +75,10 @@ export class Leadership {
     return this.followers.find((follower) => follower.id === id);
   }
 
-  /** Where the last log begins of those whose brokers live; a follower that has not said so counts as -1. */
+  /**
+   * Returns the smallest log start offset of all live replicas. A follower that has not fetched
+   * counts as -1.
+   */
   lowWatermark(logStartOffset: number): number {
     let lowest = logStartOffset;
     for (const follower of this.followers) {
@@ -82,14 +89,14 @@ export class Leadership {
     return lowest;
   }
 
-  /** The followers in sync that have an offset. */
+  /** Returns the in-sync followers that can serve `offset`. */
   with(offset: number): Follower[] {
     return this.followers.filter(({ id, logStartOffset, endOffset }) =>
       this.inSync.committed.includes(id) && logStartOffset <= offset && offset <= endOffset
     );
   }
 
-  /** A follower that has everything up to `fetch.offset` fetches on. Returns whether that is news. */
+  /** Records a follower's fetch. Returns true if its log end offset changed. */
   fetched(follower: Follower, fetch: FollowerFetch, leaderEndOffset: number): boolean {
     const before = follower.endOffset;
     follower.fetched(fetch, leaderEndOffset, this.host.nowMs());
@@ -97,12 +104,12 @@ export class Leadership {
   }
 
   /**
-   * Up to where everything is committed, if this node has `ownOffset` on file: what all have that are in sync,
-   * or are about to be. A follower that is caught up is waited for even before it is let in: the others would
-   * run away from it for ever.
+   * Returns the committed offset: the minimum of the leader's `flushedOffset` and the end offsets
+   * in the maximal ISR. Caught-up followers outside the ISR also count, because otherwise they
+   * might never reach the high watermark and join.
    */
-  committedOffset(ownOffset: number, leaderEndOffset: number): number {
-    let committed = ownOffset;
+  committedOffset(flushedOffset: number, leaderEndOffset: number): number {
+    let committed = flushedOffset;
     for (const follower of this.followers) {
       if (follower.endOffset >= committed) continue;
       const counts = this.inSync.maximal.includes(follower.id) ||
@@ -123,32 +130,33 @@ export class Leadership {
   }
 
   /**
-   * The in-sync set with this follower, where it has come so far: it has what is committed, and what this node
-   * had when it began to lead, of which some may be committed. Null where nothing is to change.
+   * Returns the ISR with this follower added, or null if it cannot join yet. It must have reached
+   * both the high watermark and the epoch start offset, because the previous leader may have
+   * committed records up to that offset.
    */
   expandedBy(follower: Follower, highWatermark: number): readonly number[] | null {
-    const { inSync, epochStartOffset } = this;
-    const isReady = !inSync.isPending && !inSync.committed.includes(follower.id) &&
+    const { inSync: isrState, epochStartOffset } = this;
+    const isReady = !isrState.isPending && !isrState.committed.includes(follower.id) &&
       follower.endOffset >= highWatermark && follower.endOffset >= epochStartOffset &&
       this.isEligible(follower);
-    return isReady ? [...inSync.committed, follower.id] : null;
+    return isReady ? [...isrState.committed, follower.id] : null;
   }
 
-  /** The in-sync set without those that lag too long. Null where nothing is to change. */
+  /** Returns the ISR without lagging followers, or null if it does not change. */
   shrunk(leaderEndOffset: number): readonly number[] | null {
-    const { inSync, host } = this;
-    if (inSync.isPending) return null;
+    const { inSync: isrState, host } = this;
+    if (isrState.isPending) return null;
     const now = host.nowMs();
     const lagMsMax = host.lagMsMax();
-    const kept = inSync.committed.filter((id) =>
+    const remaining = isrState.committed.filter((id) =>
       id === host.nodeId || this.find(id)?.isCaughtUp(leaderEndOffset, now, lagMsMax) === true
     );
-    return kept.length < inSync.committed.length ? kept : null;
+    return remaining.length < isrState.committed.length ? remaining : null;
   }
 
   /**
-   * Asks the controller for another in-sync set. `onSettled` is told what it has committed, or null where it has
-   * refused; nothing once the metadata has overtaken the proposal.
+   * Proposes a new ISR. Calls `onSettled` with the committed state, or with null if the proposal is
+   * rejected. It is not called if newer metadata supersedes the proposal.
    */
   propose(
     isr: readonly number[],
@@ -178,12 +186,12 @@ export class Leadership {
     this.host.propose(proposal);
   }
 
-  /** Nobody waits for what it has proposed any more. */
+  /** Ignores the result of the proposal in flight. */
   dropProposal(): void {
     this.proposal = null;
   }
 
-  /** Whether anybody follows for certain who could lead, or nobody could but this node. */
+  /** Whether another ISR or ELR member has fetched recently, or there is no other member. */
   get isHeard(): boolean {
     const now = this.host.nowMs();
     const all = [...this.inSync.committed, ...this.eligible];
@@ -192,7 +200,9 @@ export class Leadership {
       others.some((id) => this.find(id)?.hasLivedWithin(this.host.silenceMsMax(), now) === true);
   }
 
-  /** The replicas of a set by the registrations that have fetched, of which the controller lets in no other. */
+  /**
+   * Adds the broker epochs seen in fetches, so that the controller rejects any other incarnation.
+   */
   withEpochs(isr: readonly number[]): ReplicaInSync[] {
     const { host } = this;
     return isr.map((brokerId) => ({

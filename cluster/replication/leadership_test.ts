@@ -1,4 +1,4 @@
-/** What a leader makes of what its followers say: who is in sync, and what is committed. */
+/** Tests how a leader derives the ISR and the committed offset from follower fetches. */
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { PartitionImage } from "../image/metadata_image.ts";
 import { LAG_MS_MAX, TestHost } from "../testing/test_host.ts";
@@ -6,8 +6,8 @@ import { Leadership } from "./leadership.ts";
 
 const LEADER = 1;
 
-/** Node 1 leads, with 2 and 3; offsets are given as they are in the log. */
-class Led {
+/** A partition with leader 1 and followers 2 and 3. */
+class TestLeader {
   nowMs = 1_000_000;
   readonly host = new TestHost(LEADER, () => this.nowMs);
   readonly leadership = new Leadership(this.host);
@@ -40,151 +40,151 @@ class Led {
   }
 }
 
-Deno.test("leadership: committed is what all in sync have", () => {
-  const led = new Led([1, 2, 3]);
-  led.endOffset = 10;
-  assertEquals(led.committed, -1, "nobody has said what it has");
-  led.fetch(2, 7);
-  led.fetch(3, 9);
-  assertEquals(led.committed, 7);
-  led.fetch(2, 10);
-  assertEquals(led.committed, 9);
+Deno.test("Leadership: the committed offset is the smallest end offset in the ISR", () => {
+  const leader = new TestLeader([1, 2, 3]);
+  leader.endOffset = 10;
+  assertEquals(leader.committed, -1, "no follower has fetched");
+  leader.fetch(2, 7);
+  leader.fetch(3, 9);
+  assertEquals(leader.committed, 7);
+  leader.fetch(2, 10);
+  assertEquals(leader.committed, 9);
 });
 
-Deno.test("leadership: whom the controller has taken out of sync is not waited for before it fetches again", () => {
-  const led = new Led([1, 2, 3], 10);
-  for (const id of [2, 3]) led.fetch(id, 10);
-  led.apply([1, 2]);
-  led.endOffset = 12;
-  led.fetch(2, 12);
-  assertEquals(led.committed, 12, "the disk of node 3 has failed");
-  led.fetch(3, 12);
-  led.endOffset = 14;
-  led.fetch(2, 14);
-  assertEquals(led.committed, 12, "node 3 is caught up, and about to come in");
+Deno.test("Leadership: a follower removed by the controller is ignored until it fetches again", () => {
+  const leader = new TestLeader([1, 2, 3], 10);
+  for (const id of [2, 3]) leader.fetch(id, 10);
+  leader.apply([1, 2]);
+  leader.endOffset = 12;
+  leader.fetch(2, 12);
+  assertEquals(leader.committed, 12, "broker 3's disk has failed");
+  leader.fetch(3, 12);
+  leader.endOffset = 14;
+  leader.fetch(2, 14);
+  assertEquals(leader.committed, 12, "broker 3 is caught up and about to join");
 });
 
-Deno.test("leadership: who is out of sync is waited for only while it is about to come in", () => {
-  const led = new Led([1, 2]);
-  led.endOffset = 10;
-  led.fetch(2, 10);
-  led.fetch(3, 4);
-  assertEquals(led.committed, 10, "it lags too far");
-  led.fetch(3, 10);
-  led.endOffset = 11;
-  led.fetch(2, 11);
-  assertEquals(led.committed, 10, "it was caught up a moment ago");
-  led.host.fenced.add(3);
-  assertEquals(led.committed, 11, "it may not come in (KAFKA-15021)");
-  led.host.fenced.delete(3);
-  led.nowMs += LAG_MS_MAX + 1;
-  led.fetch(2, 11);
-  assertEquals(led.committed, 11, "it has lagged since");
+Deno.test("Leadership: a follower outside the ISR counts only while it is about to join", () => {
+  const leader = new TestLeader([1, 2]);
+  leader.endOffset = 10;
+  leader.fetch(2, 10);
+  leader.fetch(3, 4);
+  assertEquals(leader.committed, 10, "3 lags too far");
+  leader.fetch(3, 10);
+  leader.endOffset = 11;
+  leader.fetch(2, 11);
+  assertEquals(leader.committed, 10, "3 was caught up recently");
+  leader.host.fenced.add(3);
+  assertEquals(leader.committed, 11, "3 is fenced and cannot join (KAFKA-15021)");
+  leader.host.fenced.delete(3);
+  leader.nowMs += LAG_MS_MAX + 1;
+  leader.fetch(2, 11);
+  assertEquals(leader.committed, 11, "3 has lagged for too long");
 });
 
-Deno.test("leadership: one that is proposed counts at once, one that is to leave until it has left", () => {
-  const led = new Led([1, 2]);
-  led.endOffset = 10;
-  led.fetch(2, 10);
-  led.fetch(3, 10);
-  led.leadership.inSync.propose([1, 2, 3]);
-  led.nowMs += LAG_MS_MAX + 1;
-  led.endOffset = 12;
-  led.fetch(2, 12);
-  assertEquals(led.committed, 10);
-  led.leadership.inSync.withdraw();
-  assertEquals(led.committed, 12);
-  led.leadership.inSync.propose([1]);
-  led.endOffset = 13;
-  assertEquals(led.committed, 12);
-  led.apply([1]);
-  led.nowMs += LAG_MS_MAX + 1;
-  assertEquals(led.committed, 13);
+Deno.test("Leadership: a joining replica counts immediately and a leaving one until the change commits", () => {
+  const leader = new TestLeader([1, 2]);
+  leader.endOffset = 10;
+  leader.fetch(2, 10);
+  leader.fetch(3, 10);
+  leader.leadership.inSync.propose([1, 2, 3]);
+  leader.nowMs += LAG_MS_MAX + 1;
+  leader.endOffset = 12;
+  leader.fetch(2, 12);
+  assertEquals(leader.committed, 10);
+  leader.leadership.inSync.withdraw();
+  assertEquals(leader.committed, 12);
+  leader.leadership.inSync.propose([1]);
+  leader.endOffset = 13;
+  assertEquals(leader.committed, 12);
+  leader.apply([1]);
+  leader.nowMs += LAG_MS_MAX + 1;
+  assertEquals(leader.committed, 13);
 });
 
-Deno.test("leadership: a follower comes in once it has what may be committed", () => {
-  const led = new Led([1], 10);
-  led.fetch(2, 9);
-  assertEquals(led.expandedBy(2, 5), null, "this node had 10 when it began to lead");
-  led.fetch(2, 10);
-  assertEquals(led.expandedBy(2, 11), null, "more is committed by now");
-  assertEquals(led.expandedBy(2, 10), [1, 2]);
-  led.leadership.inSync.propose([1, 2]);
-  led.fetch(3, 10);
-  assertEquals(led.expandedBy(3, 10), null, "one proposal at a time");
-  led.apply([1, 2]);
-  assertEquals(led.expandedBy(3, 10), [1, 2, 3]);
-  assertEquals(led.expandedBy(2, 10), null, "it is in sync already");
+Deno.test("Leadership: a follower joins once it has every record that may be committed", () => {
+  const leader = new TestLeader([1], 10);
+  leader.fetch(2, 9);
+  assertEquals(leader.expandedBy(2, 5), null, "the epoch starts at offset 10");
+  leader.fetch(2, 10);
+  assertEquals(leader.expandedBy(2, 11), null, "2 is below the high watermark");
+  assertEquals(leader.expandedBy(2, 10), [1, 2]);
+  leader.leadership.inSync.propose([1, 2]);
+  leader.fetch(3, 10);
+  assertEquals(leader.expandedBy(3, 10), null, "one proposal at a time");
+  leader.apply([1, 2]);
+  assertEquals(leader.expandedBy(3, 10), [1, 2, 3]);
+  assertEquals(leader.expandedBy(2, 10), null, "2 is already in the ISR");
 });
 
-Deno.test("leadership: neither fenced brokers nor earlier registrations come in (KIP-841, KIP-903)", () => {
-  const led = new Led([1]);
-  assertEquals(led.expandedBy(2, -1), null, "it has not fetched");
-  led.host.epochs.set(2, 20);
-  led.fetch(2, 0, 19);
-  assertEquals(led.expandedBy(2, 0), null);
-  led.fetch(2, 0, 20);
-  led.host.fenced.add(2);
-  assertEquals(led.expandedBy(2, 0), null);
-  led.host.fenced.delete(2);
-  assertEquals(led.expandedBy(2, 0), [1, 2]);
-  led.host.epochs.set(1, 11);
-  assertEquals(led.leadership.withEpochs([1, 2, 3]), [
+Deno.test("Leadership: fenced brokers and stale broker epochs cannot join (KIP-841, KIP-903)", () => {
+  const leader = new TestLeader([1]);
+  assertEquals(leader.expandedBy(2, -1), null, "2 has not fetched");
+  leader.host.epochs.set(2, 20);
+  leader.fetch(2, 0, 19);
+  assertEquals(leader.expandedBy(2, 0), null);
+  leader.fetch(2, 0, 20);
+  leader.host.fenced.add(2);
+  assertEquals(leader.expandedBy(2, 0), null);
+  leader.host.fenced.delete(2);
+  assertEquals(leader.expandedBy(2, 0), [1, 2]);
+  leader.host.epochs.set(1, 11);
+  assertEquals(leader.leadership.withEpochs([1, 2, 3]), [
     { brokerId: 1, brokerEpoch: 11 },
     { brokerId: 2, brokerEpoch: 20 },
     { brokerId: 3, brokerEpoch: -1 },
   ]);
 });
 
-Deno.test("leadership: who lags too long is to leave", () => {
-  const led = new Led([1, 2, 3]);
-  led.endOffset = 5;
-  led.nowMs += LAG_MS_MAX;
-  led.fetch(2, 5);
-  assertEquals(led.shrunk, null);
-  led.nowMs += 1;
-  assertEquals(led.shrunk, [1, 2]);
-  led.nowMs += LAG_MS_MAX;
-  assertEquals(led.shrunk, [1, 2], "idle, it has all there is");
-  led.endOffset = 6;
-  assertEquals(led.shrunk, [1]);
-  led.leadership.inSync.propose([1]);
-  assertEquals(led.shrunk, null);
+Deno.test("Leadership: the ISR shrinks if a follower lags for too long", () => {
+  const leader = new TestLeader([1, 2, 3]);
+  leader.endOffset = 5;
+  leader.nowMs += LAG_MS_MAX;
+  leader.fetch(2, 5);
+  assertEquals(leader.shrunk, null);
+  leader.nowMs += 1;
+  assertEquals(leader.shrunk, [1, 2]);
+  leader.nowMs += LAG_MS_MAX;
+  assertEquals(leader.shrunk, [1, 2], "an idle follower at the log end stays in sync");
+  leader.endOffset = 6;
+  assertEquals(leader.shrunk, [1]);
+  leader.leadership.inSync.propose([1]);
+  assertEquals(leader.shrunk, null);
 });
 
-Deno.test("leadership: under load a follower that is always a little behind stays in sync", () => {
-  const led = new Led([1, 2]);
+Deno.test("Leadership: a follower that is always slightly behind under load stays in the ISR", () => {
+  const leader = new TestLeader([1, 2]);
   for (let i = 0; i < 10; i++) {
-    led.nowMs += LAG_MS_MAX / 2;
-    const had = led.endOffset;
-    led.endOffset += 100;
-    led.fetch(2, had);
-    assertEquals(led.shrunk, null);
+    leader.nowMs += LAG_MS_MAX / 2;
+    const previousEnd = leader.endOffset;
+    leader.endOffset += 100;
+    leader.fetch(2, previousEnd);
+    assertEquals(leader.shrunk, null);
   }
 });
 
-Deno.test("leadership: a follower whose process is gone leaves at once", () => {
-  const led = new Led([1, 2, 3]);
-  led.endOffset = 5;
-  led.fetch(2, 5);
-  led.fetch(3, 5);
-  led.leadership.find(3)!.lost();
-  assertEquals(led.shrunk, [1, 2]);
-  led.apply([1, 2]);
-  led.endOffset = 6;
-  led.fetch(2, 6);
-  assertEquals(led.committed, 6);
+Deno.test("Leadership: a dead follower leaves the ISR immediately", () => {
+  const leader = new TestLeader([1, 2, 3]);
+  leader.endOffset = 5;
+  leader.fetch(2, 5);
+  leader.fetch(3, 5);
+  leader.leadership.find(3)!.lost();
+  assertEquals(leader.shrunk, [1, 2]);
+  leader.apply([1, 2]);
+  leader.endOffset = 6;
+  leader.fetch(2, 6);
+  assertEquals(leader.committed, 6);
 });
 
-Deno.test("leadership: in a new epoch, who is in sync has its time to fetch", () => {
-  const led = new Led([1, 2]);
-  led.endOffset = 5;
-  led.fetch(2, 3);
-  led.fetch(3, 5);
-  led.nowMs += LAG_MS_MAX + 1;
-  led.apply([1, 2], 5);
-  assertEquals(led.shrunk, null);
-  assertEquals([led.leadership.isHeard, led.committed], [true, 3]);
-  led.nowMs += LAG_MS_MAX + 1;
-  assertEquals([led.shrunk, led.leadership.isHeard], [[1], false]);
+Deno.test("Leadership: ISR members get a full lag period in a new epoch", () => {
+  const leader = new TestLeader([1, 2]);
+  leader.endOffset = 5;
+  leader.fetch(2, 3);
+  leader.fetch(3, 5);
+  leader.nowMs += LAG_MS_MAX + 1;
+  leader.apply([1, 2], 5);
+  assertEquals(leader.shrunk, null);
+  assertEquals([leader.leadership.isHeard, leader.committed], [true, 3]);
+  leader.nowMs += LAG_MS_MAX + 1;
+  assertEquals([leader.shrunk, leader.leadership.isHeard], [[1], false]);
 });

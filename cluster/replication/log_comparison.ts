@@ -26,12 +26,13 @@ import { byRecency, contains, isLongest } from "./log_ends.ts";
 /** The maximum number of partitions in one request. */
 const PARTITIONS_MAX = 2000;
 
-const MISSING = "partitions have no leader until a broker answers that may have more of their " +
-  "records; start it, or go on without it by an unclean election";
+const MISSING_REPLICA_WARNING =
+  "partitions are leaderless until a broker that may have more of their records responds; " +
+  "start that broker, or run an unclean election to continue without it";
 
-const UNCOVERED =
-  "a partition has no leader because its log here is corrupt and no other replica " +
-  "has all of its readable records; repair the log, or run an unclean election";
+const CORRUPT_LOG_WARNING =
+  "partition is leaderless because the local log is corrupt and no other replica has all of " +
+  "its readable records; repair the log, or run an unclean election";
 
 export interface LogComparisonOptions {
   readonly nodeId: number;
@@ -55,7 +56,7 @@ export interface ComparedReplica {
   readonly log: { readonly isOffline: boolean } | null;
 }
 
-/** What another replica has reported. It is valid while that broker keeps its epoch. */
+/** Another replica's reported log end. It is valid while that broker keeps its epoch. */
 interface PeerLog extends ReplicaInSync {
   readonly end: EpochEnd;
   /** Whether it has every record of this broker's log. */
@@ -80,7 +81,7 @@ const nameOf = ({ topic, index }: ComparedReplica) => `${topic}-${index}`;
 
 export class LogComparison {
   private readonly waiting = new Map<ComparedReplica, Comparison>();
-  /** The offsets that logs are known to have reached before this broker lost records of them. */
+  /** The offsets that local logs had reached before they lost records. */
   private readonly expectedEnds = new WeakMap<ComparedReplica, ExpectedEnd>();
   /** Each broker is polled separately, so that an unresponsive one delays only its own partitions. */
   private readonly polling = new Set<number>();
@@ -92,19 +93,19 @@ export class LogComparison {
     const { clock, config, logger } = options;
     const backoffMsMax = () => config.number("replica.fetch.backoff.ms");
     this.backoff = new Backoff(clock, backoffMsMax, () => this.compare());
-    this.missing = new RareWarning(MISSING, logger, clock);
-    this.uncovered = new RareWarning(UNCOVERED, logger, clock);
+    this.missing = new RareWarning(MISSING_REPLICA_WARNING, logger, clock);
+    this.uncovered = new RareWarning(CORRUPT_LOG_WARNING, logger, clock);
   }
 
   /**
-   * No log that ends before `endOffset` is nominated until all replicas have responded. That ends,
-   * with a call of `onLeader`, once the partition has a leader.
+   * Prevents nominating a log that ends before `endOffset` until all replicas have responded. Once
+   * the partition has a leader, lifts the restriction and calls `onLeader`.
    */
   expectEnd(replica: ComparedReplica, endOffset: number, onLeader?: () => void): void {
     this.expectedEnds.set(replica, { endOffset, onLeader });
   }
 
-  /** Follows a change of the partition's metadata. */
+  /** Handles a change of the partition's metadata. */
   update(replica: ComparedReplica): void {
     const { image } = replica;
     if (image === null || !candidatesOf(image).includes(this.options.nodeId)) {
@@ -170,17 +171,20 @@ export class LogComparison {
     const later = comparisons.filter((each) =>
       each.own.epoch >= 0 && (ends.get(each)?.epoch ?? -1) > each.own.epoch
     );
-    const epochEnds = await this.request(brokerId, later, ({ own }) => own.epoch);
+    const epochEnds = await this.request(brokerId, later, ({ own: local }) => local.epoch);
     const isLater = new Set(later);
     for (const [each, end] of ends) {
       const epochEnd = isLater.has(each) ? epochEnds.get(each) : end;
       if (epochEnd === undefined) continue;
-      const containsOwn = contains(epochEnd, each.own);
-      each.peers.set(brokerId, { brokerId, brokerEpoch, end, containsOwn });
+      const containsLocal = contains(epochEnd, each.own);
+      each.peers.set(brokerId, { brokerId, brokerEpoch, end, containsOwn: containsLocal });
     }
   }
 
-  /** Where the given epochs end on another broker. The current leader epoch selects the log end. */
+  /**
+   * Requests the end offsets of the given epochs from another broker. The current leader epoch
+   * selects the log end offset.
+   */
   private async request(
     brokerId: number,
     comparisons: readonly Comparison[],
@@ -246,20 +250,22 @@ export class LogComparison {
   /** Null if responses are missing, or if another candidate has a longer log and nominates. */
   private nominee(comparison: Comparison): ReplicaInSync | null {
     const { nodeId, brokerEpoch } = this.options;
-    const { replica, image, own } = comparison;
+    const { replica, image, own: local } = comparison;
     const peers = [...comparison.peers.values()]
       .filter((peer) => peer.brokerEpoch === this.brokerEpochOf(peer.brokerId));
     const candidates = candidatesOf(image);
-    const rivals = peers.filter(({ brokerId }) => candidates.includes(brokerId));
-    if (rivals.length < candidates.length - 1) return null;
-    if (!isLongest(own, rivals.map(({ end }) => end))) return null;
+    const otherCandidates = peers.filter(({ brokerId }) => candidates.includes(brokerId));
+    if (otherCandidates.length < candidates.length - 1) return null;
+    if (!isLongest(local, otherCandidates.map(({ end }) => end))) return null;
     const isCorrupt = replica.log === null;
     const [better] = peers
-      .filter(({ containsOwn, end }) => containsOwn && (isCorrupt || end.endOffset > own.endOffset))
+      .filter(({ containsOwn: containsLocal, end }) =>
+        containsLocal && (isCorrupt || end.endOffset > local.endOffset)
+      )
       .sort((a, b) => byRecency(a.end, b.end));
-    const unheard = image.replicas
+    const unresponsive = image.replicas
       .filter((id) => id !== nodeId && !peers.some(({ brokerId }) => brokerId === id));
-    if (this.mustWaitFor(unheard, comparison, better?.end ?? own)) return null;
+    if (this.mustWaitFor(unresponsive, comparison, better?.end ?? local)) return null;
     if (better !== undefined) return better;
     if (!isCorrupt) return { brokerId: nodeId, brokerEpoch: brokerEpoch() };
     this.uncovered.tell({ log: nameOf(replica) });
@@ -267,15 +273,19 @@ export class LogComparison {
   }
 
   /** Whether to wait for replicas that are not candidates and have not responded. */
-  private mustWaitFor(unheard: readonly number[], comparison: Comparison, best: EpochEnd): boolean {
-    if (unheard.length === 0) return false;
+  private mustWaitFor(
+    unresponsive: readonly number[],
+    comparison: Comparison,
+    best: EpochEnd,
+  ): boolean {
+    if (unresponsive.length === 0) return false;
     const { clock, config, image } = this.options;
     if (best.endOffset < (this.expectedEnds.get(comparison.replica)?.endOffset ?? 0)) return true;
     const waitedMs = clock.monotonic() - comparison.startMs;
     if (waitedMs >= config.number("broker.session.timeout.ms")) return false;
     // Several candidates cover each other's losses, so only a single one waits for stopped brokers.
     return candidatesOf(comparison.image).length === 1 ||
-      unheard.some((brokerId) => isActive(image(), brokerId));
+      unresponsive.some((brokerId) => isActive(image(), brokerId));
   }
 
   stop(): void {

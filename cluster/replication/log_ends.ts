@@ -1,4 +1,4 @@
-/** How the ends of two replicas' logs compare when there is no leader to decide (ADR 11). */
+/** Compares the log ends of replicas when a partition has no leader (ADR 11). */
 import type { EpochEnd } from "../replicas/partition_reading.ts";
 
 /**
@@ -6,21 +6,23 @@ import type { EpochEnd } from "../replicas/partition_reading.ts";
  * empty, and everything before its end was committed and then deleted: a log that ends earlier lacks
  * those records, whatever its epoch.
  */
-export function isLongest(own: EpochEnd, others: readonly EpochEnd[]): boolean {
-  const empty = [own, ...others].filter(({ epoch }) => epoch < 0);
+export function isLongest(local: EpochEnd, others: readonly EpochEnd[]): boolean {
+  const empty = [local, ...others].filter(({ epoch }) => epoch < 0);
   const committed = Math.max(0, ...empty.map(({ endOffset }) => endOffset));
   const isLonger = ({ epoch, endOffset }: EpochEnd) =>
-    endOffset >= committed && (epoch === own.epoch ? endOffset > own.endOffset : epoch > own.epoch);
-  return own.endOffset >= committed && !others.some(isLonger);
+    endOffset >= committed &&
+    (epoch === local.epoch ? endOffset > local.endOffset : epoch > local.epoch);
+  return local.endOffset >= committed && !others.some(isLonger);
 }
 
 /**
- * Whether another log contains every record of the log that ends at `own`. `epochEnd` is where
- * `own.epoch` ends in the other log. One leader wrote all records of an epoch, so two logs that share
- * an epoch are identical up to the earlier of its two ends (KIP-101).
+ * Whether another log contains every record of the log that ends at `local`. `epochEnd` is where
+ * `local.epoch` ends in the other log. One leader wrote all records of an epoch, so two logs that
+ * share an epoch are identical up to the earlier of its two ends (KIP-101).
  */
-export function contains(epochEnd: EpochEnd, own: EpochEnd): boolean {
-  return (own.epoch < 0 || epochEnd.epoch === own.epoch) && epochEnd.endOffset >= own.endOffset;
+export function contains(epochEnd: EpochEnd, local: EpochEnd): boolean {
+  return (local.epoch < 0 || epochEnd.epoch === local.epoch) &&
+    epochEnd.endOffset >= local.endOffset;
 }
 
 /** Sorts the most recent log first. */

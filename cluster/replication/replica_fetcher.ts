@@ -1,10 +1,10 @@
 /**
- * Fetches from one leader all partitions that this node follows it in: one session, one request after the other
+ * Fetches all partitions that this broker follows from one leader, using one fetch session
  * (`AbstractFetcherThread` in Kafka).
  *
- * The next request tells the leader what this node has on file by then, so that it counts for the high watermark.
- * Partitions that come in while the leader holds a request are told at once, by another one, for which the
- * leader lets go of the first.
+ * Each request reports the flushed log end offsets, which the leader uses to advance the high
+ * watermark. If partitions are added while the leader is delaying a fetch, a second request is sent
+ * immediately, which makes the leader complete the first.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
@@ -24,11 +24,11 @@ import { FollowerSession } from "./follower_session.ts";
 import type { ReplicationThrottle } from "./replication_throttle.ts";
 import { findRanges, type LeaderRange } from "./leader_range.ts";
 
-/** How many requests may be on their way: the one that the leader holds, and one with what is new. */
+/** Maximum requests in flight: one delayed at the leader and one with new partitions. */
 const REQUESTS_MAX = 2;
 
-/** What a leader says that does not know yet that it leads, or not any more. */
-const PASSING_ERRORS: ReadonlySet<string> = new Set<ErrorName>([
+/** Errors that are expected while the leader's and the follower's metadata differ. */
+const TRANSIENT_ERRORS: ReadonlySet<string> = new Set<ErrorName>([
   "UNKNOWN_TOPIC_ID",
   "UNKNOWN_TOPIC_OR_PARTITION",
   "NOT_LEADER_OR_FOLLOWER",
@@ -36,7 +36,7 @@ const PASSING_ERRORS: ReadonlySet<string> = new Set<ErrorName>([
   "FENCED_LEADER_EPOCH",
 ]);
 
-/** Asks the leader in the newest version of an API; rejects where there is no answer. */
+/** Sends a request to the leader in the latest API version. Rejects if there is no response. */
 export type AskLeader = <Q extends Fields, S extends Fields>(
   api: Api<Q, S>,
   body: Draft<Message<Q>>,
@@ -51,7 +51,7 @@ export interface ReplicaFetcherOptions {
   readonly logger: LogOutput;
   readonly pacer: Pacer;
   readonly logs: LogManager;
-  /** What this node fetches. */
+  /** The follower-side replication throttle. */
   readonly throttle: ReplicationThrottle;
   readonly ask: AskLeader;
 }
@@ -66,11 +66,11 @@ export class ReplicaFetcher implements PartitionWatcher {
   private underWay = 0;
   private isScheduled = false;
   private isStopped = false;
-  /** Appended to, and perhaps not yet as safe as they have to be. */
+  /** Partitions with appends that may not have reached their required durability. */
   private readonly unsafe = new Set<Partition>();
-  /** Requests rest after the leader could not be asked. */
+  /** Delays the next request after a request fails. */
   private readonly leaderRests: Backoff;
-  /** Partitions that the leader could not send, or this node not take in, or that come too fast. */
+  /** Partitions that are backing off after an error or because they are throttled. */
   private readonly resting = new Set<FollowedPartition>();
   private readonly rests: Backoff;
   private readonly warning: RareWarning;
@@ -80,10 +80,10 @@ export class ReplicaFetcher implements PartitionWatcher {
     const msMax = () => config.number("replica.fetch.backoff.ms");
     this.leaderRests = new Backoff(clock, msMax, () => this.schedule());
     this.rests = new Backoff(clock, msMax, () => this.retryResting());
-    this.warning = new RareWarning("partitions cannot be fetched from their leader", logger, clock);
+    this.warning = new RareWarning("failed to fetch partitions from the leader", logger, clock);
   }
 
-  /** Fetches a partition in its present epoch, once its log is not being cut any more. */
+  /** Starts fetching a partition in its current leader epoch, after any truncation in progress. */
   follow(partition: Partition): void {
     const { leaderEpoch } = partition;
     if (this.followed.get(partition)?.leaderEpoch === leaderEpoch) return;
@@ -102,7 +102,6 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.session.remove(followed);
   }
 
-  /** Nothing is fetched any more. */
   stop(): void {
     this.isStopped = true;
     this.leaderRests.stop();
@@ -113,14 +112,14 @@ export class ReplicaFetcher implements PartitionWatcher {
     return this.followed.get(followed.partition) === followed && !followed.partition.log.isOffline;
   }
 
-  /** Asks for what follows the partition's log as it is now. */
+  /** Adds the partition to the next request, at its current log end offset. */
   private fetch(followed: FollowedPartition): void {
     if (!this.isWanted(followed)) return;
     this.session.put(followed);
     this.schedule();
   }
 
-  /** Sends the next request once all that was appended in this turn is on file. */
+  /** Sends the next request once the appends of this event loop iteration are flushed. */
   private schedule(): void {
     if (this.isScheduled || this.isStopped) return;
     this.isScheduled = true;
@@ -130,7 +129,10 @@ export class ReplicaFetcher implements PartitionWatcher {
     });
   }
 
-  /** What the leader is told counts for the high watermark: it has to be as safe as the topics ask for. */
+  /**
+   * Returns true while any append is not durable yet. A fetch offset acknowledges the records
+   * before it, so it must not be sent earlier.
+   */
   private waitsForDevice(): boolean {
     for (const partition of this.unsafe) {
       if (partition.isFlushed || partition.log.isOffline) this.unsafe.delete(partition);
@@ -144,28 +146,28 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.schedule();
   }
 
-  /** Whether consumers may be sent to read here (KIP-392). */
+  /** Whether consumers may fetch from this follower (KIP-392). */
   private get hasReaders(): boolean {
     return this.options.config.text("replica.selector.class") !== null;
   }
 
   private mayAsk(): boolean {
-    const { session, underWay } = this;
+    const { session, underWay: inFlight } = this;
     if (this.isStopped || this.leaderRests.isResting) return false;
-    if (underWay === 0) return !session.isEmpty;
-    return underWay < REQUESTS_MAX && session.isKept && session.hasNews;
+    if (inFlight === 0) return !session.isEmpty;
+    return inFlight < REQUESTS_MAX && session.isKept && session.hasNews;
   }
 
   private async ask(): Promise<void> {
-    const { config, nodeId, brokerEpoch, ask } = this.options;
+    const { config, nodeId, brokerEpoch, ask: send } = this.options;
     const { session } = this;
-    // The answer to the first request says whether there is a session. Nothing is to wait for that.
+    // The first request must not be delayed, because its response establishes the session.
     const isFirst = !session.isKept && !session.isDenied;
     const bytesMax = config.number("replica.fetch.max.bytes");
     const { number, request } = session.next(bytesMax, this.hasReaders);
     this.underWay++;
     try {
-      const response = await ask(Fetch, {
+      const response = await send(Fetch, {
         replicaState: { replicaId: nodeId, replicaEpoch: brokerEpoch() },
         maxWaitMs: isFirst ? 0 : config.number("replica.fetch.wait.max.ms"),
         minBytes: config.number("replica.fetch.min.bytes"),
@@ -180,13 +182,16 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.schedule();
   }
 
-  /** The session is begun anew; of several requests that fail together, the first counts. */
+  /**
+   * Restarts the session and backs off. If several requests fail together, only the first has an
+   * effect.
+   */
   private leaderFailed(error: unknown, request: number): void {
     if (!this.session.isCurrent(request)) return;
     this.session.restart();
     if (this.isStopped) return;
     this.leaderRests.fail();
-    this.options.logger.debug("a leader cannot be asked", {
+    this.options.logger.debug("fetch request to the leader failed", {
       leader: this.options.leaderId,
       error: error instanceof Error ? error.message : String(error),
     });
@@ -227,7 +232,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     const { errorCode, divergingEpoch, records } = data;
     if (errorCode !== ErrorCode.NONE) return this.fail(followed, errorName(errorCode));
     try {
-      // The rest of the answer counts only once the log has gone the leader's way (KAFKA-14704).
+      // Ignore the rest of the response until the log has been truncated (KAFKA-14704).
       if (divergingEpoch.epoch >= 0) {
         const offset = truncationOffset(log, divergingEpoch);
         return this.cut(followed, offset, () => logs.cuts.truncateReplica(log, offset));
@@ -236,7 +241,8 @@ export class ReplicaFetcher implements PartitionWatcher {
       if (start !== null) {
         return this.cut(followed, start, async () => {
           await logs.truncateFullyAndStartAt(log, start);
-          // The leader would not send from there: its log begins within the batch.
+          // Append this batch now: its base offset is below the leader's log start offset, so it
+          // cannot be fetched again.
           if (this.isWanted(followed)) partition.appendFetched(data);
         });
       }
@@ -255,14 +261,16 @@ export class ReplicaFetcher implements PartitionWatcher {
     }
   }
 
-  /** Fetches no more of the partition until its log is cut. */
+  /** Suspends fetching the partition while its log is truncated. */
   private cut(followed: FollowedPartition, offset: number, work: () => Promise<unknown>): void {
     const { partition } = followed;
     const { log } = partition;
     this.session.remove(followed);
     const isUnclean = offset < log.highWatermark;
     this.options.logger[isUnclean ? "warn" : "info"](
-      isUnclean ? "committed records are cut: their leader was lost" : "log is cut",
+      isUnclean
+        ? "truncating log below the high watermark; committed records are lost"
+        : "truncating log",
       { log: log.name, offset, endOffset: log.logEndOffset, highWatermark: log.highWatermark },
     );
     partition.cutBy(work).then(
@@ -271,13 +279,13 @@ export class ReplicaFetcher implements PartitionWatcher {
     );
   }
 
-  /** The leader's logs begin after these, or end before. */
+  /** Handles OFFSET_OUT_OF_RANGE by resetting the logs to the leader's offset range. */
   private async meetLeader(all: readonly FollowedPartition[]): Promise<void> {
-    const { ask, nodeId } = this.options;
+    const { ask: send, nodeId } = this.options;
     for (const followed of all) this.session.remove(followed);
     let ranges: ReadonlyMap<FollowedPartition, LeaderRange>;
     try {
-      ranges = await findRanges(ask, nodeId, all);
+      ranges = await findRanges(send, nodeId, all);
     } catch (error) {
       for (const followed of all) this.fail(followed, error);
       return;
@@ -293,7 +301,7 @@ export class ReplicaFetcher implements PartitionWatcher {
       if (this.isStopped) return;
       const range = ranges.get(followed);
       if (!this.isWanted(followed)) continue;
-      // What is out of range again waits until it is moved again.
+      // If a log is out of range again right after a reset, back off before the next reset.
       if (range === undefined || followed.hasMoved) this.fail(followed, "OFFSET_OUT_OF_RANGE");
       else this.moveInto(range, followed);
       followed.hasMoved = !followed.hasMoved;
@@ -312,17 +320,17 @@ export class ReplicaFetcher implements PartitionWatcher {
   }
 
   private fail(followed: FollowedPartition, error: unknown): void {
-    // After a change of metadata, the leader may hear of it later than this node.
-    const isPassing = PASSING_ERRORS.has(String(error)) && !this.rests.isLong;
-    if (this.isWanted(followed) && !this.isStopped && !isPassing) {
+    // The leader may learn of a metadata change later than this broker.
+    const isTransient = TRANSIENT_ERRORS.has(String(error)) && !this.rests.isLong;
+    if (this.isWanted(followed) && !this.isStopped && !isTransient) {
       const { leaderId } = this.options;
-      const why = error instanceof Error ? error.message : String(error);
-      this.warning.tell({ leader: leaderId, log: followed.partition.log.name, error: why });
+      const message = error instanceof Error ? error.message : String(error);
+      this.warning.tell({ leader: leaderId, log: followed.partition.log.name, error: message });
     }
     this.rest(followed);
   }
 
-  /** Fetches no more of the partition for a while. */
+  /** Suspends fetching the partition until the backoff ends. */
   private rest(followed: FollowedPartition): void {
     this.session.remove(followed);
     if (!this.isWanted(followed) || this.isStopped) return;
@@ -331,9 +339,9 @@ export class ReplicaFetcher implements PartitionWatcher {
   }
 
   private retryResting(): void {
-    const { resting } = this;
-    const all = [...resting];
-    resting.clear();
+    const { resting: delayed } = this;
+    const all = [...delayed];
+    delayed.clear();
     for (const followed of all) this.fetch(followed);
   }
 }

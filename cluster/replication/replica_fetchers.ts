@@ -1,4 +1,6 @@
-/** The fetchers of a node, one for each leader that it follows (`ReplicaFetcherManager` in Kafka). */
+/**
+ * Manages one fetcher for each leader that this broker follows (`ReplicaFetcherManager` in Kafka).
+ */
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { NO_LEADER } from "../image/metadata_image.ts";
 import type { Partition } from "../replicas/partition.ts";
@@ -11,18 +13,21 @@ export interface ReplicaFetchersOptions extends Omit<ReplicaFetcherOptions, "lea
 
 export class ReplicaFetchers {
   private readonly fetchers = new Map<number, ReplicaFetcher>();
-  /** Where each partition is fetched from that this node follows. */
+  /** The fetcher of each followed partition. */
   private readonly sources = new Map<Partition, ReplicaFetcher>();
 
   constructor(private readonly options: ReplicaFetchersOptions) {}
 
-  /** Fetches a partition from its present leader, or not at all where this node leads or nobody does. */
+  /**
+   * Assigns a partition to its current leader's fetcher, or to none if this broker is not a
+   * follower.
+   */
   update(partition: Partition): void {
     const { leaderId, isLeader } = partition;
     const follows = !isLeader && leaderId !== NO_LEADER && !partition.log.isOffline;
     const source = follows ? this.fetcherOf(leaderId) : undefined;
-    const known = this.sources.get(partition);
-    if (known !== source) known?.forget(partition);
+    const current = this.sources.get(partition);
+    if (current !== source) current?.forget(partition);
     if (source === undefined) this.sources.delete(partition);
     else {
       this.sources.set(partition, source);
@@ -30,7 +35,7 @@ export class ReplicaFetchers {
     }
   }
 
-  /** The partition is not this node's any more. */
+  /** Stops fetching a partition that was removed from this broker. */
   forget(partition: Partition): void {
     this.sources.get(partition)?.forget(partition);
     this.sources.delete(partition);

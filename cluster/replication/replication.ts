@@ -1,6 +1,6 @@
 /**
- * The replication of a node's partitions: what it asks the controller for as the leader of some, and what all
- * of them ask of their node.
+ * Coordinates replication for all partitions on this broker: ISR proposals, replica fetchers,
+ * follower failure detection and log comparison.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { every, type Timer } from "../../lib/async/clock.ts";
@@ -16,27 +16,30 @@ import { PartitionScans } from "./partition_scans.ts";
 import { ReplicaFetchers, type ReplicaFetchersOptions } from "./replica_fetchers.ts";
 import { ReplicationThrottle } from "./replication_throttle.ts";
 
-/** How often it is looked whether the controller still takes this node for alive, in milliseconds. */
+/** Interval between checks of the broker's session with the controller. */
 const SESSION_CHECK_MS = 500;
 
-/** Each partition of a request asks for the session: it is looked at no more often, in milliseconds. */
-const LOOK_MS = 10;
+/** How long the session state is cached, because it is checked for every partition in a request. */
+const SESSION_CACHE_MS = 10;
 
-/** A follower counts as heard by the fetch before its last one; so many waits are no silence. */
-const FETCHES_HEARD = 3;
+/**
+ * A follower's liveness is measured from its second-to-last fetch, so the timeout must cover this
+ * many fetch waits.
+ */
+const FETCH_WAITS_PER_TIMEOUT = 3;
 
-/** For how long brokers that fetch from each other may be silent, in milliseconds. */
+/** Returns the failure detection timeout between leaders and followers. */
 export function brokerSilenceMsMax(config: BrokerConfig): number {
   return Math.max(
     silenceMsMax(config.number("broker.session.timeout.ms")),
-    FETCHES_HEARD * config.number("replica.fetch.wait.max.ms"),
+    FETCH_WAITS_PER_TIMEOUT * config.number("replica.fetch.wait.max.ms"),
   );
 }
 
-type OptionsOfParts = InSyncProposalsOptions & Omit<ReplicaFetchersOptions, "throttle">;
+type ComponentOptions = InSyncProposalsOptions & Omit<ReplicaFetchersOptions, "throttle">;
 
-export interface ReplicationOptions extends OptionsOfParts {
-  /** Whether the controller must still take this node for alive. */
+export interface ReplicationOptions extends ComponentOptions {
+  /** Whether the broker's session with the controller is certainly still valid. */
   readonly isInSession: () => boolean;
 }
 
@@ -46,9 +49,9 @@ export class Replication implements PartitionHost {
   private readonly scans: PartitionScans;
   private readonly fetchers: ReplicaFetchers;
   readonly comparison: LogComparison;
-  /** Followers of what this node leads. */
+  /** Detects unresponsive followers. */
   private readonly silence: Silence;
-  /** What this node sends as a leader. */
+  /** Throttles replication traffic that this broker sends as a leader. */
   readonly leaderThrottle: ReplicationThrottle;
   isStopped = false;
   private timers: readonly Timer[] = [];
@@ -57,7 +60,7 @@ export class Replication implements PartitionHost {
   private lookedMs = -Infinity;
   private isAway = false;
 
-  /** @param partitions All that this node has a usable replica of. */
+  /** @param partitions Returns all partitions with an open local log. */
   constructor(
     private readonly options: ReplicationOptions,
     private readonly image: () => MetadataImage,
@@ -114,7 +117,7 @@ export class Replication implements PartitionHost {
     this.proposals.add(proposal);
   }
 
-  /** Begins to look after followers that lag, and after the controller's view of this node. */
+  /** Starts the periodic ISR shrink and session checks. */
   start(): void {
     const { clock } = this.options;
     this.timers = [
@@ -125,10 +128,12 @@ export class Replication implements PartitionHost {
     ];
   }
 
-  /** Whether others may lead by now what this node leads. */
+  /**
+   * Whether the session may have expired, so that this broker's partitions may have failed over.
+   */
   get isOutOfSession(): boolean {
     const nowMs = this.nowMs();
-    if (nowMs - this.lookedMs >= LOOK_MS) {
+    if (nowMs - this.lookedMs >= SESSION_CACHE_MS) {
       this.lookedMs = nowMs;
       this.isAway = !this.options.isInSession();
     }
@@ -138,16 +143,19 @@ export class Replication implements PartitionHost {
   private checkSession(): void {
     const { isOutOfSession, wasOutOfSession } = this;
     this.wasOutOfSession = isOutOfSession;
-    // What was sent while this node was held up has been read by the second look.
+    // Require two consecutive checks, so that responses delayed by a local pause have been read.
     this.isLongAway = isOutOfSession && wasOutOfSession;
     if (!isOutOfSession && !wasOutOfSession) return;
-    // Those that wait for other replicas are told, or go on.
+    // Wake delayed operations so that they fail or continue.
     this.scans.run("session changed", (partition) => {
       if (partition.isLeader) partition.notify();
     });
   }
 
-  /** Some brokers are fenced now, or not any more: nothing waits for those that cannot come into sync. */
+  /**
+   * Handles broker registration changes, so that leaders stop waiting for followers that cannot
+   * join the ISR.
+   */
   brokersChanged(): void {
     this.scans.run("brokers changed", (partition) => {
       if (partition.isLeader) partition.followersChanged();
@@ -155,29 +163,30 @@ export class Replication implements PartitionHost {
     this.comparison.hurry();
   }
 
-  /** Follows a decision of the controller. */
+  /** Applies partition state from the controller. */
   applyImage(partition: Partition, image: PartitionImage): void {
     partition.applyImage(image);
     this.fetchers.update(partition);
     this.comparison.update(partition);
   }
 
-  /** The partition is not this node's any more. */
+  /** Stops replicating a partition that was removed from this broker. */
   forget(partition: Partition): void {
     partition.markRemoved();
     this.fetchers.forget(partition);
     this.comparison.forget(partition);
   }
 
-  /** A follower asks for what it lacks. */
+  /** Records a follower's fetch as a sign of liveness. */
   followerAsks(brokerId: number): void {
     if (!this.isStopped && this.image().brokers.has(brokerId)) this.silence.heard(brokerId);
   }
 
   private brokerSilent(brokerId: number): boolean {
-    this.options.logger.info("a follower is silent and does not answer", { broker: brokerId });
+    this.options.logger.info("follower is unresponsive", { broker: brokerId });
     this.scans.run(`follower ${brokerId} unresponsive`, (partition) => {
-      // It may come back soon. Where writers would have to wait without it as well, they wait for it.
+      // The follower may return soon, so keep it if removing it would take the ISR below the
+      // minimum.
       const isNeeded = partition.inSyncCount <= partition.minInSync;
       if (!isNeeded || !partition.image?.isr.includes(brokerId)) partition.followerLost(brokerId);
     });
@@ -185,8 +194,8 @@ export class Replication implements PartitionHost {
   }
 
   /**
-   * A follower has ended its connection. If nobody is there to answer either, its process is gone, and no
-   * partition waits for it.
+   * Probes a follower that has disconnected. If its process is dead, partitions stop waiting for
+   * it.
    */
   followerLeft(brokerId: number): void {
     if (this.isStopped) return;
@@ -196,7 +205,7 @@ export class Replication implements PartitionHost {
   }
 
   private brokerLost(brokerId: number): void {
-    this.options.logger.info("a follower is gone", { broker: brokerId });
+    this.options.logger.info("follower process is dead", { broker: brokerId });
     this.silence.forget(brokerId); // Otherwise all partitions would be scanned again.
     this.scans.run(`follower ${brokerId} lost`, (partition) => partition.followerLost(brokerId));
   }

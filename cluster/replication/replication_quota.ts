@@ -1,7 +1,7 @@
 /**
- * A rate that must not be exceeded, measured over the last few windows of time as Kafka does
- * (`ReplicationQuotaManager`, `SimpleRate`): whoever reads and writes records what it did, and asks
- * before it goes on.
+ * A byte rate limit measured over sliding time windows (`ReplicationQuotaManager` and `SimpleRate`
+ * in Kafka). Callers record the bytes they transfer and check `isExceeded` before transferring
+ * more.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
@@ -10,7 +10,7 @@ const MS_PER_SECOND = 1000;
 
 export interface QuotaSettings {
   readonly bytesPerSecond: number;
-  /** How many windows are looked at, the current one among them. */
+  /** The number of windows, including the current one. */
   readonly windows: number;
   readonly windowMs: number;
 }
@@ -20,7 +20,7 @@ interface Window {
   bytes: number;
 }
 
-/** What moves between log directories may read and write. */
+/** Returns the quota for moves between log directories. */
 export function alterLogDirsQuota(config: BrokerConfig): QuotaSettings {
   const rate = config.canonicalText("replica.alter.log.dirs.io.max.bytes.per.second");
   const windowSeconds = config.number("alter.log.dirs.replication.quota.window.size.seconds");
@@ -32,13 +32,12 @@ export function alterLogDirsQuota(config: BrokerConfig): QuotaSettings {
 }
 
 export class ReplicationQuota {
-  /** The oldest first. */
+  /** Ordered from oldest to newest. */
   private windows: Window[] = [];
 
-  /** `settings` are read anew each time. */
+  /** `settings` is called on every use, so that dynamic changes apply immediately. */
   constructor(private readonly clock: Clock, private readonly settings: () => QuotaSettings) {}
 
-  /** Whether more was done than the rate allows. */
   get isExceeded(): boolean {
     const { bytesPerSecond, windowMs } = this.settings();
     if (bytesPerSecond === Infinity) return false;
@@ -50,7 +49,6 @@ export class ReplicationQuota {
     return bytes / elapsedMs * MS_PER_SECOND > bytesPerSecond;
   }
 
-  /** Counts bytes that were copied. */
   record(bytes: number): void {
     const { windowMs } = this.settings();
     const nowMs = this.clock.monotonic();

@@ -9,17 +9,17 @@ function quotaOf(settings: Partial<QuotaSettings>) {
   return { clock, quota: new ReplicationQuota(clock, () => all), all };
 }
 
-Deno.test("quota: nothing recorded exceeds nothing, not even none at all", () => {
+Deno.test("ReplicationQuota: an unused quota is not exceeded, even with a rate of 0", () => {
   assertEquals(quotaOf({ bytesPerSecond: 0 }).quota.isExceeded, false);
 });
 
-Deno.test("quota: without a limit nothing is too much", () => {
+Deno.test("ReplicationQuota: an unlimited quota is never exceeded", () => {
   const { quota } = quotaOf({ bytesPerSecond: Infinity });
   quota.record(1e12);
   assertEquals(quota.isExceeded, false);
 });
 
-Deno.test("quota: the rate is that of the time since the oldest window, of one window at least", () => {
+Deno.test("ReplicationQuota: the rate is measured since the oldest window, over at least one window", () => {
   const { quota, clock } = quotaOf({});
   quota.record(1000);
   assertEquals(quota.isExceeded, false);
@@ -33,7 +33,7 @@ Deno.test("quota: the rate is that of the time since the oldest window, of one w
   assertEquals(quota.isExceeded, false);
 });
 
-Deno.test("quota: what is older than all windows is forgotten", () => {
+Deno.test("ReplicationQuota: expired windows are dropped", () => {
   const { quota, clock } = quotaOf({ windows: 2 });
   quota.record(5000);
   clock.advance(1999);
@@ -42,7 +42,7 @@ Deno.test("quota: what is older than all windows is forgotten", () => {
   assertEquals(quota.isExceeded, false);
 });
 
-Deno.test("quota: moves between directories are bounded by their own keys", () => {
+Deno.test("alterLogDirsQuota: reads the alter.log.dirs quota configs", () => {
   const values = {
     "alter.log.dirs.replication.quota.window.num": "4",
     "alter.log.dirs.replication.quota.window.size.seconds": "2",

@@ -1,6 +1,6 @@
 /**
- * The rates at which leaders send, and followers fetch, what a reassignment moves (KIP-73). They hold for the replicas
- * that the topic names, as long as these are not in sync.
+ * The leader-side or follower-side replication throttle (KIP-73). It applies to the replicas in a
+ * topic's throttled replica list while they are out of sync.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
@@ -10,7 +10,7 @@ import { type QuotaSettings, ReplicationQuota } from "./replication_quota.ts";
 
 const MS_PER_SECOND = 1000;
 
-/** How many lists of replicas are remembered: there is one for each topic that is being moved. */
+/** Maximum number of cached replica lists. There is one for each throttled topic. */
 const LISTS_MAX = 1000;
 
 type Side = "leader" | "follower";
@@ -32,9 +32,11 @@ export interface ReplicationThrottleOptions {
 
 export class ReplicationThrottle {
   private readonly quota: ReplicationQuota;
-  /** What topics have named, by the text of their config. */
+  /** Parsed throttled replica lists, keyed by config value. */
   private readonly lists = new Map<string, ReadonlySet<string>>();
-  /** Whether there is any rate to be kept to: each partition of each fetch asks. */
+  /**
+   * Whether a rate is configured. Cached because it is checked for every partition in every fetch.
+   */
   isActive = false;
 
   constructor(
@@ -44,14 +46,14 @@ export class ReplicationThrottle {
   ) {
     const { clock, config } = options;
     this.quota = new ReplicationQuota(clock, () => throttleSettings(config, side));
-    const follow = () => {
+    const refresh = () => {
       this.isActive = config.canonicalText(`${side}.replication.throttled.rate`) !== null;
     };
-    follow();
-    config.onChange(follow);
+    refresh();
+    config.onChange(refresh);
   }
 
-  /** Whether this node's replica is named; a follower of it may be in sync nevertheless. */
+  /** Whether the local replica is in the topic's throttled replica list. */
   private names({ topic, index }: Partition): boolean {
     const name = `${this.side}.replication.throttled.replicas`;
     const text = configsOf(this.image(), ConfigResourceType.TOPIC, topic).get(name) ?? "";
@@ -64,12 +66,12 @@ export class ReplicationThrottle {
     return list.has(`${index}:${this.options.nodeId}`);
   }
 
-  /** Whether nothing more of a partition may go to a replica, or come here, for now. */
+  /** Whether replication of the partition must be delayed now. */
   holds(partition: Partition, isInSync: boolean): boolean {
     return !isInSync && this.isActive && this.names(partition) && this.quota.isExceeded;
   }
 
-  /** Counts what was sent, or has come. */
+  /** Records bytes sent or received for a throttled replica. */
   record(partition: Partition, bytes: number): void {
     if (bytes > 0 && this.isActive && this.names(partition)) this.quota.record(bytes);
   }

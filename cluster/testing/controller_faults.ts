@@ -1,9 +1,9 @@
-/** Ways in which controllers have led clusters astray, done on purpose. */
+/** Injects known controller bugs, to verify that the tests detect them. */
 import { type Patch, replace } from "../../lib/testing/patches.ts";
 import type { ControllerContext } from "../controller/operation.ts";
 import { TestCluster } from "./test_cluster.ts";
 
-/** The controller decides as if all brokers lived, fenced or not. */
+/** Makes the controller treat every broker as active. */
 export const forgetsWhoLives: Patch = () => {
   const { prototype } = TestCluster;
   const { get } = Object.getOwnPropertyDescriptor(prototype, "context")!;

@@ -1,4 +1,4 @@
-/** A cluster to which random things happen, from a seed: for tests of what holds of any history. */
+/** A seeded generator of random cluster histories for property tests. */
 import { assert } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -24,7 +24,7 @@ import { idOf, requestOf, TestCluster } from "./test_cluster.ts";
 const BROKERS = [1, 2, 3, 4];
 const NAMES = ["a", "b.c", "d"];
 
-/** A cluster to which something happens with every step. */
+/** A test cluster that runs one random operation per step. */
 export class RandomCluster extends TestCluster {
   private readonly choices: SeededRandom;
 
@@ -33,13 +33,13 @@ export class RandomCluster extends TestCluster {
     this.choices = new SeededRandom(seed);
   }
 
-  private pick<T>(of: readonly T[]): T {
-    return of[Math.floor(this.choices.fraction() * of.length)];
+  private pick<T>(items: readonly T[]): T {
+    return items[Math.floor(this.choices.fraction() * items.length)];
   }
 
-  private some(of: readonly number[]): number[] {
-    const picked = of.filter(() => this.choices.fraction() < 0.6);
-    return picked.length > 0 ? picked : [this.pick(of)];
+  private some(items: readonly number[]): number[] {
+    const picked = items.filter(() => this.choices.fraction() < 0.6);
+    return picked.length > 0 ? picked : [this.pick(items)];
   }
 
   private get topic(): TopicImage | undefined {
@@ -67,14 +67,14 @@ export class RandomCluster extends TestCluster {
     () => this.grantAccess(),
   ];
 
-  /** Takes a random step; one that is refused changes nothing. */
+  /** Runs a random operation, and asserts that a rejected one changes nothing. */
   step(): void {
     const before = this.image;
     try {
       this.pick(this.steps)();
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      assert(this.image === before, "what is refused changes nothing");
+      assert(this.image === before, "a rejected operation changes nothing");
     }
   }
 
@@ -138,7 +138,7 @@ export class RandomCluster extends TestCluster {
     this.decide((context) => electLeaders(request, context));
   }
 
-  /** A leader reports (AlterPartition) which of its replicas are in sync. */
+  /** Sends AlterPartition with a random ISR. */
   private leaderReports(): void {
     const { topic } = this;
     if (topic === undefined) return;
@@ -168,7 +168,7 @@ export class RandomCluster extends TestCluster {
     this.decide((context) => allocateProducerIds(brokerId, epoch, context));
   }
 
-  /** What security and quotas write, and take back. */
+  /** Adds or removes a random ACL, SCRAM credential, delegation token or quota. */
   private grantAccess(): void {
     const user = this.pick(["alice", "bob"]);
     const id = idOf(this.pick([1, 2, 3]));

@@ -1,6 +1,6 @@
 /**
- * A cluster as a controller sees it, without logs or network: an image, the decisions taken on it
- * and the records that they led to.
+ * An in-memory controller for tests, without logs or a network. It runs operations on an image and
+ * collects their records.
  */
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
@@ -30,14 +30,17 @@ import { EMPTY_IMAGE, type MetadataImage, type PartitionImage } from "../image/m
 
 export const CLUSTER_ID = "SBPLDKBhRv-bnLLGkySCcg";
 
-/** The features of a broker of this program. */
+/** The features that a Takhin broker supports. */
 export const FEATURES = SUPPORTED_FEATURES.map(({ name, min, max }) => ({
   name,
   minSupportedVersion: min,
   maxSupportedVersion: max,
 }));
 
-/** A request as it arrives in its latest version, or the given one: with all its fields. */
+/**
+ * Returns a request with all fields filled in, by encoding and decoding it (default: the latest
+ * version).
+ */
 export function requestOf<F extends Fields>(
   message: Message<F>,
   fields: Draft<Message<F>>,
@@ -46,31 +49,31 @@ export function requestOf<F extends Fields>(
   return decodeBytes(message, version, encodeBytes(message, version, fields));
 }
 
-/** A uuid that a number stands for. */
+/** Returns a deterministic UUID for a number. */
 export function idOf(number: number): string {
   const bytes = new Uint8Array(16).fill(7);
   new DataView(bytes.buffer).setUint32(12, number);
   return uuidText(bytes);
 }
 
-/** The directory that a test's broker has unless it names others. */
+/** Returns the default log directory ID of a test broker. */
 export const directoryOf = (brokerId: number) => idOf(1000 + brokerId);
 
 export interface TestClusterOptions {
-  /** Brokers that are registered and let in. */
+  /** Brokers to register and unfence. */
   readonly brokers?: readonly number[];
   readonly metadataVersion?: number;
   readonly elr?: boolean;
-  /** The controller's own configuration. */
+  /** The controller's static configuration. */
   readonly config?: Readonly<Record<string, string>>;
 }
 
 export class TestCluster {
   image: MetadataImage = EMPTY_IMAGE;
-  /** Everything that was ever decided, as it would be in the log. */
+  /** All applied records, in log order. */
   readonly records: MetadataRecord[] = [];
   readonly config: BrokerConfig;
-  /** Whether those who take over from a broker that stops know of it. */
+  /** Whether the new leaders have fetched the changes of a controlled shutdown. */
   isSucceeded = true;
   private readonly random = new SeededRandom(1);
   private incarnations = 0;
@@ -98,24 +101,24 @@ export class TestCluster {
     return { image: this.image, config: this.config, nodeId: 1, random: this.random };
   }
 
-  /** Folds records into the image as they come back from the log. */
+  /** Applies records after a serialization round trip. */
   apply(records: readonly MetadataRecord[]): void {
     const stored = records.map((record) => decodeMetadataRecord(encodeMetadataRecord(record)));
     this.records.push(...stored);
     this.image = applyRecords(this.image, stored, this.records.length - 1, 1).image;
   }
 
-  /** Takes a decision, applies it and returns the answer. */
-  decide<R>(decision: Decide<R>): R {
-    const { records, response } = atOnce(decideInSteps(decision, this.context));
+  /** Runs an operation, applies its records and returns its response. */
+  decide<R>(operation: Decide<R>): R {
+    const { records, response } = atOnce(decideInSteps(operation, this.context));
     this.apply(records);
     return response;
   }
 
-  /** The records of a decision, applied, as type and fields. */
-  recordsOf(decision: Decide<unknown>): MetadataRecord[] {
+  /** Runs an operation and returns its records. */
+  recordsOf(operation: Decide<unknown>): MetadataRecord[] {
     const before = this.records.length;
-    this.decide(decision);
+    this.decide(operation);
     return this.records.slice(before);
   }
 
@@ -139,7 +142,7 @@ export class TestCluster {
       .brokerEpoch;
   }
 
-  /** A heartbeat of a broker that has seen its own registration. */
+  /** Sends a heartbeat from a broker that has replayed its registration. */
   heartbeat(brokerId: number, fields: Partial<Draft<typeof BrokerHeartbeatRequest>> = {}) {
     const request = requestOf(BrokerHeartbeatRequest, {
       brokerId,
@@ -152,7 +155,7 @@ export class TestCluster {
     return this.decide((context) => processHeartbeat(request, progress, context));
   }
 
-  /** Registers a broker and lets it in. */
+  /** Registers and unfences a broker. */
   addBroker(brokerId: number, fields: Partial<Draft<typeof BrokerRegistrationRequest>> = {}): void {
     this.register(brokerId, fields);
     this.heartbeat(brokerId);
@@ -162,7 +165,7 @@ export class TestCluster {
     this.heartbeat(brokerId, { wantFence: true });
   }
 
-  /** Makes a topic with these replicas, partition by partition. Returns its id. */
+  /** Creates a topic with a manual assignment and returns its ID. */
   createTopic(
     name: string,
     assignments: readonly (readonly number[])[] = [[1]],
@@ -190,7 +193,7 @@ export class TestCluster {
   }
 }
 
-/** The fields of the records of one type. */
+/** Returns the data of all records of one type. */
 export function dataOf<K extends MetadataRecordType>(
   records: readonly MetadataRecord[],
   type: K,

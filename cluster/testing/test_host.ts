@@ -1,19 +1,21 @@
-/** What a partition of a test asks of its node: every broker may be in sync, and proposals are kept. */
+/**
+ * A `PartitionHost` for tests. It collects ISR proposals, and every broker is eligible by default.
+ */
 import type { PartitionHost } from "../replicas/partition.ts";
 import type { InSyncProposal } from "../replication/isr.ts";
 
-/** `replica.lag.time.max.ms` of tests. */
+/** The `replica.lag.time.max.ms` used in tests. */
 export const LAG_MS_MAX = 30_000;
 
 export class TestHost implements PartitionHost {
   readonly proposed: InSyncProposal[] = [];
-  /** Brokers that may not be in sync. */
+  /** Brokers that cannot join the ISR. */
   readonly fenced = new Set<number>();
   isOutOfSession = false;
   get isLongAway(): boolean {
     return this.isOutOfSession;
   }
-  /** Epochs of registrations, where tests say which. */
+  /** Broker epochs, for tests that set them. */
   readonly epochs = new Map<number, number>();
 
   constructor(readonly nodeId: number, private readonly clock: () => number = () => 0) {}

@@ -1,4 +1,4 @@
-/** A node with three log directories, between which the tests move the partition that it has. */
+/** Helpers for tests that move a partition between three log directories. */
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -25,7 +25,7 @@ export const topicConfig = (values: Record<string, string>) =>
     })
   );
 
-/** A node with three directories and one partition, in the first. */
+/** Returns a node with three log directories and one partition in the first. */
 export function nodeWith(
   configs: Record<string, string> = {},
   settings: Record<string, string> = {},
@@ -35,7 +35,7 @@ export function nodeWith(
   return node.start(topic("t"), placed("/a"), ...topicConfig(configs));
 }
 
-/** Only the folders of the partition, in the order of the directories. */
+/** Returns the partition directories in each log directory. */
 export const foldersOf = (node: TestReplicas) => DIRECTORIES.map((path) => node.folders(path));
 
 export const logOf = (node: TestReplicas) => node.replicas.require("t", 0).log;

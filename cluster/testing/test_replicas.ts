@@ -1,6 +1,6 @@
 /**
- * A node's replicas over logs on a disk in memory, following records as they are committed, with a
- * controller that commits what the node tells it, and turns of the event loop that the test ends.
+ * A `ReplicaManager` for tests, with an in-memory file system, a fake controller that commits
+ * directory assignments, and a manually driven event loop.
  */
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assertThrows } from "../../lib/testing/assert.ts";
@@ -21,17 +21,17 @@ import { idOf } from "./test_cluster.ts";
 
 export const NODE = 1;
 
-/** How many turns something may take that comes to an end. */
-const TURNS_MAX = 10_000;
+/** Maximum number of event loop iterations that `until` runs. */
+const ITERATIONS_MAX = 10_000;
 
 export class TestReplicas {
   readonly logs: TestManager;
   readonly replicas: ReplicaManager;
   readonly assigned: DirectoryAssignment[][] = [];
   readonly said: string[] = [];
-  /** All that was committed, for the next start. */
+  /** All committed metadata records, for use in a restart. */
   readonly committed: MetadataRecord[] = [];
-  /** Called before the controller commits a directory; what it throws is its answer. */
+  /** Called before an assignment is committed. Throw to fail the request. */
   beforeAssignment: () => void | Promise<void> = () => {};
   private image = EMPTY_IMAGE;
   private waiting: (() => void)[] = [];
@@ -55,14 +55,14 @@ export class TestReplicas {
       assign: (assignments) => this.assign(assignments),
       brokerEpoch: () => -1,
       isInSession: () => true,
-      brokers: { ask: () => Promise.reject(new Error("there is no other node")) },
-      alterPartition: () => Promise.reject(new Error("this node has no partition with others")),
+      brokers: { ask: () => Promise.reject(new Error("no other brokers in this test")) },
+      alterPartition: () => Promise.reject(new Error("no replicated partitions in this test")),
     });
   }
 
   private async assign(assignments: readonly DirectoryAssignment[]): Promise<void> {
     this.assigned.push([...assignments]);
-    // The controller's answer takes a while.
+    // The controller responds asynchronously.
     await Promise.resolve();
     await this.beforeAssignment();
     this.commit(
@@ -76,7 +76,7 @@ export class TestReplicas {
     );
   }
 
-  /** Starts on the image of these records. */
+  /** Starts with the image built from these records. */
   start(...records: MetadataRecord[]): this {
     this.committed.push(...records);
     this.image = applyRecords(this.image, records, records.length - 1, 1).image;
@@ -84,7 +84,7 @@ export class TestReplicas {
     return this;
   }
 
-  /** Follows the image that one batch of records leads to. */
+  /** Commits one batch of records and applies the resulting image. */
   commit(...records: MetadataRecord[]): void {
     this.committed.push(...records);
     const offset = this.image.offset + records.length;
@@ -93,12 +93,12 @@ export class TestReplicas {
     this.replicas.applyImage(image, changes);
   }
 
-  /** The directory of the first partition of `t`, as the controller knows it. */
+  /** The directory that the controller has recorded for t-0. */
   get assignedDirectory(): string {
     return this.image.topicsByName.get("t")!.partitions[0].directories[0];
   }
 
-  /** Ends the turn of the event loop, and runs what waits for the next. */
+  /** Ends the current event loop iteration and runs the callbacks deferred to the next. */
   async endTurn(): Promise<void> {
     this.logs.endTurn();
     const { waiting } = this;
@@ -108,10 +108,12 @@ export class TestReplicas {
     this.logs.endTurn();
   }
 
-  /** Ends turns until something is so. */
+  /** Runs event loop iterations until `done` returns true. */
   async until(done: () => boolean): Promise<void> {
-    for (let turns = 0; !done(); turns++) {
-      if (turns === TURNS_MAX) throw new Error("it does not come to an end");
+    for (let iterations = 0; !done(); iterations++) {
+      if (iterations === ITERATIONS_MAX) {
+        throw new Error(`condition not met after ${ITERATIONS_MAX} event loop iterations`);
+      }
       await this.endTurn();
     }
   }
@@ -121,7 +123,7 @@ export class TestReplicas {
     this.logs.endTurn();
   }
 
-  /** The values that a partition has, in order. */
+  /** Returns a partition's record values in order. */
   values(topic: string, index = 0): string[] {
     const { log } = this.replicas.require(topic, index);
     const all: string[] = [];
@@ -134,7 +136,7 @@ export class TestReplicas {
     return all;
   }
 
-  /** How often watchers of a partition are woken from now on. */
+  /** Counts the partition's watcher notifications from now on. */
   wakes(topic: string): { count: number } {
     const wakes = { count: 0 };
     const watcher: PartitionWatcher = { partitionChanged: () => wakes.count++ };
@@ -142,7 +144,7 @@ export class TestReplicas {
     return wakes;
   }
 
-  /** How many records a partition has; undefined where this node has no usable replica. */
+  /** Returns the log end offset, or undefined if there is no online local replica. */
   count(topic: string, index = 0): number | undefined {
     return this.replicas.find(topic, index)?.log.logEndOffset;
   }
@@ -155,7 +157,7 @@ export class TestReplicas {
     return this.logs.folderNames(path);
   }
 
-  /** The same folders after the process was killed. */
+  /** Returns a new node with the files that a kill would leave. */
   crashed(paths = this.paths, files = this.files.copy()): TestReplicas {
     return new TestReplicas(files, paths, this.config);
   }
@@ -167,16 +169,16 @@ export const topic = (name: string, number = 1) =>
 export const removal = (number = 1) =>
   metadataRecord("RemoveTopicRecord", 0, { topicId: idOf(number) });
 
-interface Placed {
+interface Placement {
   readonly replicas?: number[];
   readonly directory?: string;
 }
 
-/** A partition with this node as its only replica, in its first folder, changed as given. */
+/** Returns a PartitionRecord. By default this node is the only replica, in /data. */
 export const partition = (
   partitionId: number,
   number = 1,
-  { replicas = [NODE], directory = "id-of-/data" }: Placed = {},
+  { replicas = [NODE], directory = "id-of-/data" }: Placement = {},
 ) =>
   metadataRecord("PartitionRecord", 2, {
     partitionId,
