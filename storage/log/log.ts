@@ -215,7 +215,7 @@ export class PartitionLog {
     this.health.requireOnline();
     const { device: progress } = this.parts;
     progress.noteUnderWay();
-    await this.health.guardLater(this.parts.syncs.everything());
+    await this.health.guardAsync(this.parts.syncs.everything());
     return progress.endOffset;
   }
 
@@ -353,7 +353,7 @@ export class PartitionLog {
     const { leaderEpochs, device: progress } = this.parts;
     this.parts.isClosing = true;
     leaderEpochs.truncateFromEnd(this.logEndOffset);
-    if (!leaderEpochs.isWritten) await this.health.guardLater(this.syncs.leaderEpochs());
+    if (!leaderEpochs.isWritten) await this.health.guardAsync(this.syncs.leaderEpochs());
     this.finish();
     if (!progress.isUntouched) await this.sync();
     this.closeFinished();

@@ -50,7 +50,7 @@ export class LogHealth<Log extends GuardedLog> {
   }
 
   /** Like `guard`, for a disk operation that runs off the event loop. */
-  async guardLater(work: Promise<void>): Promise<void> {
+  async guardAsync(work: Promise<void>): Promise<void> {
     await work.catch((error) => this.refuse(error));
     this.requireOnline(); // The log directory may have failed in the meantime.
   }

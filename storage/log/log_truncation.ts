@@ -30,7 +30,7 @@ export class LogTruncation {
 
   constructor(
     private readonly parts: LogParts,
-    private readonly health: Pick<LogHealth<never>, "guard" | "guardLater" | "fail">,
+    private readonly health: Pick<LogHealth<never>, "guard" | "guardAsync" | "fail">,
   ) {}
 
   /** Truncates the log to `offset`. Resolves to whether anything was truncated. */
@@ -73,7 +73,7 @@ export class LogTruncation {
   }
 
   private async settle(work: Promise<void>, isAwaited: boolean): Promise<void> {
-    const done = this.health.guardLater(work);
+    const done = this.health.guardAsync(work);
     if (isAwaited) await done;
     else done.catch((error) => this.health.fail(error));
   }

@@ -36,7 +36,7 @@ export class ModelledWrites {
 
   constructor(private readonly target: ModelledLog) {}
 
-  append({ endTurn: endIteration, ...shape }: LogStep & { do: "append" }): void {
+  append({ endIteration, ...shape }: LogStep & { do: "append" }): void {
     this.write({ ...shape, producer: null }, endIteration);
   }
 
@@ -144,7 +144,7 @@ export class ModelledWrites {
     return entry === undefined && last?.epoch === epoch ? last.lastSequence + 1 : 0;
   }
 
-  produce({ producer, writes, endTurn: endIteration }: LogStep & { do: "produce" }): void {
+  produce({ producer, writes, endIteration }: LogStep & { do: "produce" }): void {
     const firstSequence = this.nextSequence(producer);
     this.write({
       ...PLAIN,
@@ -160,7 +160,7 @@ export class ModelledWrites {
 
   bumpEpoch(producer: number): void {
     this.epochs.set(producer, this.epochOf(producer) + 1);
-    this.produce({ do: "produce", producer, writes: [[0, false]], endTurn: true });
+    this.produce({ do: "produce", producer, writes: [[0, false]], endIteration: true });
   }
 
   private bytesOf(producer: number, epoch: number, sequence: number): Uint8Array {

@@ -22,9 +22,9 @@ export type LogStep =
     spreadMs: number;
     size: number;
     codec: CompressionId;
-    endTurn: boolean;
+    endIteration: boolean;
   }
-  | { do: "produce"; producer: number; writes: readonly Write[]; endTurn: boolean }
+  | { do: "produce"; producer: number; writes: readonly Write[]; endIteration: boolean }
   | { do: "retry"; producer: number; back: number }
   | { do: "skip a sequence number"; producer: number }
   | { do: "bump a producer's epoch"; producer: number }
@@ -147,9 +147,9 @@ const logSteps: Weights<LogStep> = {
     spreadMs: fc.integer({ min: -2000, max: 2000 }),
     size: fc.nat({ max: 60 }),
     codec: fc.constantFrom(0, 0, 0, 1, 2, 3, 4),
-    endTurn: mostly,
+    endIteration: mostly,
   }],
-  produce: [7, { producer, writes, endTurn: mostly }],
+  produce: [7, { producer, writes, endIteration: mostly }],
   retry: [4, { producer, back: fc.nat({ max: 6 }) }],
   "skip a sequence number": [1, { producer }],
   "bump a producer's epoch": [1, { producer }],
