@@ -71,8 +71,8 @@ export function topicNameProblem(name: string): string | null {
 }
 
 /**
- * Returns a valid name unchanged, and shortens one that is too long for a topic. A request names a topic once
- * for up to 200,000 partitions, so a key or message per partition must not copy 32 KB.
+ * Returns a valid name unchanged, and shortens one that is too long for a topic. A request names a
+ * topic once for up to 200,000 partitions, so a key or message per partition must not copy 32 KB.
  */
 export function boundedTopicName(name: string): string {
   if (name.length <= TOPIC_NAME_LENGTH_MAX) return name;

@@ -3,8 +3,8 @@
  *
  *     log start offset <= last stable offset <= high watermark <= log end offset
  *
- * Every transition keeps the order by clamping rather than by throwing, because offsets also come from
- * checkpoints that a crash may have left behind or ahead of the segments.
+ * Every transition keeps the order by clamping rather than by throwing, because offsets also come
+ * from checkpoints that a crash may have left behind or ahead of the segments.
  */
 import type { ProducerState } from "../producer/producer_state.ts";
 

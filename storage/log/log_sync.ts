@@ -62,8 +62,9 @@ export class LogSync {
   }
 
   /**
-   * Writes `partition.metadata` once the checkpoints have dropped an earlier partition with this name.
-   * Until then a restart treats the directory as a stray, so their offsets never apply to this log.
+   * Writes `partition.metadata` once the checkpoints have dropped an earlier partition with this
+   * name. Until then a restart treats the directory as a stray, so their offsets never apply to
+   * this log.
    */
   writeTopicIdAfter(checkpointed: Promise<unknown>, topicId: string): void {
     const { parts } = this;

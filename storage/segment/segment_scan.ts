@@ -104,8 +104,9 @@ export function readEnd(segment: Segment): SegmentEnd {
 }
 
 /**
- * Whether the batches from the last index entry on have valid checksums. Their headers alone would not
- * reveal a tail that reads as zeros from within the last batch. Throws `CorruptBatchError` like `readEnd`.
+ * Whether the batches from the last index entry on have valid checksums. Their headers alone would
+ * not reveal a tail that reads as zeros from within the last batch. Throws `CorruptBatchError` like
+ * `readEnd`.
  */
 export function isTailValid(segment: Segment): boolean {
   for (const { batch } of scanBatches(segment, segment.indexes.last.position, HEADER_SCAN_BYTES)) {
