@@ -137,18 +137,18 @@ function stopped(files: MemoryFiles, chosen: readonly string[] | null) {
 Deno.test("restore: a snapshot of a restored directory equals the original snapshot", async () => {
   const { files, topics, restore } = await snapshot();
   await restore();
-  const folder = "/again";
+  const directory = "/again";
   await createSnapshot({
     files,
     source: stopped(files, null),
     logDirs: [DATA],
-    folder,
+    folder: directory,
     about: { createdAt: "now", clusterId: "the-cluster", nodeId: NODE, programVersion: "test" },
     pause: () => Promise.resolve(),
     onStep() {},
   });
-  assertEquals(verifySnapshot(files, folder).problems, []);
-  const again = readManifest(files, folder);
+  assertEquals(verifySnapshot(files, directory).problems, []);
+  const again = readManifest(files, directory);
   assertEquals(again.topics, topics);
   assertEquals(again.nextProducerId, 7);
 });

@@ -45,8 +45,8 @@ function propose(cluster: TestCluster, isr: readonly number[], proposal: Proposa
     }],
   }, version);
   const { topics } = cluster.decide((context) => alterPartition(request, version, context));
-  const [{ errorCode = 0, ...answer }] = topics![0].partitions!;
-  return { error: errorName(errorCode), answer };
+  const [{ errorCode = 0, ...response }] = topics![0].partitions!;
+  return { error: errorName(errorCode), response };
 }
 
 /** Creates a cluster in which t-0 has three replicas and leader 1. */
@@ -61,11 +61,11 @@ const inSync = ({ leader, isr, elr }: PartitionImage) => ({ leader, isr, elr });
 Deno.test("AlterPartition: a leader shrinks and expands the ISR", () => {
   const cluster = clusterOf();
   for (const version of [2, 3]) {
-    assertEquals(propose(cluster, [1, 2], { version }).answer.isr, [1, 2]);
-    const { error, answer } = propose(cluster, [1, 2, 3], { version });
+    assertEquals(propose(cluster, [1, 2], { version }).response.isr, [1, 2]);
+    const { error, response } = propose(cluster, [1, 2, 3], { version });
     const { leader, leaderEpoch, partitionEpoch, isr } = cluster.partition("t");
     assertEquals(error, "NONE");
-    assertEquals(answer, {
+    assertEquals(response, {
       partitionIndex: 0,
       leaderId: leader,
       leaderEpoch,

@@ -66,9 +66,9 @@ export class BrokerWatch implements RaftListener {
   private readonly silence: Silence;
 
   constructor(private readonly options: BrokerWatchOptions) {
-    const { sessionMs, clock, askBroker: ask } = options;
-    const onSilent = (id: number) => this.fenceSilent(id);
-    this.silence = new Silence({ sessionMs, clock, ask, onSilent });
+    const { sessionMs, clock, askBroker: probe } = options;
+    const onUnresponsive = (id: number) => this.fenceSilent(id);
+    this.silence = new Silence({ sessionMs, clock, ask: probe, onSilent: onUnresponsive });
   }
 
   private get nowMs(): number {
@@ -200,10 +200,10 @@ export class BrokerWatch implements RaftListener {
   }
 
   private begin(id: number, epoch: number, isConnected: boolean): void {
-    const heardMs = this.nowMs;
+    const lastHeartbeatMs = this.nowMs;
     this.sessions.set(id, {
       epoch,
-      heardMs,
+      heardMs: lastHeartbeatMs,
       isConnected,
       isKnown: isConnected,
       isFollowing: false,

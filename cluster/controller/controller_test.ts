@@ -250,7 +250,7 @@ Deno.test("controller: a non-leader rejects every operation", async () => {
   await assertRejects(() => controller.decide(() => resultOf(feature(5))), KafkaError);
   await assertNotController();
   assertEquals(test.level(), undefined);
-  assertEquals(test.errors, ["controller cannot take over"]);
+  assertEquals(test.errors, ["failed to activate controller"]);
   test.voter.node.abandon();
 });
 
