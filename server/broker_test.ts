@@ -209,7 +209,9 @@ Deno.test("broker: a folder that belongs to no partition is kept aside, with a w
   await Deno.mkdir(`${node.folder}/unknown-0`);
   await Deno.writeTextFile(`${node.folder}/unknown-0/00000000000000000000.log`, "somebody's");
   await node.restart();
-  const [line] = node.logger.of("folder belongs to no partition of this node; it is kept aside");
+  const [line] = node.logger.of(
+    "directory does not belong to any replica on this broker; renamed it as a stray log",
+  );
   assertEquals([line.level, line.fields.folder], ["warn", "unknown-0"]);
   const kept = String(line.fields.keptAs);
   assertMatch(kept, /^unknown-0\.[0-9a-f]{32}-stray$/);

@@ -4,10 +4,10 @@ import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import { type PlannedNode, planNodes } from "../brokers/cluster.ts";
 
 /** The controller's log message for a broker that it has fenced. */
-const FENCED_MESSAGE = "a broker is fenced";
+const FENCED_MESSAGE = "fenced broker";
 
 /** The reason in that log line if the broker's port is closed, which is never so for a healthy node. */
-const PORT_CLOSED = "its process is gone";
+const PORT_CLOSED = "broker process is dead (connection refused)";
 
 /** Generous, so that a slow recovery is measured instead of ending the run. */
 const START_TIMEOUT_MS = 600_000;

@@ -124,7 +124,7 @@ Deno.test("a damaged log takes its partition offline and nothing else, until it 
   // The second time, after an orderly stop, the damage is found as it was the first time.
   for (let start = 0; start < 2; start++) {
     await using node = await NodeProcess.start({ dataFolder });
-    const { error } = await node.logged("log cannot be opened; the partition is offline", {
+    const { error } = await node.logged("failed to open log; the partition is offline", {
       log: `${TOPIC}-1`,
     });
     assertMatch(String(error), new RegExp(`^the batch at position ${2 * size} of .*${LOG} has a `));

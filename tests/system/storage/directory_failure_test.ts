@@ -219,7 +219,7 @@ Deno.test("directory failure: at a start without it, its partitions are offline 
     machine.paths[2],
   ]);
   assertEquals(
-    machine.node.logger.of("partitions are offline with their log directory")
+    machine.node.logger.of("partitions are offline because their log directory is offline")
       .map(({ fields }) => fields.partitions),
     [1],
   );

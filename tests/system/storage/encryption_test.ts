@@ -96,11 +96,15 @@ Deno.test("encryption: one answer has a bounded part of what there is, and the r
 Deno.test("encryption: it is refused for internal topics, and on a node without keys", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
-  await assertRejects(() => createTopic(client, "secret", ENCRYPTED), Error, "needs a key");
+  await assertRejects(
+    () => createTopic(client, "secret", ENCRYPTED),
+    Error,
+    "requires an encryption key",
+  );
   await node.restart({ configs: withKeys(`a=${FIRST}`) });
   const other = await node.connect();
   const internal = createTopic(other, "__transaction_state", ENCRYPTED);
-  await assertRejects(() => internal, Error, "internal topics cannot be encrypted");
+  await assertRejects(() => internal, Error, "Internal topics cannot be encrypted");
 });
 
 Deno.test("encryption: topics without it are described as in Kafka", async () => {
