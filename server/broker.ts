@@ -1,4 +1,4 @@
-/** A running node: broker and controller in one process. `start_broker.ts` makes one. */
+/** A running node: a broker, a controller, or both. `start_broker.ts` creates it. */
 import { markRecovered } from "../cluster/controller/partitions.ts";
 import { requireKnownLevels } from "../cluster/features.ts";
 import { isActive, type MetadataImage } from "../cluster/image/metadata_image.ts";
@@ -44,7 +44,7 @@ import type { Environment } from "./environment.ts";
 export type { BrokerListener };
 
 export class Broker {
-  /** What is long leaves the event loop to clients now and then. */
+  /** Makes long tasks yield to the event loop, so that clients are still served. */
   private readonly pacer: Pacer;
   private readonly logs: LogManager;
   private readonly encryption: NodeEncryption;
@@ -59,12 +59,12 @@ export class Broker {
   private readonly observed: Observed;
   private readonly services: Services;
   private readonly server: Server;
-  /** For what is served by HTTP. */
+  /** The interface through which HTTP services use this node. */
   readonly surface: NodeServiceHost;
   private bound: readonly BoundListener[] = [];
   private closing: Promise<void> | null = null;
   private readonly failed = Promise.withResolvers<Error>();
-  /** Why the node cannot go on, or null. */
+  /** The fatal error that stopped the node, or null. */
   failure: Error | null = null;
 
   /** Use `startBroker`. */
@@ -230,7 +230,10 @@ export class Broker {
     });
   }
 
-  /** Binds, recovers, registers, and begins to serve. Called once, by `startBroker`. */
+  /**
+   * Binds the listeners, recovers the logs, registers, and starts serving. Called once, by
+   * `startBroker`.
+   */
   async start(signal?: AbortSignal): Promise<void> {
     const { clock, areas, connect } = this.environment;
     const waiting = { clock, logger: areas.of("network"), connect, signal };
@@ -265,7 +268,8 @@ export class Broker {
     const { lifecycle } = this.control;
     requireKnownLevels(loader.image);
     await lifecycle.registerBroker(this.endpoints("broker"));
-    // What this node has to do is known here once its registration is.
+    // Once the local metadata includes the registration, it also includes this broker's replica
+    // assignments.
     await raft.reached(lifecycle.brokerEpoch + 1);
     this.observation.state.become("recovering");
     await this.recover(signal);
@@ -299,7 +303,7 @@ export class Broker {
     return catchUp({ config, controller: control.channel, raft, logger, signal });
   }
 
-  /** Recovers what the last stop left. Throws `JobAbortedError` once the signal is aborted. */
+  /** Recovers the logs. Throws `JobAbortedError` if the signal is aborted. */
   private async recover(signal?: AbortSignal): Promise<void> {
     const stop = () => this.logs.stopRecovery();
     signal?.addEventListener("abort", stop);
@@ -329,27 +333,30 @@ export class Broker {
     this.control.lifecycle.reportCordoned();
   }
 
-  /** A directory has failed: the controller is to know, unless the node must end. */
+  /** Reports a log directory failure to the controller, or exits if the failure is fatal. */
   private followOffline(): void {
     const loss = fatalLoss(this.directories);
     if (loss !== null) this.fail(loss);
     else this.control.lifecycle.reportOffline();
   }
 
-  /** The node cannot go on: it ends at once, as by a crash (where Kafka halts). */
+  /**
+   * Handles a fatal error by stopping immediately, like a crash. Kafka halts in the same
+   * situations.
+   */
   private fail(error: Error): void {
     if (this.failure !== null) return;
     this.failure = error;
     if (this.closing !== null) return;
-    this.environment.logger.error("the node stops", { error: error.message });
-    // Whoever found out is to end first what it is doing.
+    this.environment.logger.error("shutting down after a fatal error", { error: error.message });
+    // Defer the shutdown so that the caller can finish its current operation.
     inLaterTurn(() => {
       this.abandon();
       this.failed.resolve(error);
     });
   }
 
-  /** Fulfils, if ever, when the node has ended because it cannot go on, with the reason. */
+  /** Resolves with the cause if the node stops because of a fatal error. */
   get ended(): Promise<Error> {
     return this.failed.promise;
   }
@@ -362,41 +369,44 @@ export class Broker {
     return this.directories.clusterId;
   }
 
-  /** Where clients reach the node, the controller's listeners left out. */
+  /** The advertised client listeners. Controller listeners are excluded. */
   get listeners(): BrokerListener[] {
     return this.bound.filter(({ spec }) => spec.role === "broker").map(advertisedAddress);
   }
 
-  /** The same as clients take it (`bootstrap.servers`): `127.0.0.1:9092`. */
+  /** The listeners in the format of `bootstrap.servers`, such as `127.0.0.1:9092`. */
   get bootstrapServers(): string {
     return this.listeners.map(({ host, port }) => hostPort(host, port)).join(",");
   }
 
-  /** Where metrics and health are served by HTTP, such as `http://127.0.0.1:8080`; null for nowhere. */
+  /**
+   * The base URL for metrics and health checks, such as `http://127.0.0.1:8080`, or null if HTTP is
+   * disabled.
+   */
   get httpUrl(): string | null {
     return this.observation.url;
   }
 
-  /** Reads keys, certificates and logins again: their files have changed. */
+  /** Reloads keys, certificates and credentials from their files. */
   renewKeys(): void {
     this.security.reconfigure();
     this.encryption.renew();
   }
 
-  /** What the node bound, for those who run it. */
+  /** The bound addresses, for display to operators. */
   get boundAddresses(): string[] {
     return this.bound.map(({ spec, port }) => `${spec.name}://${spec.host || "*"}:${port}`);
   }
 
   /**
-   * Stops in order: answers what is under way, hands over, closes the logs. Fulfils once done; rejects
-   * where meanwhile something failed without which the node cannot be.
+   * Shuts down gracefully: completes in-flight requests, transfers leadership, and closes the logs.
+   * Rejects if a fatal error occurs during shutdown.
    */
   close(): Promise<void> {
     return this.closing ??= this.closeInOrder();
   }
 
-  /** Whether there are other brokers, as far as is known. */
+  /** Whether the metadata lists any other active broker. */
   private get hasOthers(): boolean {
     const { image } = this.metadata.loader;
     return image.brokers.keys().some((id) => id !== this.nodeId && isActive(image, id));
@@ -404,7 +414,8 @@ export class Broker {
 
   private async closeInOrder(): Promise<void> {
     this.observation.state.become("stopping");
-    // Others take over while this node still serves; with nobody there, clients are served to the end.
+    // Transfer leadership while still serving. The last broker has no successor, so it serves
+    // clients first and is fenced afterward.
     const isAlone = !this.hasOthers;
     if (!isAlone) await this.control.lifecycle.shutDown();
     await this.observation.closeMounts();
@@ -422,7 +433,7 @@ export class Broker {
     this.encryption.stop();
     await this.logs.close(this.control.lifecycle.brokerEpoch);
     await this.metadata.snapshots.close();
-    // The quorum works with this node until it has handed over.
+    // Keep the controller listener open until this node has resigned from quorum leadership.
     await this.metadata.raft.close();
     this.server.stopListening();
     this.server.closeAll();
@@ -432,7 +443,7 @@ export class Broker {
     if (this.failure !== null) throw this.failure;
   }
 
-  /** The same, for `await using broker = await startBroker()`. */
+  /** Supports `await using broker = await startBroker()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
@@ -442,7 +453,7 @@ export class Broker {
     this.environment.onReleased?.();
   }
 
-  /** Lets go of everything at once, as a crash would: for tests, and after a failed start. */
+  /** Releases all resources immediately, like a crash. Used by tests and after a failed start. */
   abandon(): void {
     this.closing ??= Promise.resolve();
     this.surface.close();

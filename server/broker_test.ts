@@ -15,13 +15,13 @@ import { waitUntil } from "../lib/testing/wait.ts";
 
 const ANY_PORT = "PLAINTEXT://127.0.0.1:0";
 
-/** A folder that goes with the test. */
-async function temporaryFolder() {
+/** Creates a directory that is deleted on disposal. */
+async function createTemporaryDirectory() {
   const path = await Deno.makeTempDir({ prefix: "takhin_" });
   return { path, [Symbol.asyncDispose]: () => Deno.remove(path, { recursive: true }) };
 }
 
-Deno.test("broker: what was written is there after every stop and start", async () => {
+Deno.test("broker: records survive repeated restarts", async () => {
   await using node = await TestBroker.start();
   const { clusterId } = node.broker;
   const first = await node.connect();
@@ -40,7 +40,7 @@ Deno.test("broker: what was written is there after every stop and start", async 
   assertEquals(node.logger.lines.filter(({ level }) => level !== "info"), []);
 });
 
-Deno.test("broker: what was acknowledged is there after a crash, under a later leader epoch", async () => {
+Deno.test("broker: acknowledged records survive a crash, and the leader epoch increases", async () => {
   await using node = await TestBroker.start();
   const before = await node.connect();
   await createTopic(before, "t");
@@ -49,14 +49,14 @@ Deno.test("broker: what was acknowledged is there after a crash, under a later l
   await node.restart({ crash: true });
   const after = await node.connect();
   assertEquals(await readValues(after, "t"), ["acknowledged"]);
-  const [{ partitions: [present] }] = await describeTopics(after, "t");
-  assert(present.leaderEpoch > old.leaderEpoch);
+  const [{ partitions: [current] }] = await describeTopics(after, "t");
+  assert(current.leaderEpoch > old.leaderEpoch);
   const next = await produceBatch(after, "t", batchOf(["next"]));
   assertEquals([next.errorCode, next.baseOffset], [ErrorCode.NONE, 1]);
 });
 
-Deno.test("broker: a start that is given up while it recovers leaves everything for the next", async () => {
-  await using folder = await temporaryFolder();
+Deno.test("broker: aborting startup during recovery leaves the data intact for the next start", async () => {
+  await using folder = await createTemporaryDirectory();
   const config = { "listeners": ANY_PORT, "log.dirs": folder.path };
   const first = await startBroker({ config });
   using client = await WireClient.connect(first.listeners[0].port);
@@ -72,7 +72,7 @@ Deno.test("broker: a start that is given up while it recovers leaves everything 
   await second.close();
 });
 
-Deno.test("broker: stopping twice is stopping once, and nobody is served afterwards", async () => {
+Deno.test("broker: close() is idempotent, and closes connections and listeners", async () => {
   await using node = await TestBroker.start();
   const { port } = node;
   const client = await node.connect();
@@ -82,19 +82,19 @@ Deno.test("broker: stopping twice is stopping once, and nobody is served afterwa
   assert(await WireClient.connect(port).then(() => false, () => true));
 });
 
-Deno.test("broker: a folder serves one node at a time", async () => {
+Deno.test("broker: a second node cannot use the same data directory", async () => {
   await using node = await TestBroker.start();
   const config = { "log.dirs": node.folder, listeners: ANY_PORT };
   const error = await assertRejects(() => startBroker({ config }), DirectoryUnusableError);
   assert(error.message.includes(`${node.folder} is in use`), error.message);
   const client = await node.connect();
-  await createTopic(client, "t"); // The first one is not disturbed.
+  await createTopic(client, "t"); // The first node is unaffected.
 });
 
-Deno.test("broker: with a port in use it does not start, and lets go of folder and ports", async () => {
-  await using folder = await temporaryFolder();
-  using taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const { port } = taken.addr;
+Deno.test("broker: startup fails if a port is in use, and releases the directory and ports", async () => {
+  await using folder = await createTemporaryDirectory();
+  using occupied = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const { port } = occupied.addr;
   const attempts: Record<string, string>[] = [
     { listeners: `PLAINTEXT://127.0.0.1:${port}` },
     {
@@ -111,16 +111,16 @@ Deno.test("broker: with a port in use it does not start, and lets go of folder a
   await broker.close();
 });
 
-Deno.test("broker: a configuration that is wrong is refused before anything is touched", async () => {
-  await using folder = await temporaryFolder();
-  const wrong: [key: string, value: string][] = [
+Deno.test("broker: an invalid configuration is rejected before any file is written", async () => {
+  await using folder = await createTemporaryDirectory();
+  const invalid: [key: string, value: string][] = [
     ["no.such.key", "1"],
     ["num.partitions", "0"],
     ["process.roles", "nothing"],
     ["authorizer.class.name", "com.example.Authorizer"],
     ["listeners", "nonsense"],
   ];
-  for (const [key, value] of wrong) {
+  for (const [key, value] of invalid) {
     const config = { "log.dirs": folder.path, listeners: ANY_PORT, [key]: value };
     const error = await assertRejects(() => startBroker({ config }), ConfigError);
     assert(error.message.includes(key), error.message);
@@ -128,8 +128,8 @@ Deno.test("broker: a configuration that is wrong is refused before anything is t
   assertEquals([...Deno.readDirSync(folder.path)], []);
 });
 
-Deno.test("broker: a metadata log that cannot be read stops the start, and the folder is let go", async () => {
-  await using folder = await temporaryFolder();
+Deno.test("broker: startup fails if the metadata log is unreadable, and releases the directory", async () => {
+  await using folder = await createTemporaryDirectory();
   const config = { "log.dirs": folder.path, listeners: ANY_PORT };
   await (await startBroker({ config })).close();
   const stateFile = `${folder.path}/__cluster_metadata-0/quorum-state`;
@@ -140,7 +140,7 @@ Deno.test("broker: a metadata log that cannot be read stops the start, and the f
   await (await startBroker({ config })).close();
 });
 
-Deno.test("broker: clients are told the advertised address of the listener they came to", async () => {
+Deno.test("broker: clients get the advertised address of the listener they connected to", async () => {
   await using node = await TestBroker.start({
     "listeners": "PLAINTEXT://127.0.0.1:0,OUTSIDE://127.0.0.1:0",
     "advertised.listeners": "PLAINTEXT://127.0.0.1:0,OUTSIDE://kafka.example.org:443",
@@ -158,7 +158,7 @@ Deno.test("broker: clients are told the advertised address of the listener they 
   assertEquals(await hosts(fromOutside), ["kafka.example.org"]);
 });
 
-Deno.test("broker: the controller's listener serves the controller's APIs only", async () => {
+Deno.test("broker: the controller listener serves only controller APIs", async () => {
   await using node = await TestBroker.start({
     "listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
     "controller.listener.names": "CONTROLLER",
@@ -175,8 +175,8 @@ Deno.test("broker: the controller's listener serves the controller's APIs only",
   assert(await controller.isClosed());
 });
 
-Deno.test("broker: partitions are spread over its folders, which the controller is told", async () => {
-  await using second = await temporaryFolder();
+Deno.test("broker: partitions are spread across log directories, and the controller learns the assignment", async () => {
+  await using second = await createTemporaryDirectory();
   await using node = await TestBroker.start({ "metadata.log.dir": second.path });
   await node.restart({ configs: { "log.dirs": `${node.folder},${second.path}` } });
   const client = await node.connect();
@@ -190,11 +190,11 @@ Deno.test("broker: partitions are spread over its folders, which the controller 
   const assigned = () =>
     node.broker["metadata"].loader.image.topicsByName.get("t")!.partitions
       .map(({ directories }) => directories[0]);
-  // Logs are made and reported in the background.
+  // Logs are created and reported in the background.
   await waitUntil(() => assigned().every((id) => id === idOfFirst || id === idOfSecond));
-  const folders = (path: string) =>
+  const partitionDirectories = (path: string) =>
     [...Deno.readDirSync(path)].map(({ name }) => name).filter((name) => name.startsWith("t-"));
-  const [inFirst, inSecond] = [node.folder, second.path].map(folders);
+  const [inFirst, inSecond] = [node.folder, second.path].map(partitionDirectories);
   assertEquals([inFirst.length, inSecond.length], [2, 2]);
   const expected = [0, 1, 2, 3].map((i) => inFirst.includes(`t-${i}`) ? idOfFirst : idOfSecond);
   assertEquals(assigned(), expected);
@@ -203,7 +203,7 @@ Deno.test("broker: partitions are spread over its folders, which the controller 
   await node.broker.close();
 });
 
-Deno.test("broker: a folder that belongs to no partition is kept aside, with a warning", async () => {
+Deno.test("broker: a stray partition directory is renamed, with a warning", async () => {
   await using node = await TestBroker.start();
   await node.broker.close();
   await Deno.mkdir(`${node.folder}/unknown-0`);
@@ -213,8 +213,8 @@ Deno.test("broker: a folder that belongs to no partition is kept aside, with a w
     "directory does not belong to any replica on this broker; renamed it as a stray log",
   );
   assertEquals([line.level, line.fields.folder], ["warn", "unknown-0"]);
-  const kept = String(line.fields.keptAs);
-  assertMatch(kept, /^unknown-0\.[0-9a-f]{32}-stray$/);
-  const content = await Deno.readTextFile(`${node.folder}/${kept}/00000000000000000000.log`);
+  const strayName = String(line.fields.keptAs);
+  assertMatch(strayName, /^unknown-0\.[0-9a-f]{32}-stray$/);
+  const content = await Deno.readTextFile(`${node.folder}/${strayName}/00000000000000000000.log`);
   assertEquals(content, "somebody's");
 });

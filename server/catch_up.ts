@@ -1,4 +1,4 @@
-/** A node that starts in a cluster first learns what that has decided while it was away. */
+/** At startup, a node first catches up with the metadata that was committed while it was down. */
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { JobAbortedError } from "../lib/async/jobs.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
@@ -10,7 +10,7 @@ import type { ControllerChannel } from "../broker/dispatch/controller_channel.ts
 
 const TIMEOUT_KEY = "initial.broker.registration.timeout.ms";
 
-/** There is no leader of the metadata quorum, or it cannot be reached. */
+/** The metadata quorum has no leader, or the leader is unreachable. */
 export class NoQuorumError extends Error {
   override name = "NoQuorumError";
 }
@@ -24,13 +24,14 @@ export interface CatchUpOptions {
 }
 
 /**
- * Fulfils once this node knows all that was committed when it asked, and has its vote. Throws `NoQuorumError` where no leader
- * answers in time, `JobAbortedError` where the start is given up.
+ * Resolves once this node has reached the leader's high watermark as of the call and, if
+ * applicable, is a voter. Throws `NoQuorumError` if no leader responds in time, and
+ * `JobAbortedError` if startup is aborted.
  */
 export async function catchUp(options: CatchUpOptions): Promise<void> {
   const { signal } = options;
   const aborted = Promise.withResolvers<never>();
-  const abort = () => aborted.reject(new JobAbortedError("the start was given up"));
+  const abort = () => aborted.reject(new JobAbortedError("startup was aborted"));
   signal?.addEventListener("abort", abort);
   if (signal?.aborted) abort();
   try {
@@ -43,7 +44,7 @@ export async function catchUp(options: CatchUpOptions): Promise<void> {
 async function followLeader({ config, controller, raft, logger }: CatchUpOptions): Promise<void> {
   const voters = raft.voters.map(({ id }) => id).join();
   const isNew = raft.logEndOffset === 0 && raft.voters.length > 0;
-  logger.info("looking for the leader of the metadata quorum", isNew ? { newVoters: voters } : {});
+  logger.info("waiting for the metadata quorum leader", isNew ? { newVoters: voters } : {});
   const timeoutMs = config.number(TIMEOUT_KEY);
   const topics = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
   try {
@@ -54,8 +55,9 @@ async function followLeader({ config, controller, raft, logger }: CatchUpOptions
     if (!(error instanceof KafkaError)) throw error;
     const needed = isNew ? "all" : "a majority";
     throw new NoQuorumError(
-      `controller.quorum.voters: no leader of the metadata quorum answers within ${timeoutMs} ms ` +
-        `(${TIMEOUT_KEY}); start ${needed} of the voters, and see that they reach each other`,
+      `controller.quorum.voters: no metadata quorum leader responded within ${timeoutMs} ms ` +
+        `(${TIMEOUT_KEY}); start ${needed} of the voters, and check that they can connect to ` +
+        "each other",
     );
   }
 }

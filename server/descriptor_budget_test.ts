@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { shareDescriptors } from "./descriptor_budget.ts";
 
-Deno.test("descriptor shares: files and connections together leave some for everything else", () => {
+Deno.test("descriptor budget: segment files and connections leave a reserve for other uses", () => {
   for (const limit of [150, 256, 1024, 4096, 1_000_000]) {
     const { segmentFiles, connections, httpConnections } = shareDescriptors(limit);
     assertEquals(limit - segmentFiles - connections - 3 * httpConnections, 64);
@@ -9,6 +9,6 @@ Deno.test("descriptor shares: files and connections together leave some for ever
   }
 });
 
-Deno.test("descriptor shares: a few clients are served however low the limit is", () => {
+Deno.test("descriptor budget: a few connections are allowed however low the limit is", () => {
   assert(shareDescriptors(64).connections > 0);
 });

@@ -1,4 +1,4 @@
-/** The configs of a node that are altered at run time: they stand in the metadata. */
+/** Dynamic broker configs, which are stored in the cluster metadata. */
 import {
   configResourceKey,
   ConfigResourceType,
@@ -9,10 +9,10 @@ import type { BrokerConfig } from "../config/broker_config.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import { applicableValues } from "../broker/configs/broker_changes.ts";
 
-/** The name under which those of all nodes are stored. */
+/** The resource name of the cluster-wide defaults. */
 const ALL_NODES = "";
 
-/** Whether changed configs, by their keys in an image, concern a node. */
+/** Whether any of the changed config resources applies to the node. */
 export function concernNode(changed: { has(key: string): boolean }, nodeId: number): boolean {
   return [ALL_NODES, String(nodeId)].some((name) =>
     changed.has(configResourceKey(ConfigResourceType.BROKER, name))

@@ -1,4 +1,4 @@
-/** Holds a running node's dynamic configs to the security checks of its start. */
+/** Applies the security checks of startup to the dynamic configs of a running node. */
 import { apiKeyNameOf } from "../config/api_keys.ts";
 import { BrokerConfig, brokerConfigKey } from "../config/broker_config.ts";
 import { ConfigError } from "../config/parse.ts";
@@ -26,7 +26,7 @@ export function guardDynamicSecurity(
   environment: Environment,
 ): void {
   config.onValidate(async (proposed, written) => {
-    const [problem] = ineffective(proposed, specs, written);
+    const [problem] = ineffectiveKeyErrors(proposed, specs, written);
     if (problem !== undefined) throw problem;
     const error = await dryRun(proposed, specs, environment);
     if (error === null) return;
@@ -42,7 +42,10 @@ export function guardDynamicSecurity(
     previous = stored;
     if (changed.length === 0) return;
     const unhonored = firstUnhonored(config, specs);
-    const problems = [...ineffective(config, specs, changed), ...unhonored ? [unhonored] : []];
+    const problems = [
+      ...ineffectiveKeyErrors(config, specs, changed),
+      ...unhonored ? [unhonored] : [],
+    ];
     if (problems.length === 0) return;
     environment.logger.warn(
       "stored security settings have no effect; delete them with kafka-configs",
@@ -55,7 +58,7 @@ export function guardDynamicSecurity(
 }
 
 /** One error for each of the dynamic `keys` that the node would ignore. */
-function ineffective(
+function ineffectiveKeyErrors(
   config: BrokerConfig,
   specs: readonly ListenerSpec[],
   keys: readonly string[],
@@ -63,11 +66,12 @@ function ineffective(
   const endpoints = endpointsOf(config, specs);
   const ignored = new IgnoredSettings(config, endpoints);
   const reasonOf = (key: string): string | null => {
-    if (brokerConfigKey(key) === undefined) return "Takhin does not know this key";
+    if (brokerConfigKey(key) === undefined) return "unknown config key";
     const found = ignored.check(key);
     if (found?.isUnsafe) return found.reason;
     if (needsRestart(key, config, endpoints)) {
-      return "it is read only at start; set it in the node's configuration and restart the node";
+      return "this key is only read at startup; set it in the node's configuration and restart the " +
+        "node";
     }
     // Unlike a file, a dynamic config is not shared with nodes that have other listeners.
     if (key.startsWith("listener.name.")) return found?.isStaged ? null : found?.reason ?? null;
@@ -86,13 +90,13 @@ function needsRestart(key: string, config: BrokerConfig, endpoints: readonly End
   if (base === undefined) return false;
   const atStart = new BrokerConfig(config.given);
   return endpoints.some(({ usesTls, listener, mechanism }) => {
-    const own = `listener.name.${listener}.${base}`;
-    if (!usesTls || (key !== base && key !== own)) return false;
+    const listenerKey = `listener.name.${listener}.${base}`;
+    if (!usesTls || (key !== base && key !== listenerKey)) return false;
     // SASL_SSL listeners do not inherit ssl.client.auth.
     const inherited = base === "ssl.client.auth" && mechanism !== null
       ? "none"
       : atStart.value(base);
-    return config.value(key) !== (atStart.value(own) ?? inherited);
+    return config.value(key) !== (atStart.value(listenerKey) ?? inherited);
   });
 }
 
@@ -106,7 +110,10 @@ function firstUnhonored(config: BrokerConfig, specs: readonly ListenerSpec[]): C
   }
 }
 
-/** Loads keys, certificates and SASL mechanisms as a start does. Returns why that fails, or null. */
+/**
+ * Loads keys, certificates and SASL mechanisms as startup does. Returns the error, or null on
+ * success.
+ */
 async function dryRun(
   config: BrokerConfig,
   specs: readonly ListenerSpec[],

@@ -1,4 +1,4 @@
-/** What a node meets outside itself, as parameters: tests have their own. */
+/** A node's external dependencies, injected so that tests can replace them. */
 import type { Clock } from "../lib/async/clock.ts";
 import type { FileSystem } from "../lib/fs/files.ts";
 import type { LogAreas } from "../lib/logging/log_areas.ts";
@@ -13,17 +13,17 @@ export interface Environment {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: RootLog;
-  /** The same log, for what belongs to one area of the node. */
+  /** Per-subsystem loggers that write to `logger`. */
   readonly areas: LogAreas<LogArea>;
-  /** The machine's own network unless given. */
+  /** Defaults to the real network. */
   readonly listen?: Listen;
   readonly connect?: Connect;
-  /** Where HTTP is served unless the config says; if that cannot be had, it is not. */
+  /** The default for `takhin.http.address`. If it cannot be bound, the node runs without HTTP. */
   readonly httpAddress?: string;
-  /** What is served there beside metrics and health. */
+  /** HTTP services in addition to metrics and health checks. */
   readonly mounts?: readonly HttpService[];
-  /** What knows of schemas, for topics that ask for them. */
+  /** Opens the validator for topics that have schema validation enabled. */
   readonly openSchemaValidator?: OpenSchemaValidator;
-  /** Called when the node's folders are not used any more. */
+  /** Called when the node no longer uses its data directories. */
   readonly onReleased?: () => void;
 }

@@ -77,7 +77,7 @@ export class InternalTopicMonitor {
     });
   }
 
-  /** Call it once the metadata is current, and after each change. */
+  /** Must be called once the metadata is current, and after each change. */
   check(): void {
     if (this.isStopped) return;
     const topics = this.existingTopics();

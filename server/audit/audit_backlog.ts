@@ -1,4 +1,7 @@
-/** Audit events that wait for the topic. Changes have their own limit, so other events cannot displace them. */
+/**
+ * Audit events waiting to be written to the topic. Changes have a separate limit, so other events
+ * cannot displace them.
+ */
 
 export interface AuditRecord {
   readonly value: Uint8Array;
@@ -10,7 +13,7 @@ const CHANGE_BYTES_MAX = 32 * 1024 * 1024;
 const OTHER_BYTES_MAX = 4 * 1024 * 1024;
 
 export class AuditBacklog {
-  /** In the order of arrival. */
+  /** In arrival order. */
   private readonly records = new Set<AuditRecord>();
   private readonly changes = { bytes: 0, bytesMax: CHANGE_BYTES_MAX };
   private readonly others = { bytes: 0, bytesMax: OTHER_BYTES_MAX };

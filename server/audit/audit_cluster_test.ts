@@ -26,12 +26,12 @@ function startCluster(size: number, configsOf: (id: number) => Configs): Promise
   }));
 }
 
-const creation = (name: string) => ({
+const createRequest = (name: string) => ({
   topics: [{ name, numPartitions: 1, replicationFactor: 1 }],
   timeoutMs: 5_000,
 });
 
-/** The changes and failures among audit lines. */
+/** Extracts the changes and failures from audit lines. */
 function summarize(lines: readonly string[]): string[] {
   return lines.map((line) => JSON.parse(line)).flatMap(
     ({ message, request, principal, topics, resources, listener }) => {
@@ -68,12 +68,12 @@ Deno.test("audit: with a dedicated controller, each change is in one file and in
   }));
   const [controller, broker, other] = cluster.nodes;
   const client = cluster.connect(broker);
-  await client.request(CreateTopics, 7, creation("forwarded"));
+  await client.request(CreateTopics, 7, createRequest("forwarded"));
   const configs = [{ name: "retention.ms", configOperation: 0, value: "7777" }];
   const resources = [{ resourceType: 2, resourceName: "forwarded", configs }];
   await client.request(IncrementalAlterConfigs, 1, { resources });
   await client.request(Metadata, 12, { topics: [{ name: "auto" }], allowAutoTopicCreation: true });
-  await cluster.connectController(controller).request(CreateTopics, 7, creation("direct"));
+  await cluster.connectController(controller).request(CreateTopics, 7, createRequest("direct"));
 
   // An HTTP client of one broker sends a request that the other broker handles.
   const principal = { type: "User", name: "web" };
@@ -83,17 +83,20 @@ Deno.test("audit: with a dedicated controller, each change is in one file and in
   assert(remote !== undefined);
   await web.askNode(remote, DeleteTopics, { topics: [{ name: "forwarded" }], timeoutMs: 5_000 });
 
-  const ofBroker = [
+  const brokerEvents = [
     "CreateTopics auto User:ANONYMOUS",
     "CreateTopics forwarded User:ANONYMOUS",
     "DeleteTopics forwarded User:web",
     "IncrementalAlterConfigs forwarded User:ANONYMOUS",
   ];
-  const ofController = ["CreateTopics direct User:ANONYMOUS"];
-  assertEquals((await eventsInTopic(broker, 5)).sort(), [...ofBroker, ...ofController].sort());
+  const controllerEvents = ["CreateTopics direct User:ANONYMOUS"];
+  assertEquals(
+    (await eventsInTopic(broker, 5)).sort(),
+    [...brokerEvents, ...controllerEvents].sort(),
+  );
   assertEquals(cluster.nodes.map((node) => eventsInFile(node).sort()), [
-    ofController,
-    ofBroker,
+    controllerEvents,
+    brokerEvents,
     [],
   ]);
 });
@@ -104,7 +107,7 @@ Deno.test("audit: the controller records a forwarded change if the broker has no
     (id) => ({ "takhin.audit.log": id === 1 ? PATH : "" }),
   );
   const [controller, broker] = cluster.nodes;
-  await cluster.connect(broker).request(CreateTopics, 7, creation("t"));
+  await cluster.connect(broker).request(CreateTopics, 7, createRequest("t"));
   assertEquals(eventsInFile(controller), ["CreateTopics t User:ANONYMOUS"]);
 });
 
@@ -144,7 +147,7 @@ Deno.test("audit: a dedicated controller authenticates to write its failures to 
   await assertRejects(() => logIn(cluster.connectController(controller), "wrong"));
   const alice = cluster.connect(broker);
   await logIn(alice, "secret");
-  await alice.request(CreateTopics, 7, creation("t"));
+  await alice.request(CreateTopics, 7, createRequest("t"));
   assertEquals((await eventsInTopic(broker, 3)).sort(), [
     "CreateTopics t User:alice",
     "access refused on CONTROLLER",

@@ -17,8 +17,8 @@ import { saltPassword, SCRAM_SHA_256 } from "../../security/sasl/scram_keys.ts";
 import { SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { createTopic } from "../../tests/support/test_broker.ts";
 
-/** Does what is told, and something that is not. */
-async function changeThings(secured: SecuredBroker): Promise<void> {
+/** Makes several authorized changes, and attempts one that is denied. */
+async function applyChanges(secured: SecuredBroker): Promise<void> {
   const { admin } = secured;
   await createTopic(admin, "t", { partitions: 2 });
   const configs = [{ name: "retention.ms", configOperation: 0, value: "7777" }];
@@ -32,12 +32,12 @@ async function changeThings(secured: SecuredBroker): Promise<void> {
   await alice.request(DeleteTopics, 6, { topics: [{ name: "t" }], timeoutMs: 1000 });
 }
 
-Deno.test("audit log: tells who changed what and who was refused, without values, in its own file", async () => {
+Deno.test("audit log: a dedicated file records changes and denials with their principal, but no values", async () => {
   const folder = await Deno.makeTempDir({ prefix: "takhin_" });
   const path = `${folder}/audit/audit.log`;
   {
     await using secured = await SecuredBroker.start({ "takhin.audit.log": path });
-    await changeThings(secured);
+    await applyChanges(secured);
     assertEquals(secured.node.logger.of("change"), []);
   }
   const lines = (await Deno.readTextFile(path)).trimEnd().split("\n").map((line) => {
@@ -79,13 +79,13 @@ Deno.test("audit log: tells who changed what and who was refused, without values
   await Deno.remove(folder, { recursive: true });
 });
 
-Deno.test("audit log: where everybody may do everything, changes are not among the log's lines", async () => {
+Deno.test("audit log: without an authorizer, changes are not written to the node's log", async () => {
   await using secured = await SecuredBroker.start({ "authorizer.class.name": "" });
   await createTopic(secured.admin, "t");
   assertEquals(secured.node.logger.of("change"), []);
 });
 
-Deno.test("audit log: goes to a topic as well, and the last lines before the node ends", async () => {
+Deno.test("audit topic: receives events, including the last ones before shutdown", async () => {
   await using secured = await SecuredBroker.start({ "takhin.audit.topic": "audit" });
   const read = async () => {
     using client = secured.node.broker.surface.ownClient("test");
@@ -96,8 +96,8 @@ Deno.test("audit log: goes to a topic as well, and the last lines before the nod
   await createTopic(secured.admin, "t");
   await secured.node.restart();
   const lines = await read();
-  const told = lines.map(({ message, principal }) => `${message} ${principal}`);
-  assertEquals(told, ["logged in User:admin", "logged in User:bob", "change User:admin"]);
+  const events = lines.map(({ message, principal }) => `${message} ${principal}`);
+  assertEquals(events, ["logged in User:admin", "logged in User:bob", "change User:admin"]);
 });
 
 /** Restarts the node, which writes the backlog, and reads the audit topic. */
@@ -108,7 +108,7 @@ async function readTopic({ node }: SecuredBroker): Promise<Record<string, unknow
   return records.map(({ value }) => JSON.parse(new TextDecoder().decode(value!)));
 }
 
-Deno.test("audit topic: a failed login with a huge user name is truncated and blocks nothing", async () => {
+Deno.test("audit topic: an authentication failure with a huge username is truncated and blocks nothing", async () => {
   await using secured = await SecuredBroker.start({
     "takhin.audit.topic": "audit",
     "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256",
@@ -166,7 +166,7 @@ Deno.test("audit file: on a full disk, events are counted and changes go to the 
   assertEquals(logger.of("audit events dropped").at(-1)!.fields.total, 2);
 });
 
-Deno.test("audit file: a path that cannot be opened stops the start", async () => {
+Deno.test("audit file: startup fails if the path cannot be opened", async () => {
   const file = await Deno.makeTempFile({ prefix: "takhin_" });
   try {
     const start = () => SecuredBroker.start({ "takhin.audit.log": `${file}/audit.log` });

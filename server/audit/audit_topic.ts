@@ -13,17 +13,17 @@ import { AuditBacklog, type AuditRecord } from "./audit_backlog.ts";
 import { AuditDrops } from "../../broker/audit/audit_drops.ts";
 import type { AuditSink } from "../../broker/audit/audit_log.ts";
 
-/** How long lines wait for others, and for another attempt where they could not be written, in milliseconds. */
+/** How long events are batched before a write, and the backoff after a failed write. */
 const LINGER_MS = 500;
 const RETRY_MS = 5_000;
 
-/** How long a node that ends waits for its last lines, in milliseconds. */
+/** How long shutdown waits for the last events to be written. */
 const FINISH_MS_MAX = 2_000;
 
 const TOPIC_TIMEOUT_MS = 30_000;
 
 /** The controller chooses the replication factor, because it knows the number of brokers. */
-const BY_DEFAULT = -1;
+const DEFAULT_REPLICATION_FACTOR = -1;
 
 const BATCH_BYTES = 128 * 1024;
 
@@ -47,7 +47,7 @@ const encoder = new TextEncoder();
 export interface AuditTopicOptions {
   readonly topic: string;
   readonly clock: Clock;
-  /** Told where lines are lost. */
+  /** Receives warnings about dropped events. */
   readonly logger: LogOutput;
   /** Called when the node shuts down, to add the last events. */
   readonly onFinish?: () => void;
@@ -65,7 +65,7 @@ export class AuditTopic implements AuditSink {
 
   constructor(private readonly options: AuditTopicOptions) {
     const { logger, clock } = options;
-    this.failure = new RareWarning("audit lines cannot be written to their topic", logger, clock);
+    this.failure = new RareWarning("failed to write to the audit topic", logger, clock);
     this.drops = new AuditDrops("topic", logger, clock);
   }
 
@@ -82,7 +82,7 @@ export class AuditTopic implements AuditSink {
     this.writeSoon(LINGER_MS);
   }
 
-  /** The node is running; `client` may write, and is closed at the end. */
+  /** Starts writing once the node is running. Takes ownership of `client`. */
   begin(client: ClusterClient): void {
     this.client = client;
     this.writeSoon(0);
@@ -101,7 +101,7 @@ export class AuditTopic implements AuditSink {
     });
   }
 
-  /** Writes the backlog. Returns whether that was possible. */
+  /** Writes the backlog. Returns false if a write failed. */
   private async writeAll(client: ClusterClient): Promise<boolean> {
     const { topic } = this.options;
     try {
@@ -134,7 +134,7 @@ export class AuditTopic implements AuditSink {
     } catch (error) {
       if (!isRecordError(error)) throw error;
       if (records.length === 1) return refused(records[0], error);
-      // The broker did not say which record is invalid.
+      // The broker did not report which record is invalid.
       for (const record of unsettled) await this.writeBatch(writer, [record]);
     }
   }
@@ -152,7 +152,10 @@ export class AuditTopic implements AuditSink {
     return new BatchWriter({ cluster: client, topic, identity });
   }
 
-  /** Asks the topic's leader, because this node may be a dedicated controller, which has no producer ids. */
+  /**
+   * Gets the ID from the topic's leader, because this node may be a dedicated controller, which has
+   * no producer IDs.
+   */
   private async createIdentity(client: ClusterClient): Promise<ProducerIdentity> {
     const { errorCode, producerId, producerEpoch } = await client.askLeader(
       this.options.topic,
@@ -171,7 +174,7 @@ export class AuditTopic implements AuditSink {
       topics: [{
         name: this.options.topic,
         numPartitions: 1,
-        replicationFactor: BY_DEFAULT,
+        replicationFactor: DEFAULT_REPLICATION_FACTOR,
         configs,
       }],
       timeoutMs: TOPIC_TIMEOUT_MS,
@@ -179,7 +182,7 @@ export class AuditTopic implements AuditSink {
     if (errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) requireNoError(errorCode, errorMessage);
   }
 
-  /** Writes the last lines, as far as that takes no time. */
+  /** Writes the remaining events, waiting at most `FINISH_MS_MAX`. */
   async finish(): Promise<void> {
     const { client } = this;
     if (client === null) return;
@@ -195,7 +198,7 @@ export class AuditTopic implements AuditSink {
     this.close();
   }
 
-  /** Stops writing. Events that still wait are counted as dropped. */
+  /** Stops writing. Queued events are counted as dropped. */
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;

@@ -17,7 +17,7 @@ export interface BrokerConnectionsOptions {
 
 interface Link {
   readonly address: Address;
-  /** Rejects the attempt to connect, unless it has ended. */
+  /** Rejects the connection attempt if it is still pending. */
   readonly abort: (error: Error) => void;
   connection: PeerConnection | null;
 }
@@ -27,7 +27,7 @@ export class BrokerConnections {
 
   constructor(private readonly options: BrokerConnectionsOptions) {}
 
-  /** Rejects with `ConnectionError`, also if the broker is fenced or becomes so meanwhile. */
+  /** Rejects with `ConnectionError` if connecting fails, or if the broker is or becomes fenced. */
   open(address: Address): Promise<PeerConnection> {
     if (!this.isUnfenced(address)) return Promise.reject(fencedError(address));
     for (const link of this.links) if (link.connection?.isClosed) this.links.delete(link);
@@ -44,7 +44,7 @@ export class BrokerConnections {
     return promise;
   }
 
-  /** Call it after each change of the brokers. */
+  /** Must be called whenever the broker registrations change. */
   closeFenced(): void {
     for (const link of this.links) {
       if (this.isUnfenced(link.address)) continue;

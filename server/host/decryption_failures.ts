@@ -62,9 +62,9 @@ function explainFetch(
     const name = topic.topic || services.image.topicsById.get(topic.topicId)?.name;
     if (name === undefined) return topic;
     const partitions = topic.partitions.filter(({ errorCode }) => {
-      const own = failureOf(services, asker, "READ", name, errorCode);
-      failure ??= own;
-      return own === null;
+      const partitionFailure = failureOf(services, asker, "READ", name, errorCode);
+      failure ??= partitionFailure;
+      return partitionFailure === null;
     });
     return { ...topic, partitions };
   });

@@ -1,7 +1,7 @@
-/** Connections to other nodes that nobody uses at present: to open one takes longer than most requests. */
+/** A pool of idle connections to other nodes. Connecting takes longer than most requests. */
 import type { PeerConnection } from "../../peers/peer_connections.ts";
 
-/** To each node. */
+/** Per node. */
 const IDLE_MAX = 32;
 
 interface Address {

@@ -1,6 +1,6 @@
 /**
- * A client's connection to the node in whose process it is: requests take the same way as those that come
- * over the network, so the same checks, quotas, rights and numbers apply.
+ * An in-process connection to the local node. Requests take the same path as network requests, so
+ * the same validation, quotas, ACLs and metrics apply.
  */
 import { type Clock, pause } from "../../lib/async/clock.ts";
 import { ConnectionError } from "../../peers/connection.ts";
@@ -12,17 +12,17 @@ import type { Client } from "../../broker/network/client.ts";
 import { CloseConnectionError, type RequestProcessor } from "../../broker/network/connection.ts";
 import { ResponseStream } from "../../broker/network/response.ts";
 
-/** A request's length, which the processor has no use for. */
+/** The size prefix of a request, which the processor skips. */
 const LENGTH_BYTES = 4;
 
 export interface OwnConnectionOptions {
   readonly process: RequestProcessor;
-  /** Each request has a client of its own, since one that waits must not hold up the others. */
+  /** Each request gets a separate client, so that a waiting request does not block the others. */
   readonly client: () => Client;
   readonly clock: Clock;
 }
 
-/** Has somebody wait who asks too much: from a connection of its own nothing would be read for so long. */
+/** Waits while the client is throttled. A network connection would be muted for the same time. */
 export async function whileMuted({ mutedUntilMs }: Client, clock: Clock): Promise<void> {
   const mutedMs = mutedUntilMs - clock.monotonic();
   if (mutedMs > 0) await pause(clock, mutedMs);
@@ -34,7 +34,7 @@ export class OwnConnection implements PeerConnection {
 
   constructor(private readonly options: OwnConnectionOptions) {}
 
-  /** Throws `ConnectionError` where a connection would have been closed. */
+  /** Throws `ConnectionError` if the broker would have closed a network connection. */
   async request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     version: number,
@@ -46,15 +46,15 @@ export class OwnConnection implements PeerConnection {
     const writer = new Writer();
     encodeFrame(api, version, { correlationId: 0, clientId: client.clientId }, body, writer);
     const frame = writer.copy();
-    const beginMs = clock.monotonic();
+    const startMs = clock.monotonic();
     this.waiting.add(client);
     try {
       const outcome = await process(frame, LENGTH_BYTES, frame.length, client);
-      if (outcome === null) throw new ConnectionError(`${api.name} has no answer`);
-      const answer = decodeFrame(api, version, ResponseStream.whole(outcome));
-      outcome.counts?.took(clock.monotonic() - beginMs);
+      if (outcome === null) throw new ConnectionError(`no response to ${api.name}`);
+      const response = decodeFrame(api, version, ResponseStream.whole(outcome));
+      outcome.counts?.took(clock.monotonic() - startMs);
       await whileMuted(client, clock);
-      return answer;
+      return response;
     } catch (error) {
       throw error instanceof CloseConnectionError ? new ConnectionError(error.message) : error;
     } finally {
@@ -63,7 +63,7 @@ export class OwnConnection implements PeerConnection {
     }
   }
 
-  /** Whoever waits is answered with what there is. */
+  /** Completes waiting requests with the data that is available. */
   close(): void {
     this.isClosed = true;
     for (const client of this.waiting) client.left();

@@ -1,6 +1,6 @@
 /**
- * A connection to another node in the name of somebody who is known here only: rights, quotas and audit are
- * applied on this side, and the other node is asked as by this one.
+ * A connection to another node on behalf of a caller that authenticated only to this node. ACLs,
+ * quotas and auditing are applied locally, and requests are sent with this node's credentials.
  */
 import { ConnectionError } from "../../peers/connection.ts";
 import type { PeerConnection } from "../../peers/peer_connections.ts";
@@ -19,7 +19,7 @@ import { whileMuted } from "./local_connection.ts";
 
 export interface RemoteConnectionOptions {
   readonly connection: PeerConnection;
-  /** Takes the connection back, to be used again. */
+  /** Returns the connection to the pool. */
   readonly release: (connection: PeerConnection) => void;
   readonly client: () => Client;
   readonly services: Services;
@@ -43,7 +43,7 @@ export class RemoteConnection implements PeerConnection {
     if (this.isOver) throw new ConnectionError("the connection is closed");
     const { connection, services } = this.options;
     const client = this.options.client();
-    const { handler: own } = apiEntry(api.key)!;
+    const { handler: baseHandler } = apiEntry(api.key)!;
     const request = completed(api.request, body);
     const throttle = this.throttleOf(api, version, request as Draft<Message>, client);
     const context: RequestContext = {
@@ -55,36 +55,38 @@ export class RemoteConnection implements PeerConnection {
       isElsewhere: true,
     };
     const handler = protectedHandler({
-      ...own,
+      ...baseHandler,
       handle: async (request) => {
         this.underWay++;
         try {
-          const wanted = throttle === null ? request : withinQuota(api, request, throttle);
-          const answer = await connection.request(api, version, wanted as Draft<Message<Q>>);
+          const limited = throttle === null ? request : withinQuota(api, request, throttle);
+          const response = await connection.request(api, version, limited as Draft<Message<Q>>);
           if (api.key === Fetch.key) {
-            throttle?.fetchedElsewhere(messageBytes(api.response, version, answer));
+            throttle?.fetchedElsewhere(messageBytes(api.response, version, response));
           }
-          return answer;
+          return response;
         } finally {
           this.underWay--;
         }
       },
     });
-    let answer: Draft<Message> | null;
+    let response: Draft<Message> | null;
     try {
-      const answering = handler.handle(request, context);
+      const pending = handler.handle(request, context);
       throttle?.handled();
-      answer = await answering;
+      response = await pending;
     } catch (error) {
       if (connection.isClosed) throw error;
-      answer = failed(handler, error, request, context);
+      response = failed(handler, error, request, context);
     }
-    if (throttle !== null) answer = throttled(own, throttle, answer);
+    if (throttle !== null) response = throttled(baseHandler, throttle, response);
     await whileMuted(client, services.clock);
-    return completed(api.response, (answer ?? {}) as Draft<Message<S>>);
+    return completed(api.response, (response ?? {}) as Draft<Message<S>>);
   }
 
-  /** The quotas of whoever asks; null where there are none, and for the node itself. */
+  /**
+   * Returns the caller's throttle, or null if quotas are disabled or the caller is the node itself.
+   */
   private throttleOf(
     { key, request: message }: Api,
     version: number,
@@ -93,7 +95,7 @@ export class RemoteConnection implements PeerConnection {
   ): RequestThrottle | null {
     const { quotas, clock } = this.options.services;
     if (!quotas.areEnabled || client.isNode) return null;
-    // The size of others does not count.
+    // Only the size of Produce requests counts against a quota.
     const bytes = key === Produce.key ? messageBytes(message, version, request) : 0;
     return new RequestThrottle(quotas, client, client.clientId, bytes, clock);
   }
@@ -102,13 +104,13 @@ export class RemoteConnection implements PeerConnection {
     if (this.isOver) return;
     this.isOver = true;
     const { connection, release } = this.options;
-    // What is still asked would hold up whoever comes next.
+    // In-flight requests would block the next user of the connection.
     if (this.underWay > 0) connection.close();
     else release(connection);
   }
 }
 
-/** A fetch asks for no more than its client may have at once. */
+/** Caps a Fetch request's `maxBytes` at what the client's quota allows in one response. */
 function withinQuota<T extends object>({ key }: Api, request: T, throttle: RequestThrottle): T {
   if (key !== Fetch.key) return request;
   const { maxBytes } = request as { maxBytes?: number };

@@ -1,4 +1,4 @@
-/** Somebody who asks one node by HTTP for what another one has. */
+/** Tests an HTTP caller of one node that accesses partitions on another node. */
 import { requireNoError } from "../../client/cluster.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
@@ -10,13 +10,13 @@ import { batchOfSize } from "../../tests/support/wire_records.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
 
 const TOPIC = "orders";
-/** Only the current second counts, so that nobody waits for long. */
+/** Only the current second counts, which keeps throttle times short. */
 const WINDOWS = { "quota.window.num": "2" };
 const BYTES_PER_SECOND = 1_000;
-/** So much in a second is too much, by a little. */
+/** Slightly more than the quota allows per second. */
 const BATCH_BYTES = 1_050;
 
-Deno.test("quotas count for what is asked of one node and done by another", async () => {
+Deno.test("RemoteConnection: quotas apply to requests that are forwarded to another node", async () => {
   await using cluster = await TestCluster.start(2, () => WINDOWS);
   const { surface } = cluster.nodes[0].broker!;
   using node = surface.ownClient("test");
@@ -36,21 +36,21 @@ Deno.test("quotas count for what is asked of one node and done by another", asyn
     }],
   });
   requireNoError(entries[0].errorCode);
-  const asked = { role: "admin", host: "127.0.0.1", port: 1, clientId: "console" } as const;
-  using bob = surface.clientOf({ ...asked, principal: userNamed("bob") });
-  using alice = surface.clientOf({ ...asked, principal: userNamed("alice") });
+  const caller = { role: "admin", host: "127.0.0.1", port: 1, clientId: "console" } as const;
+  using bob = surface.clientOf({ ...caller, principal: userNamed("bob") });
+  using alice = surface.clientOf({ ...caller, principal: userNamed("alice") });
   const { topicId } = await bob.retrying(() => bob.topic(TOPIC));
   const partitionData = [{ index: 0, records: batchOfSize(BATCH_BYTES) }];
   const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 }];
   for (const [client, isThrottled] of [[alice, false], [bob, true]] as const) {
     const written = await client.retrying(async () => {
-      const answer = await client.askLeader(TOPIC, 0, Produce, {
+      const response = await client.askLeader(TOPIC, 0, Produce, {
         acks: -1,
         timeoutMs: 10_000,
         topicData: [{ name: TOPIC, topicId, partitionData }],
       });
-      requireNoError(answer.responses[0].partitionResponses[0].errorCode);
-      return answer;
+      requireNoError(response.responses[0].partitionResponses[0].errorCode);
+      return response;
     });
     assertEquals(written.throttleTimeMs > 0, isThrottled);
     const read = await client.askLeader(TOPIC, 0, Fetch, {

@@ -1,4 +1,4 @@
-/** What only the processes of nodes know of them, for those who may look at the cluster. */
+/** Collects each node's in-memory reports for callers that may describe the cluster. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { TopicImage } from "../../cluster/image/metadata_image.ts";
 import { atMost } from "../../lib/async/clock.ts";
@@ -25,49 +25,53 @@ import type { Caller } from "../../services/host/caller.ts";
 import { askForReport } from "./report_exchange.ts";
 import { topicHistory } from "./topic_history.ts";
 
-/** Who has not answered by then is left out, in milliseconds: a page waits for it. */
-const ANSWER_MS_MAX = 1_000;
+/** Nodes that do not respond within this time are omitted, because a console page is waiting. */
+const RESPONSE_MS_MAX = 1_000;
 
-/** Every node would say these of the cluster. */
-const OF_THE_CLUSTER: ReadonlySet<string> = new Set(["noController", "withoutLeader"]);
+/** Cluster-wide problems, which every node reports. */
+const CLUSTER_WIDE_PROBLEMS: ReadonlySet<string> = new Set(["noController", "withoutLeader"]);
 
 export class ReportCollector implements ClusterReports {
-  /** @param connect Makes a client with the rights of a node. */
+  /** @param connect Creates a client with the node's permissions. */
   constructor(
     private readonly view: NodeView,
     private readonly traffic: TrafficHistory,
     private readonly connect: () => ClusterClient,
   ) {}
 
-  /** What this node knows of itself, whoever asks. */
+  /** Returns this node's report, without an authorization check. */
   async own<K extends ReportKind>(kind: K): Promise<Reports[K]> {
     const { view, view: { services: { pacer } } } = this;
-    const makers: { [Kind in ReportKind]: () => Promise<Reports[Kind]> } = {
+    const builders: { [Kind in ReportKind]: () => Promise<Reports[Kind]> } = {
       clients: async () => await pacer.run(joinedClients(connectionReports(view))),
       traffic: () => Promise.resolve(this.traffic.samples),
       problems: async () => problemsOf(await pacer.run(healthFacts(view))),
     };
-    return await makers[kind]();
+    return await builders[kind]();
   }
 
-  /** The reports of all brokers that serve, by their ids. */
+  /** Returns the reports of all active brokers, by ID. */
   private async gather<K extends ReportKind>(kind: K) {
     const { nodeId, clock, logger, image } = this.view.services;
     const reports = new Map([[nodeId, await this.own(kind)]]);
     const missingNodes: number[] = [];
     if (image.brokers.size < 2) return { reports, missingNodes };
     using client = this.connect();
-    const others = (await client.nodes()).filter(({ id }) => id !== nodeId);
-    const answers = await Promise.all(others.map((node) => {
-      const asked = askForReport(client, node, kind).catch((error) => {
-        logger.debug("a node gives no report", { node: node.id, kind, error: String(error) });
+    const otherNodes = (await client.nodes()).filter(({ id }) => id !== nodeId);
+    const responses = await Promise.all(otherNodes.map((node) => {
+      const pending = askForReport(client, node, kind).catch((error) => {
+        logger.debug("failed to get a report from a node", {
+          node: node.id,
+          kind,
+          error: String(error),
+        });
         return null;
       });
-      return atMost(clock, ANSWER_MS_MAX, asked);
+      return atMost(clock, RESPONSE_MS_MAX, pending);
     }));
-    for (const [i, answer] of answers.entries()) {
-      if (answer === null) missingNodes.push(others[i].id);
-      else reports.set(others[i].id, answer);
+    for (const [i, response] of responses.entries()) {
+      if (response === null) missingNodes.push(otherNodes[i].id);
+      else reports.set(otherNodes[i].id, response);
     }
     return { reports, missingNodes };
   }
@@ -84,22 +88,25 @@ export class ReportCollector implements ClusterReports {
         .permits(AclOperation[operation], ResourceType[type], name);
   }
 
-  /** Throws CLUSTER_AUTHORIZATION_FAILED, as DescribeCluster's neighbours do. */
+  /** Throws CLUSTER_AUTHORIZATION_FAILED unless the caller may describe the cluster. */
   private require(asker: Caller): void {
     if (this.permits(asker, "DESCRIBE", "CLUSTER", CLUSTER_NAME)) return;
     throw new KafkaError(
       "CLUSTER_AUTHORIZATION_FAILED",
-      `The request needs DESCRIBE on Cluster ${CLUSTER_NAME}`,
+      `The request requires DESCRIBE on Cluster ${CLUSTER_NAME}`,
     );
   }
 
-  /** Who is connected to this node. */
+  /** Returns the clients that are connected to this node. */
   async ownClients(asker: Caller): Promise<readonly ClientReport[]> {
     this.require(asker);
     return await this.own("clients");
   }
 
-  /** Who is connected to any broker; other nodes of the cluster only `withNodes`. */
+  /**
+   * Returns the clients of all brokers. Connections between nodes are included only if `withNodes`
+   * is true.
+   */
   async clients(
     asker: Caller,
     withNodes = false,
@@ -116,32 +123,40 @@ export class ReportCollector implements ClusterReports {
     return { clients, missingNodes };
   }
 
-  /** What went through all brokers together. */
+  /** Returns the total traffic of all brokers. */
   async history(asker: Caller): Promise<TrafficReport> {
     this.require(asker);
     const { reports, missingNodes } = await this.gather("traffic");
     return { intervalMs: SAMPLE_MS, samples: summedSamples([...reports.values()]), missingNodes };
   }
 
-  /** What was changed of a topic. Throws TOPIC_AUTHORIZATION_FAILED for who may not see its settings. */
+  /**
+   * Returns a topic's change history. Throws TOPIC_AUTHORIZATION_FAILED unless the caller may
+   * describe its configs.
+   */
   async topicHistory(asker: Caller, topic: TopicImage): Promise<TopicHistory> {
     if (!this.permits(asker, "DESCRIBE_CONFIGS", "TOPIC", topic.name)) {
       throw new KafkaError(
         "TOPIC_AUTHORIZATION_FAILED",
-        `The request needs DESCRIBE_CONFIGS on Topic ${topic.name}`,
+        `The request requires DESCRIBE_CONFIGS on Topic ${topic.name}`,
       );
     }
     const { services: { pacer, raft } } = this.view;
     return await pacer.run(topicHistory(raft, topic));
   }
 
-  /** What is wrong, and what to do about it. `nodeId` is null where it is the cluster's. */
+  /**
+   * Returns the problems of all brokers, with remedies. `nodeId` is null for cluster-wide problems.
+   */
   async problems(asker: Caller): Promise<(Problem & { readonly nodeId: number | null })[]> {
     this.require(asker);
     const { reports } = await this.gather("problems");
     return [...reports].flatMap(([id, problems]) =>
       problems
-        .map((problem) => ({ ...problem, nodeId: OF_THE_CLUSTER.has(problem.code) ? null : id }))
+        .map((problem) => ({
+          ...problem,
+          nodeId: CLUSTER_WIDE_PROBLEMS.has(problem.code) ? null : id,
+        }))
         .filter(({ nodeId }) => nodeId !== null || id === this.view.services.nodeId)
     );
   }

@@ -5,7 +5,9 @@ import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts"
 import type { ReportKind, Reports } from "../../services/host.ts";
 import { reportKey } from "../../broker/configs/node_reports.ts";
 
-/** Null where the node keeps no reports, since it serves nothing by HTTP. Throws as the client does. */
+/**
+ * Returns null if the node has no reports because HTTP is disabled on it. Client errors propagate.
+ */
 export async function askForReport<K extends ReportKind>(
   client: ClusterClient,
   node: Node,

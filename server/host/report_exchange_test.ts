@@ -11,8 +11,8 @@ import type { Reports } from "../../services/host.ts";
 
 const VERSION = 4;
 
-/** What comes of a report that goes over the wire. */
-function passed(report: Reports["problems"] | null) {
+/** Encodes and decodes a report as if it were sent over the wire. */
+function roundTrip(report: Reports["problems"] | null) {
   const askNode = (_node: unknown, _api: unknown, request: DescribeConfigsRequest) => {
     assertEquals(requestedReport(request), "problems");
     const bytes = encodeBytes(DescribeConfigs.response, VERSION, reportResponse(request, report));
@@ -22,8 +22,8 @@ function passed(report: Reports["problems"] | null) {
   return askForReport(client, { id: 2, host: "", port: 0 }, "problems");
 }
 
-Deno.test("reports: one that is longer than a value arrives whole, in any script", async () => {
+Deno.test("report exchange: a non-ASCII report that exceeds one config value arrives intact", async () => {
   const report = [{ code: "c", problem: "é😀".repeat(20_000), remedy: "" }];
-  assertEquals(await passed(report), report);
-  assertEquals([await passed([]), await passed(null)], [[], null]);
+  assertEquals(await roundTrip(report), report);
+  assertEquals([await roundTrip([]), await roundTrip(null)], [[], null]);
 });

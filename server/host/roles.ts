@@ -1,4 +1,4 @@
-/** What each role may ask: what is not listed here is for `admin`. */
+/** The APIs that each role may call. Unlisted APIs require `admin`. */
 import { KafkaError } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
@@ -37,62 +37,67 @@ import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_top
 import type { Api } from "../../protocol/schema/schema.ts";
 import { includes, type Role } from "../../services/host/caller.ts";
 
-const MAY: Readonly<Record<Exclude<Role, "admin">, readonly { readonly key: number }[]>> = {
-  view: [
-    ListOffsets,
-    Metadata,
-    OffsetFetch,
-    FindCoordinator,
-    DescribeGroups,
-    ListGroups,
-    ApiVersions,
-    OffsetForLeaderEpoch,
-    DescribeAcls,
-    DescribeConfigs,
-    DescribeLogDirs,
-    ListPartitionReassignments,
-    DescribeClientQuotas,
-    DescribeQuorum,
-    DescribeCluster,
-    DescribeProducers,
-    DescribeTransactions,
-    ListTransactions,
-    ConsumerGroupDescribe,
-    ListConfigResources,
-    DescribeTopicPartitions,
-  ],
-  // Who reads as a member of a group changes nothing but what this group does.
-  read: [Fetch, JoinGroup, Heartbeat, LeaveGroup, SyncGroup, ConsumerGroupHeartbeat],
-  write: [
-    Produce,
-    OffsetCommit,
-    InitProducerId,
-    AddPartitionsToTxn,
-    AddOffsetsToTxn,
-    EndTxn,
-    TxnOffsetCommit,
-  ],
-};
+const APIS_BY_ROLE: Readonly<Record<Exclude<Role, "admin">, readonly { readonly key: number }[]>> =
+  {
+    view: [
+      ListOffsets,
+      Metadata,
+      OffsetFetch,
+      FindCoordinator,
+      DescribeGroups,
+      ListGroups,
+      ApiVersions,
+      OffsetForLeaderEpoch,
+      DescribeAcls,
+      DescribeConfigs,
+      DescribeLogDirs,
+      ListPartitionReassignments,
+      DescribeClientQuotas,
+      DescribeQuorum,
+      DescribeCluster,
+      DescribeProducers,
+      DescribeTransactions,
+      ListTransactions,
+      ConsumerGroupDescribe,
+      ListConfigResources,
+      DescribeTopicPartitions,
+    ],
+    // Consuming as a group member affects only that group.
+    read: [Fetch, JoinGroup, Heartbeat, LeaveGroup, SyncGroup, ConsumerGroupHeartbeat],
+    write: [
+      Produce,
+      OffsetCommit,
+      InitProducerId,
+      AddPartitionsToTxn,
+      AddOffsetsToTxn,
+      EndTxn,
+      TxnOffsetCommit,
+    ],
+  };
 
-const byKey = new Map(
-  Object.entries(MAY).flatMap(([role, apis]) => apis.map(({ key }) => [key, role as Role])),
+const roleByApiKey = new Map(
+  Object.entries(APIS_BY_ROLE).flatMap(([role, apis]) =>
+    apis.map(({ key }) => [key, role as Role])
+  ),
 );
 
-/** The least role that may ask this. */
+/** Returns the minimum role for a request. */
 function roleFor({ key }: Api, body: object): Role {
-  // It may make a topic.
+  // The request may create a topic.
   if (key === Metadata.key && "allowAutoTopicCreation" in body && body.allowAutoTopicCreation) {
     return "write";
   }
-  return byKey.get(key) ?? "admin";
+  return roleByApiKey.get(key) ?? "admin";
 }
 
-/** Throws CLUSTER_AUTHORIZATION_FAILED where the role does not allow this, whatever other rights do. */
+/**
+ * Throws CLUSTER_AUTHORIZATION_FAILED if the role does not allow the request, regardless of ACLs.
+ */
 export function requireRole(role: Role, api: Api, body: object): void {
   const needed = roleFor(api, body);
   if (includes(role, needed)) return;
   throw new KafkaError(
     "CLUSTER_AUTHORIZATION_FAILED",
-    `This needs the role "${needed}"; the key that was used has "${role}"`,
+    `This request requires the role "${needed}", but the API key has the role "${role}"`,
   );
 }

@@ -1,4 +1,4 @@
-/** What was changed of a topic, as far back as the metadata log goes. */
+/** Reconstructs a topic's change history from the retained metadata log. */
 import { ConfigResourceType, type TopicImage } from "../../cluster/image/metadata_image.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { decodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
@@ -6,20 +6,20 @@ import { readRecords } from "../../protocol/records/read.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";
 import type { TopicChange, TopicHistory } from "../../services/host.ts";
 
-/** More are not told: the oldest are left out. */
+/** Beyond this limit, the oldest changes are dropped. */
 const CHANGES_MAX = 1_000;
 
 export function* topicHistory(
   raft: Pick<RaftNode, "committedBatches">,
   { id, name }: Pick<TopicImage, "id" | "name">,
 ): Steps<TopicHistory> {
-  /** When the first batch was written that the log still has; null where it has all. */
-  let beginMs: number | null | undefined;
+  /** The timestamp of the first retained batch, or null if the log still starts at offset 0. */
+  let logStartMs: number | null | undefined;
   let partitions = 0;
   const items: TopicChange[] = [];
   for (const batch of raft.committedBatches()) {
     const timestamp = batch.maxTimestamp;
-    if (beginMs === undefined) beginMs = batch.baseOffset > 0 ? timestamp : null;
+    if (logStartMs === undefined) logStartMs = batch.baseOffset > 0 ? timestamp : null;
     if (batch.isControl) continue;
     const before = items.length;
     let partitionsNow = partitions;
@@ -28,7 +28,7 @@ export function* topicHistory(
       yield;
       const { type, data } = decodeMetadataRecord(value!);
       if (type === "TopicRecord" && data.name === name) {
-        // What is older was another topic's of this name.
+        // Earlier changes belong to a previous topic with the same name.
         items.splice(0, before);
         isNew = data.topicId === id;
         if (isNew) items.push({ timestamp, what: "created", name: null, value: null });
@@ -47,7 +47,7 @@ export function* topicHistory(
     partitions = partitionsNow;
     if (items.length > CHANGES_MAX) items.splice(0, items.length - CHANGES_MAX);
   }
-  const isWhole = items[0]?.what === "created" || beginMs === undefined;
-  const since = isWhole ? null : items.length < CHANGES_MAX ? beginMs! : items[0].timestamp;
+  const isComplete = items[0]?.what === "created" || logStartMs === undefined;
+  const since = isComplete ? null : items.length < CHANGES_MAX ? logStartMs! : items[0].timestamp;
   return { since, items: items.toReversed() };
 }

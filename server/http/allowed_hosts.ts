@@ -1,21 +1,21 @@
 /**
- * The names by which a node may be called, from `takhin.http.names`: each may have a port, and the path below
- * which a proxy shows the node, such as `tools.example.org/kafka`.
+ * The hostnames that requests may use for this node, from `takhin.http.names`. Each may have a port
+ * and the path prefix under which a proxy exposes the node, such as `tools.example.org/kafka`.
  */
 
 export interface OwnName {
-  /** In small letters, without a port. */
+  /** Lowercase, without a port. */
   readonly name: string;
-  /** The same with its port, where it has one. */
+  /** The name with its port, if it has one. */
   readonly host: string;
   /** Such as `/kafka`, or empty. */
   readonly path: string;
 }
 
-/** An address in decimal numbers, or in brackets: nobody can point these elsewhere. */
+/** An IPv4 or bracketed IPv6 literal. These are not subject to DNS rebinding. */
 const LITERAL_ADDRESS = /^(?:\d+\.\d+\.\d+\.\d+|\[[\da-f:.]+\])$/i;
 
-/** `name` or `name:port` without its port, in small letters. */
+/** Returns `name` or `name:port` in lowercase, without the port. */
 export function nameOf(host: string): string {
   return host.replace(/:\d*$/, "").toLowerCase();
 }
@@ -27,9 +27,9 @@ export function parseOwnName(text: string): OwnName {
   return { name: nameOf(host), host, path };
 }
 
-/** Whether a request may call the node so: by its names, as localhost, or by an address. */
+/** Whether the host is a configured name, localhost, or an IP address. */
 export function isOwnName(host: string, names: readonly OwnName[]): boolean {
   const name = nameOf(host);
   return LITERAL_ADDRESS.test(name) || name === "localhost" || name.endsWith(".localhost") ||
-    names.some((own) => own.name === name);
+    names.some((allowed) => allowed.name === name);
 }

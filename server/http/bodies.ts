@@ -1,11 +1,11 @@
 /**
- * Limits on the size and duration of HTTP request bodies. A body is read and counted only when a handler asks for it,
- * which is after authentication, and only the bytes that have arrived count.
+ * Limits the size and duration of HTTP request bodies. A body is read only when a handler consumes
+ * it, which is after authentication, and only the bytes that have arrived count.
  */
 import { BodyAbortedError } from "../../lib/net/body_aborted.ts";
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 
-/** For the bodies of all requests in flight together. */
+/** The total for all in-flight requests. */
 const BYTES_IN_FLIGHT_MAX = 256 * 1024 * 1024;
 
 /** A handler waits this long in total for a body, plus one second for each `BYTES_PER_SECOND_MIN` that has arrived. */
@@ -31,7 +31,7 @@ const NO_MEMORY: BodyRefusal = {
   retryS: 1,
 };
 
-/** A request whose body has a bound. */
+/** A request whose body is subject to the limits. */
 export interface BoundedRequest {
   readonly request: Request;
   /** Why reading the body was aborted, or null. */
@@ -43,13 +43,16 @@ export interface BoundedRequest {
 /** A body that a handler has started to read. */
 interface Upload {
   bytes: number;
-  abort(refusal: BodyRefusal): void;
+  abort(rejection: BodyRefusal): void;
 }
 
 /** A client can send these, but the `Request` constructor rejects them. */
 const FORBIDDEN_METHOD = /^(?:CONNECT|TRACE|TRACK)$/i;
 
-/** A request with another body. Its signal is looked at only if somebody asks: the runtime warns of its use. */
+/**
+ * Copies a request with a new body. The signal is accessed lazily, because the runtime warns when
+ * it is used.
+ */
 function copyOf(request: Request, body: ReadableStream<Uint8Array>): Request {
   const { url, method, headers } = request;
   const copy = new Request(url, {
@@ -67,7 +70,7 @@ export class Bodies {
   private inFlight = 0;
   private readonly incomplete = new Set<Upload>();
 
-  /** `bytesMax` is what one request may bring, `key` the config that says so. */
+  /** `bytesMax` is the limit for one request body, and `key` is the config that sets it. */
   constructor(
     private readonly bytesMax: () => number,
     private readonly key: string,
@@ -119,10 +122,10 @@ export class Bodies {
     };
     const upload: Upload = {
       bytes: 0,
-      abort(refusal) {
-        failure = refusal;
+      abort(rejection) {
+        failure = rejection;
         release();
-        target.error(new BodyAbortedError(refusal.message, refusal.status));
+        target.error(new BodyAbortedError(rejection.message, rejection.status));
       },
     };
     const pull = async () => {
@@ -161,8 +164,8 @@ export class Bodies {
     }, { highWaterMark: 0 });
     const done = () => {
       release();
-      // The runtime discards the rest only once it is cancelled, and browsers read no response until it is sent.
-      // Cancelling fails if the client has already disconnected.
+      // The runtime discards the rest only once it is canceled, and browsers read no response until
+      // it is sent. Canceling fails if the client has already disconnected.
       if (!isBuffered) source?.cancel().catch(() => {});
     };
     return { request: copyOf(request, body), failure: () => failure, done };

@@ -1,6 +1,6 @@
 /**
- * HTTP/2 on an address of its own, for what needs all of it and not only requests and answers: gRPC. The
- * runtime's server has no trailers. Connections are passed on to it as to that one (`http_connections.ts`).
+ * An HTTP/2 server on a dedicated address, for gRPC, which needs trailers that the runtime's server
+ * does not support. Connections are relayed to it in the same way (`http_connections.ts`).
  */
 import type {
   Http2Server as RuntimeServer,
@@ -23,20 +23,22 @@ import { type Exchange, INVALID_PLACE, placeOf } from "./request_origin.ts";
 
 export interface Http2ServerOptions {
   readonly address: HttpAddress;
-  /** Null where nothing is encrypted. */
+  /** Null for plaintext. */
   readonly encrypt: Encrypt | null;
   readonly mount: Http2Mount;
   readonly surface: ServiceHost;
   readonly admission: Admission;
   readonly rules: HttpRules;
-  /** Whether the node serves clients. */
   readonly isServing: () => boolean;
   readonly clock: Clock;
   readonly logger: LogOutput;
 }
 
-/** Ends a request before it comes to the mount; gRPC's clients know what the status stands for. */
-function refuse(response: Http2ServerResponse, status: number, message: string): void {
+/**
+ * Rejects a request before it reaches the service. gRPC clients map the HTTP status to a gRPC
+ * status.
+ */
+function reject(response: Http2ServerResponse, status: number, message: string): void {
   response.writeHead(status, { "content-type": "text/plain; charset=utf-8" });
   response.end(`${message}\n`);
 }
@@ -61,7 +63,7 @@ export class Http2Server {
   private readonly mounted: OpenedOnce<Http2Mounted>;
   private isClosed = false;
 
-  /** Begins to serve. Throws `ListenError` where the address cannot be had. */
+  /** Starts listening. Throws `ListenError` if the address cannot be bound. */
   constructor(private readonly options: Http2ServerOptions) {
     const { address, mount, surface } = options;
     this.mounted = new OpenedOnce(() => mount.open(surface));
@@ -74,7 +76,7 @@ export class Http2Server {
   }
 
   private async open(): Promise<void> {
-    // Most nodes have no such address, and start faster without it.
+    // Most nodes do not enable gRPC, and start faster without this module.
     const { createServer } = await import("node:http2");
     if (this.isClosed) return;
     const server = this.server = createServer();
@@ -91,8 +93,8 @@ export class Http2Server {
     if (this.isClosed) return;
     const { rules: { limits, idleMsMax }, encrypt, clock, logger } = this.options;
     const { listener } = this;
-    const own = { listener, serverPort, limits, idleMsMax, encrypt, clock, logger };
-    this.connections = new HttpConnections(own);
+    const connectionOptions = { listener, serverPort, limits, idleMsMax, encrypt, clock, logger };
+    this.connections = new HttpConnections(connectionOptions);
   }
 
   private async answer(request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> {
@@ -101,39 +103,41 @@ export class Http2Server {
       const { remoteAddress, remotePort } = request.socket;
       const connection = this.connections?.find(remoteAddress, remotePort);
       if (connection === undefined) {
-        return refuse(response, 403, "This port is for the node itself.");
+        return reject(response, 403, "This port is for the node's internal use.");
       }
       await connection.requestStarted();
-      if (!isServing()) return refuse(response, 503, "The node does not serve clients.");
+      if (!isServing()) return reject(response, 503, "The node is not serving clients.");
       const headers = Object.entries(request.headers)
         .filter(([name]) => !name.startsWith(":"))
         .map(([name, value]): [string, string] => [name, String(value)]);
       const url = URL.parse(`http://${request.authority || "localhost"}/`);
-      if (url === null) return refuse(response, 400, INVALID_PLACE);
-      const asked = new Request(url, { headers });
-      // A browser that asks for a page says so with each request that could do something here.
-      if (asked.headers.has("origin")) return refuse(response, 403, "Pages cannot use this port.");
-      const origin = placeOf(asked, connection.peer, rules.proxies, []);
-      if (origin === null) return refuse(response, 400, INVALID_PLACE);
+      if (url === null) return reject(response, 400, INVALID_PLACE);
+      const webRequest = new Request(url, { headers });
+      // Browsers send Origin with every request that could have an effect here.
+      if (webRequest.headers.has("origin")) {
+        return reject(response, 403, "Browser requests are not allowed on this port.");
+      }
+      const origin = placeOf(webRequest, connection.peer, rules.proxies, []);
+      if (origin === null) return reject(response, 400, INVALID_PLACE);
       const place = { ...origin, exchange: exchangeOf(response) };
-      const asker = await admission.admit(asked, place);
-      if (asker instanceof Response) return refuse(response, asker.status, await asker.text());
+      const asker = await admission.admit(webRequest, place);
+      if (asker instanceof Response) return reject(response, asker.status, await asker.text());
       (await this.mounted.get()).handle(request, response, asker);
     } catch (error) {
       logger.error("gRPC request failed unexpectedly", {
         error: error instanceof Error ? error.stack : String(error),
       });
-      refuse(response, 500, "Something unexpected failed; the log says what.");
+      reject(response, 500, "Internal server error. See the node's log for details.");
     }
   }
 
-  /** Has streams end, and takes no further connections. */
+  /** Ends open streams and stops accepting connections. */
   async close(): Promise<void> {
     this.abandon();
     await this.mounted.close();
   }
 
-  /** Ends at once. */
+  /** Closes all connections immediately. */
   abandon(): void {
     this.isClosed = true;
     if (this.connections === null) this.listener.close();

@@ -1,6 +1,7 @@
 /**
- * The connections of an HTTP address. The runtime's server can neither limit them, nor renew its keys, nor ask
- * for certificates: so it listens for this process alone, and each connection is passed on to it from here.
+ * Accepts the connections of an HTTP address. The runtime's server cannot limit connections, reload
+ * keys or request client certificates, so it listens on a private loopback port, and each
+ * connection is relayed to it.
  */
 import { type Clock, every, pause, type Timer } from "../../lib/async/clock.ts";
 import { withoutMapping } from "../../lib/net/ip_address.ts";
@@ -16,10 +17,10 @@ import { INNER_HOST, Passage } from "./loopback_relay.ts";
 import type { Peer } from "./request_origin.ts";
 import { ReadBudget } from "./read_budget.ts";
 
-/** How long accepting rests after it failed (too many open files), in milliseconds. */
-const ACCEPT_PAUSE_MS = 100;
+/** The backoff after a failed accept, such as when there are too many open files. */
+const ACCEPT_BACKOFF_MS = 100;
 
-/** How often idle connections are looked for, in milliseconds. */
+/** How often idle connections are checked for. */
 const IDLE_CHECK_MS = 1_000;
 
 /** How much an unauthenticated HTTP/1 connection may send per request. The rest stays in the socket until it authenticates. */
@@ -37,17 +38,17 @@ export interface HttpConnection {
   close(): void;
 }
 
-/** Encrypts a connection; the client becomes whom its certificate stands for. */
+/** Wraps a connection in TLS, and sets the client's principal from its certificate. */
 export type Encrypt = (socket: Deno.TcpConn, client: Client) => Transport;
 
 export interface HttpConnectionsOptions {
   readonly listener: Deno.TcpListener;
-  /** Where the runtime's server listens on this machine. */
+  /** The loopback port of the runtime's server. */
   readonly serverPort: number;
   readonly limits: ConnectionLimits;
-  /** How long nothing may come nor go, in milliseconds; no limit below 0. */
+  /** The idle timeout. A negative value disables it. */
   readonly idleMsMax: () => number;
-  /** Null where nothing is encrypted. */
+  /** Null for plaintext. */
   readonly encrypt: Encrypt | null;
   readonly clock: Clock;
   readonly logger: LogOutput;
@@ -55,7 +56,7 @@ export interface HttpConnectionsOptions {
 
 export class HttpConnections {
   private readonly open = new Set<Passage>();
-  /** Who is at the other end, by the port that the server sees. */
+  /** The client connections, by the source port that the inner server sees. */
   private readonly peers = new Map<number, HttpConnection>();
   private readonly idleCheck: Timer;
   private readonly acceptFailed: RareWarning;
@@ -66,14 +67,14 @@ export class HttpConnections {
 
   constructor(private readonly options: HttpConnectionsOptions) {
     const { clock, logger } = options;
-    this.acceptFailed = new RareWarning("HTTP connection cannot be accepted", logger, clock);
+    this.acceptFailed = new RareWarning("failed to accept an HTTP connection", logger, clock);
     this.bursts = new BurstLimiter(clock);
     this.http2Budget = new ReadBudget(clock);
     this.idleCheck = every(clock, IDLE_CHECK_MS, () => this.closeIdle());
     void this.acceptAll();
   }
 
-  /** Undefined for a connection that did not come through here. */
+  /** Returns undefined for a connection that was not relayed by this class. */
   find(host: string | undefined, port: number | undefined): HttpConnection | undefined {
     // Any local process can connect from the same port of another loopback address.
     return host === INNER_HOST && port !== undefined ? this.peers.get(port) : undefined;
@@ -82,9 +83,9 @@ export class HttpConnections {
   private async acceptAll(): Promise<void> {
     const { listener, limits, clock } = this.options;
     while (!this.isClosed) {
-      const room = limits.roomForAnother();
-      if (room !== null) {
-        await room;
+      const capacity = limits.roomForAnother();
+      if (capacity !== null) {
+        await capacity;
         continue;
       }
       try {
@@ -93,16 +94,16 @@ export class HttpConnections {
         const host = withoutMapping(socket.remoteAddr.hostname);
         // A connection that will be rejected must not evict another.
         while (!this.isClosed && limits.refusalOf(host) === null) {
-          const room = limits.makeRoom(true);
-          if (room === null) break;
-          await room;
+          const capacity = limits.makeRoom(true);
+          if (capacity === null) break;
+          await capacity;
         }
         if (this.isClosed) socket.close();
         else void this.serve(socket);
       } catch (error) {
         if (this.isClosed) return;
         this.acceptFailed.tell({ error: String(error) });
-        await pause(clock, ACCEPT_PAUSE_MS);
+        await pause(clock, ACCEPT_BACKOFF_MS);
       }
     }
   }
@@ -121,21 +122,21 @@ export class HttpConnections {
       socket.setNoDelay(true);
       socket.setKeepAlive(true);
     } catch {
-      // The client has left already, which macOS says here: reading tells.
+      // macOS throws here if the client has already disconnected. The first read detects that.
     }
     const client = new Client(host, port, HTTP_LISTENER, "broker");
-    const passage = new Passage(encrypt?.(socket, client) ?? socket, clock, this.http2Budget);
+    const relay = new Passage(encrypt?.(socket, client) ?? socket, clock, this.http2Budget);
     const pending = limits.unauthenticated.add(
       `${host}:${port}`,
       HTTP_LISTENER,
-      () => passage.close(),
+      () => relay.close(),
     );
     const closed = Promise.withResolvers<void>();
     let isAuthenticated = false;
     const onAuthenticated = () => {
       isAuthenticated = true;
       pending.succeeded();
-      passage.liftLimits();
+      relay.liftLimits();
     };
     const opened = (innerPort: number) => {
       const principal = client.principal === ANONYMOUS ? null : client.principal;
@@ -144,19 +145,19 @@ export class HttpConnections {
         requestStarted: () => {
           if (isAuthenticated) return null;
           pending.extend();
-          passage.allow(UNAUTHENTICATED_BYTES_MAX);
-          return passage.isHttp2 ? null : this.bursts.wait();
+          relay.allow(UNAUTHENTICATED_BYTES_MAX);
+          return relay.isHttp2 ? null : this.bursts.wait();
         },
-        allowBody: () => passage.allow(Infinity),
+        allowBody: () => relay.allow(Infinity),
         closed: closed.promise,
-        close: () => passage.close(),
+        close: () => relay.close(),
       });
     };
-    passage.allow(UNAUTHENTICATED_BYTES_MAX);
-    this.open.add(passage);
+    relay.allow(UNAUTHENTICATED_BYTES_MAX);
+    this.open.add(relay);
     limits.opened(host);
     try {
-      await passage.run(serverPort, {
+      await relay.run(serverPort, {
         opened,
         closed: (innerPort) => this.peers.delete(innerPort),
       });
@@ -166,7 +167,7 @@ export class HttpConnections {
     } finally {
       pending.closed();
       closed.resolve();
-      this.open.delete(passage);
+      this.open.delete(relay);
       limits.ended(host);
     }
   }
@@ -176,10 +177,10 @@ export class HttpConnections {
     const idleMsMax = this.options.idleMsMax();
     if (idleMsMax < 0) return;
     const sinceMs = this.options.clock.monotonic() - idleMsMax;
-    for (const passage of this.open) if (passage.activeMs < sinceMs) passage.close();
+    for (const relay of this.open) if (relay.activeMs < sinceMs) relay.close();
   }
 
-  /** Takes no further connections; those that are open go on. */
+  /** Stops accepting connections. Open connections are unaffected. */
   stopListening(): void {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -189,6 +190,6 @@ export class HttpConnections {
   }
 
   closeAll(): void {
-    for (const passage of this.open) passage.close();
+    for (const relay of this.open) relay.close();
   }
 }

@@ -13,10 +13,10 @@ import { waitUntil } from "../../lib/testing/wait.ts";
 
 const MIB = 1024 * 1024;
 
-const nextTurn = () => new Promise((resolve) => setTimeout(resolve));
+const nextIteration = () => new Promise((resolve) => setTimeout(resolve));
 
 /** A server whose only route needs the password "right". Other requests are rejected once `rejection` resolves. */
-class Scene implements AsyncDisposable {
+class Fixture implements AsyncDisposable {
   readonly clock = new ManualClock();
   readonly server: HttpServer;
   readonly rejection = Promise.withResolvers<void>();
@@ -66,7 +66,7 @@ class Scene implements AsyncDisposable {
     this.rejection.resolve();
     for (const socket of this.sockets) socket.close();
     this.server.abandon();
-    await nextTurn();
+    await nextIteration();
   }
 }
 
@@ -88,51 +88,51 @@ async function statusOf(socket: Deno.TcpConn): Promise<number | null> {
 
 for (const password of ["wrong", "right"]) {
   Deno.test(`http overload: bodies that are announced with the ${password} password reserve nothing`, async () => {
-    await using scene = new Scene();
-    for (let i = 0; i < 4; i++) await scene.connect(post(password, 64 * MIB, 0));
-    await waitUntil(() => scene.requests === 4);
-    assertEquals(await statusOf(await scene.connect(post("right", MIB))), 200);
+    await using fixture = new Fixture();
+    for (let i = 0; i < 4; i++) await fixture.connect(post(password, 64 * MIB, 0));
+    await waitUntil(() => fixture.requests === 4);
+    assertEquals(await statusOf(await fixture.connect(post("right", MIB))), 200);
   });
 }
 
 Deno.test("http overload: a client that sends a large body before it reads still gets its 401", async () => {
-  await using scene = new Scene();
-  scene.rejection.resolve();
-  assertEquals(await statusOf(await scene.connect(post("wrong", 16 * MIB))), 401);
+  await using fixture = new Fixture();
+  fixture.rejection.resolve();
+  assertEquals(await statusOf(await fixture.connect(post("wrong", 16 * MIB))), 401);
 });
 
 Deno.test("http overload: incomplete headers time out, but an authenticated connection stays open", async () => {
-  await using scene = new Scene();
-  const slow = await scene.connect("GET / HTTP/1.1\r\n");
-  const admin = await scene.connect(post("right", 1));
+  await using fixture = new Fixture();
+  const slow = await fixture.connect("GET / HTTP/1.1\r\n");
+  const admin = await fixture.connect(post("right", 1));
   assertEquals(await statusOf(admin), 200);
-  scene.clock.advance(20_000);
+  fixture.clock.advance(20_000);
   await send(slow, "Host: localhost\r\n");
-  scene.clock.advance(11_000);
+  fixture.clock.advance(11_000);
   assertEquals(await statusOf(slow), null);
   await send(admin, post("right", 1));
   assertEquals(await statusOf(admin), 200);
 });
 
 Deno.test("http overload: a body that stalls gets 408", async () => {
-  await using scene = new Scene();
-  const slow = await scene.connect(post("right", 1000, 10));
-  await waitUntil(() => scene.requests === 1);
-  await nextTurn();
-  scene.clock.advance(31_000);
+  await using fixture = new Fixture();
+  const slow = await fixture.connect(post("right", 1000, 10));
+  await waitUntil(() => fixture.requests === 1);
+  await nextIteration();
+  fixture.clock.advance(31_000);
   assertEquals(await statusOf(slow), 408);
 });
 
 Deno.test("http overload: unauthenticated connections are evicted for a new client", async () => {
-  await using scene = new Scene(8);
-  scene.rejection.resolve();
+  await using fixture = new Fixture(8);
+  fixture.rejection.resolve();
   const idle: Deno.TcpConn[] = [];
   for (let i = 0; i < 8; i++) {
-    idle.push(await scene.connect(post("wrong", 0)));
+    idle.push(await fixture.connect(post("wrong", 0)));
     assertEquals(await statusOf(idle[i]), 401);
   }
-  scene.clock.advance(2_000);
-  assertEquals(await statusOf(await scene.connect(post("right", 1))), 200);
+  fixture.clock.advance(2_000);
+  assertEquals(await statusOf(await fixture.connect(post("right", 1))), 200);
   assertEquals(await statusOf(idle[0]), null);
 });
 
@@ -152,17 +152,17 @@ Deno.test("http overload: when memory is short, the largest incomplete body is r
     return { bounded, read };
   };
   const [largest, other] = [start(156, false), start(100, false)];
-  await nextTurn();
+  await nextIteration();
   assert(await start(1, true).read);
   assertEquals([await largest.read, largest.bounded.failure()?.status], [false, 503]);
   assertEquals(other.bounded.failure(), null);
 });
 
 Deno.test("http: a local process cannot use the identity of a connection with the same source port", async () => {
-  await using scene = new Scene();
-  assertEquals(await statusOf(await scene.connect(post("right", 1))), 200);
+  await using fixture = new Fixture();
+  assertEquals(await statusOf(await fixture.connect(post("right", 1))), 200);
   // The runtime cannot choose the source address of a connection, so the test calls the inner server's handler.
-  const { answer, connections } = scene.server as unknown as {
+  const { answer, connections } = fixture.server as unknown as {
     answer(request: Request, info: unknown): Promise<Response>;
     connections: { peers: Map<number, unknown> };
   };
@@ -170,45 +170,45 @@ Deno.test("http: a local process cannot use the identity of a connection with th
   const request = new Request("http://localhost/", { headers: { authorization: "right" } });
   const remoteAddr = { hostname: "127.0.0.2", port };
   const info = { ...remoteAddr, remoteAddr, completed: Promise.resolve() };
-  assertEquals((await answer.call(scene.server, request, info)).status, 403);
+  assertEquals((await answer.call(fixture.server, request, info)).status, 403);
 });
 
 Deno.test("http overload: pipelined requests yield to the event loop until one is authenticated", async () => {
-  await using scene = new Scene();
-  scene.rejection.resolve();
-  scene.requestMs = 1;
-  await scene.connect(post("wrong", 0).repeat(40) + post("right", 0).repeat(40));
-  await waitUntil(() => scene.requests > 0);
-  for (let i = 0; i < 20; i++) await nextTurn();
-  assert(scene.requests < 20);
-  for (; scene.requests <= 40; await nextTurn()) scene.clock.advance(0);
-  await waitUntil(() => scene.requests === 80);
+  await using fixture = new Fixture();
+  fixture.rejection.resolve();
+  fixture.requestMs = 1;
+  await fixture.connect(post("wrong", 0).repeat(40) + post("right", 0).repeat(40));
+  await waitUntil(() => fixture.requests > 0);
+  for (let i = 0; i < 20; i++) await nextIteration();
+  assert(fixture.requests < 20);
+  for (; fixture.requests <= 40; await nextIteration()) fixture.clock.advance(0);
+  await waitUntil(() => fixture.requests === 80);
 });
 
 Deno.test("http overload: unauthenticated HTTP/2 connections open a bounded number of streams per iteration", async () => {
-  await using scene = new Scene();
-  const session = connectHttp2(scene.server.url);
+  await using fixture = new Fixture();
+  const session = connectHttp2(fixture.server.url);
   try {
     const headers = (i: number) => ({ padding: `${i}`.padEnd(1000, "~") });
     for (let i = 0; i < 50; i++) session.request(headers(i)).on("error", () => {}).end();
-    await waitUntil(() => scene.requests > 0);
-    for (let i = 0; i < 20; i++) await nextTurn();
-    assert(scene.requests < 10);
-    for (; scene.requests < 50; await nextTurn()) scene.clock.advance(0);
+    await waitUntil(() => fixture.requests > 0);
+    for (let i = 0; i < 20; i++) await nextIteration();
+    assert(fixture.requests < 10);
+    for (; fixture.requests < 50; await nextIteration()) fixture.clock.advance(0);
   } finally {
     session.destroy();
   }
 });
 
 Deno.test("http overload: an anonymous keep-alive connection outlasts a scrape interval of a minute", async () => {
-  await using scene = new Scene();
-  scene.rejection.resolve();
-  const scraper = await scene.connect(post("none", 0));
+  await using fixture = new Fixture();
+  fixture.rejection.resolve();
+  const scraper = await fixture.connect(post("none", 0));
   assertEquals(await statusOf(scraper), 401);
-  scene.clock.advance(61_000);
+  fixture.clock.advance(61_000);
   await send(scraper, post("none", 0));
   assertEquals(await statusOf(scraper), 401);
-  scene.clock.advance(76_000);
+  fixture.clock.advance(76_000);
   assertEquals(await statusOf(scraper), null);
 });
 
@@ -238,7 +238,7 @@ Deno.test("http overload: the time that a handler takes does not count against t
   const [reader, writer] = [bounded.request.body!.getReader(), writable.getWriter()];
   const transfer = async (waitMs: number) => {
     const read = reader.read().catch(() => {});
-    await nextTurn();
+    await nextIteration();
     clock.advance(waitMs);
     await Promise.all([writer.write(new Uint8Array(1)), read]);
     return bounded.failure()?.status;

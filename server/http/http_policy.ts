@@ -1,40 +1,40 @@
-/** What counts for all HTTP addresses of a node, from its configuration. */
+/** The configured policy for all HTTP addresses of a node. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import type { PageRules } from "./cors.ts";
 import { type OwnName, parseOwnName } from "./allowed_hosts.ts";
 import { Proxies } from "./request_origin.ts";
 
-/** What one request may bring is said by the key for Kafka's own requests. */
+/** The limit for Kafka requests also applies to HTTP request bodies. */
 const BODY_BYTES_KEY = "socket.request.max.bytes";
 
 export interface HttpRules {
-  /** Names by which requests may call this node, besides localhost and addresses. */
+  /** The allowed hostnames, in addition to localhost and IP addresses. */
   readonly names: () => readonly OwnName[];
   readonly proxies: Proxies;
-  /** Which pages may use the node. */
+  /** The allowed browser origins. */
   readonly pages: PageRules;
   readonly limits: ConnectionLimits;
-  /** How long nothing may come nor go over a connection, in milliseconds; no limit below 0. */
+  /** The idle timeout. A negative value disables it. */
   readonly idleMsMax: () => number;
   readonly bodyBytesMax: () => number;
   readonly bodyBytesKey: string;
 }
 
-/** `advertisedNames` are those that clients are given for this node. */
+/** `advertisedNames` returns the hostnames of the node's advertised listeners. */
 export function httpRules(
   config: BrokerConfig,
   advertisedNames: () => readonly string[],
   limits: ConnectionLimits,
 ): HttpRules {
-  const own = config.list("takhin.http.names").map(parseOwnName);
+  const configured = config.list("takhin.http.names").map(parseOwnName);
   return {
-    names: () => [...own, ...advertisedNames().map(parseOwnName)],
+    names: () => [...configured, ...advertisedNames().map(parseOwnName)],
     proxies: new Proxies(
       config.list("takhin.http.proxies"),
       config.list("takhin.http.proxy.headers"),
     ),
-    pages: { names: own, origins: config.list("takhin.http.origins") },
+    pages: { names: configured, origins: config.list("takhin.http.origins") },
     limits,
     idleMsMax: () => config.number("connections.max.idle.ms"),
     bodyBytesMax: () => config.number(BODY_BYTES_KEY),

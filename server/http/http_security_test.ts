@@ -50,13 +50,13 @@ Deno.test("HTTP authentication: users of the internal listener are not accepted"
   assert((await get(node, basic("other", "p"))).text.includes("takhin api-key create"));
 });
 
-Deno.test("HTTP authentication: if no other listener has users, only the nodes' own is excluded", async () => {
+Deno.test("HTTP authentication: if no other listener has users, only the inter-broker user is excluded", async () => {
   await using node = await withInternalListener("PLAINTEXT", { "initial.users": "node:p;carol:p" });
   const statuses = ["node", "other", "carol"].map((user) => statusOf(node, user));
   assertEquals(await Promise.all(statuses), [401, 200, 200]);
 });
 
-Deno.test("HTTP authentication: a cluster rejects the nodes' user on a shared listener, and says why", async () => {
+Deno.test("HTTP authentication: a cluster rejects the inter-broker user on a shared listener, with an explanation", async () => {
   await using cluster = await TestCluster.start(3, () => ({
     "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
     "inter.broker.listener.name": "PLAINTEXT",
@@ -117,7 +117,7 @@ Deno.test("authentication: a secret in the wrong place reaches neither the log n
   assertEquals(new RegExp(`${secret.slice(8, 24)}|e30xe30x`).exec(output)?.[0], undefined);
 });
 
-Deno.test("HTTP authentication: guessing across user names is limited, and a valid user gets in", async () => {
+Deno.test("HTTP authentication: guessing across usernames is limited, and a valid user still authenticates", async () => {
   await using node = await start({ "connection.failed.authentication.delay.ms": "50" });
   const guesses = Array.from({ length: 100 }, (_, i) => statusOf(node, `user-${i}`));
   await Promise.race(guesses);

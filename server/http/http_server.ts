@@ -1,9 +1,9 @@
 /**
- * Everything that is not Kafka's protocol: HTTP on an address of its own, with a handler for each path.
+ * An HTTP server on one address, with a handler for each path.
  *
- * A page from elsewhere that a browser shows must not reach a node through that browser. So a request must name
- * this node as one of its names, or by an address: others may have been pointed at this machine by their owner
- * (DNS rebinding). And it must not come from a page that is not the node's own (`cors.ts`).
+ * A foreign site must not be able to reach a node through a user's browser. A request must
+ * therefore use an allowed hostname or an IP address, because the owner of any other name could
+ * point it at this machine (DNS rebinding). It must also come from an allowed origin (`cors.ts`).
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { hostPort } from "../../lib/net/ip_address.ts";
@@ -18,10 +18,10 @@ import { INNER_HOST } from "./loopback_relay.ts";
 import { type Exchange, INVALID_PLACE, type Place, placeOf } from "./request_origin.ts";
 import { refusal } from "./responses.ts";
 
-/** How long answers may take when the server ends, in milliseconds. */
+/** How long shutdown waits for in-flight responses. */
 const CLOSE_MS_MAX = 1_000;
 
-/** Answers the requests for a path and, where that ends with a slash, for everything below it. */
+/** Handles the requests for a path and, if the path ends with a slash, for all paths below it. */
 export interface HttpHandler {
   (request: Request, place: Place): Response | Promise<Response>;
   /** Matches the paths whose bodies may be endless. The handler limits those itself. */
@@ -33,17 +33,17 @@ export interface HttpHandler {
 export type HttpRoutes = ReadonlyMap<string, HttpHandler>;
 
 export interface HttpAddress {
-  /** As it stands in a URL: an IPv6 address has no brackets here. */
+  /** An IPv6 address has no brackets here. */
   readonly host: string;
-  /** 0 for any that is free. */
+  /** 0 selects a free port. */
   readonly port: number;
 }
 
 export interface HttpServerOptions {
-  /** The config key that names the address, for messages. */
+  /** The config key of the address, for error messages. */
   readonly key: string;
   readonly address: HttpAddress;
-  /** Null where nothing is encrypted. */
+  /** Null for plaintext. */
   readonly encrypt: Encrypt | null;
   readonly routes: HttpRoutes;
   readonly rules: HttpRules;
@@ -52,14 +52,14 @@ export interface HttpServerOptions {
 }
 
 export class HttpServer {
-  /** For this process alone: `connections` passes on what comes from outside. */
+  /** Listens on a private loopback port. `connections` relays client connections to it. */
   private readonly server: Deno.HttpServer<Deno.NetAddr>;
   private readonly connections: HttpConnections;
   private readonly bodies: Bodies;
   private readonly abort = new AbortController();
   private readonly port: number;
 
-  /** Begins to serve. Throws `ListenError` where the address cannot be had. */
+  /** Starts listening. Throws `ListenError` if the address cannot be bound. */
   constructor(private readonly options: HttpServerOptions) {
     const { key, address: { host, port }, encrypt, rules, clock, logger } = options;
     let listener: Deno.TcpListener;
@@ -80,7 +80,7 @@ export class HttpServer {
     this.bodies = new Bodies(bodyBytesMax, bodyBytesKey, clock);
   }
 
-  /** `http://127.0.0.1:8080`, with the port that was bound. */
+  /** The base URL with the bound port, such as `http://127.0.0.1:8080`. */
   get url(): string {
     const { address: { host }, encrypt } = this.options;
     const scheme = encrypt === null ? "http" : "https";
@@ -92,12 +92,12 @@ export class HttpServer {
     info: Deno.ServeHandlerInfo<Deno.NetAddr>,
   ): Promise<Response> {
     const connection = this.connections.find(info.remoteAddr.hostname, info.remoteAddr.port);
-    if (connection === undefined) return refusal(403, "This port is for the node itself.");
-    const turn = connection.requestStarted();
+    if (connection === undefined) return refusal(403, "This port is for the node's internal use.");
+    const pacing = connection.requestStarted();
     // The headers of a request cannot be read after a WebSocket upgrade.
     const mayHaveBody = hasBody(request);
     try {
-      if (turn !== null) await turn;
+      if (pacing !== null) await pacing;
       return await this.respond(request, info, connection);
     } finally {
       // The runtime discards an unread body. Many clients read the response only after they have sent all of it.
@@ -115,23 +115,23 @@ export class HttpServer {
     if (origin === null) return refusal(400, INVALID_PLACE);
     const status = Promise.withResolvers<number>();
     const place = { ...origin, exchange: exchangeOf(connection, info, status.promise) };
-    const refused = this.refusalOf(request, place) ?? preflight(request, rules.pages);
-    if (refused !== null) return refused;
+    const earlyResponse = this.refusalOf(request, place) ?? preflight(request, rules.pages);
+    if (earlyResponse !== null) return earlyResponse;
     try {
       const response = await this.handle(request, place, connection);
       status.resolve(response.status);
       const shared = response.status === 101 ? null : sharingHeaders(request.headers, rules.pages);
       if (shared === null) return response;
-      const open = new Response(response.body, response);
-      for (const [name, value] of Object.entries(shared)) open.headers.append(name, value);
-      return open;
+      const withCors = new Response(response.body, response);
+      for (const [name, value] of Object.entries(shared)) withCors.headers.append(name, value);
+      return withCors;
     } catch (error) {
       status.resolve(500);
       logger.error("HTTP request failed unexpectedly", {
         path: place.url.pathname,
         error: error instanceof Error ? error.stack : String(error),
       });
-      return refusal(500, "Something unexpected failed; the log says what.");
+      return refusal(500, "Internal server error. See the node's log for details.");
     }
   }
 
@@ -139,13 +139,15 @@ export class HttpServer {
     const { rules } = this.options;
     if (!isOwnName(url.host, rules.names())) {
       const name = nameOf(url.host);
-      const message = `This node is not called ${name}. If it is, add that to takhin.http.names.`;
+      const message =
+        `The host ${name} is not allowed. If it refers to this node, add it to takhin.http.names.`;
       return refusal(403, message);
     }
-    const page = foreignPage(request, url, rules.pages);
-    if (page === null) return null;
-    const message = `A page from ${page} may not use this node. If it may, add its origin to ` +
-      "takhin.http.origins, or the name by which a proxy shows this node to takhin.http.names.";
+    const origin = foreignPage(request, url, rules.pages);
+    if (origin === null) return null;
+    const message = `Cross-origin requests from ${origin} are not allowed. Add the origin to ` +
+      "takhin.http.origins or, if a proxy exposes this node under that name, to " +
+      "takhin.http.names.";
     return refusal(403, message);
   }
 
@@ -156,11 +158,11 @@ export class HttpServer {
   ): Promise<Response> {
     const { url, base } = place;
     const path = url.pathname.slice(base.length);
-    // Links within the page are relative to a folder.
+    // Relative links in the page need a trailing slash.
     if (path === "") return new Response(null, { status: 308, headers: { location: `${base}/` } });
     const handler = handlerOf(this.options.routes, path);
-    if (handler === undefined) return refusal(404, `There is nothing at ${url.pathname}.`);
-    const request = asSent(received, place);
+    if (handler === undefined) return refusal(404, `Path not found: ${url.pathname}.`);
+    const request = withClientUrl(received, place);
     if (handler.takesStreams?.test(path) || !hasBody(request)) return await handler(request, place);
     if (request.method === "POST" && handler.takesUploads?.test(path)) {
       const upload = this.bodies.admitUpload(request, connection.allowBody);
@@ -171,7 +173,7 @@ export class HttpServer {
       }
     }
     const bounded = this.bodies.admit(request, connection.allowBody);
-    if ("status" in bounded) return bodyRefusal(bounded);
+    if ("status" in bounded) return bodyRejectionResponse(bounded);
     try {
       const response = await handler(bounded.request, place);
       if (bounded.failure() === null) return response;
@@ -181,20 +183,20 @@ export class HttpServer {
     } finally {
       bounded.done();
     }
-    return bodyRefusal(bounded.failure()!);
+    return bodyRejectionResponse(bounded.failure()!);
   }
 
-  /** Sends the answers that are under way, and ends; at once where that takes long. */
+  /** Shuts down gracefully, waiting at most `CLOSE_MS_MAX` for in-flight responses. */
   async close(): Promise<void> {
     this.connections.stopListening();
-    // A server that shuts down cannot be aborted any more; without connections it ends.
-    const late = this.options.clock.schedule(CLOSE_MS_MAX, () => this.connections.closeAll());
+    // A server cannot be aborted once it is shutting down, but it stops when its connections close.
+    const deadline = this.options.clock.schedule(CLOSE_MS_MAX, () => this.connections.closeAll());
     await this.server.shutdown();
-    late.cancel();
+    deadline.cancel();
     this.connections.closeAll();
   }
 
-  /** Ends at once. */
+  /** Closes all connections immediately. */
   abandon(): void {
     this.connections.stopListening();
     this.abort.abort();
@@ -207,32 +209,37 @@ function exchangeOf(
   info: Deno.ServeHandlerInfo,
   status: Promise<number>,
 ): Exchange {
-  // The runtime rejects `completed` if the client is gone, which also ends the exchange.
+  // The runtime rejects `completed` if the client has disconnected, which also ends the exchange.
   const completed = info.completed.catch(() => {});
   const ended = status.then((code) => code === 101 ? connection.closed : completed);
   return { ended, abort: connection.close };
 }
 
-function bodyRefusal({ status, message, retryS }: BodyRefusal): Response {
+function bodyRejectionResponse({ status, message, retryS }: BodyRefusal): Response {
   return refusal(status, message, retryS ? { "retry-after": String(retryS) } : {});
 }
 
-/** Whether there may be a body: by HTTP/2, nothing needs to say so. */
+/** Whether the request may have a body. In HTTP/2, no header has to announce one. */
 const hasBody = ({ method, headers }: Request) =>
   headers.has("content-length") || (method !== "GET" && method !== "HEAD");
 
-/** The request with the URL that its sender knows. It stays the same one: a copy has no GET's body, and no signal. */
-function asSent(request: Request, { url, base }: Place): Request {
+/**
+ * Sets the request's URL to the one that the client used. It modifies the request, because a copy
+ * would lose the signal and the body of a GET.
+ */
+function withClientUrl(request: Request, { url, base }: Place): Request {
   return base === "" ? request : Object.defineProperty(request, "url", { value: url.href });
 }
 
-/** That of the path itself, or of the nearest folder above. */
+/**
+ * Returns the handler for the exact path, or else for its longest prefix that ends with a slash.
+ */
 function handlerOf(routes: HttpRoutes, path: string): HttpHandler | undefined {
-  const own = routes.get(path);
-  if (own !== undefined) return own;
+  const exact = routes.get(path);
+  if (exact !== undefined) return exact;
   for (let end = path.lastIndexOf("/"); end >= 0; end = path.lastIndexOf("/", end - 1)) {
-    const above = routes.get(path.slice(0, end + 1));
-    if (above !== undefined || end === 0) return above;
+    const parent = routes.get(path.slice(0, end + 1));
+    if (parent !== undefined || end === 0) return parent;
   }
   return undefined;
 }

@@ -40,8 +40,11 @@ function serve(
   return { server, logger, [Symbol.asyncDispose]: () => server.close() };
 }
 
-/** Asks in the words of HTTP: the runtime's client would set some headers itself, and not send others. */
-async function ask(
+/**
+ * Sends a raw HTTP request, because the runtime's client would override some headers and drop
+ * others.
+ */
+async function rawRequest(
   url: string,
   headers: Readonly<Record<string, string>>,
   { method = "GET", path = "/", body = "" } = {},
@@ -53,33 +56,36 @@ async function ask(
   return await new Response(connection.readable).text();
 }
 
-const statusOf = (answer: string) => Number(/^HTTP\/1.1 (\d+)/.exec(answer)?.[1]);
+const statusOf = (response: string) => Number(/^HTTP\/1.1 (\d+)/.exec(response)?.[1]);
 
-Deno.test("http: a node answers to its own names and to addresses, whatever the port", () => {
-  const isOwn = (host: string) => isOwnName(host, [parseOwnName("Kafka-1.example.org")]);
-  const own = [
+Deno.test("http: allowed hostnames and IP addresses are accepted with any port", () => {
+  const isAllowed = (host: string) => isOwnName(host, [parseOwnName("Kafka-1.example.org")]);
+  const allowedHosts = [
     ...["localhost", "LOCALHOST:8080", "a.localhost", "127.0.0.1:8080", "10.0.0.7", "[::1]:8080"],
     ...["kafka-1.example.org", "KAFKA-1.example.org:80"],
   ];
-  assertEquals(own.filter((host) => !isOwn(host)), []);
+  assertEquals(allowedHosts.filter((host) => !isAllowed(host)), []);
   const foreign = [
     ...["evil.example", "evil.example:8080", "127.0.0.1.evil.example", "localhost.evil.example"],
     ...["notlocalhost", "kafka-1.example.org.evil.example", "", ":8080", "1.2.3.4.5", "[::1].evil"],
   ];
-  assertEquals(foreign.filter(isOwn), []);
+  assertEquals(foreign.filter(isAllowed), []);
 });
 
-Deno.test("http: a request for another name is refused, and says what to do", async () => {
+Deno.test("http: a request for another hostname is rejected, with the key to set", async () => {
   await using served = serve(new Map([["/", () => new Response("here")]]));
   const { server: { url } } = served;
-  assertMatch(await ask(url, { Host: "kafka-1.example.org" }), /^HTTP\/1.1 200 OK[^]*here$/);
-  assertMatch(await ask(url, { Host: "evil.example" }), /^HTTP\/1.1 403 [^]*takhin.http.names/);
+  assertMatch(await rawRequest(url, { Host: "kafka-1.example.org" }), /^HTTP\/1.1 200 OK[^]*here$/);
+  assertMatch(
+    await rawRequest(url, { Host: "evil.example" }),
+    /^HTTP\/1.1 403 [^]*takhin.http.names/,
+  );
 });
 
-Deno.test("http: a path belongs to itself or to the nearest folder above", async () => {
-  const answer = (text: string) => () => new Response(text);
+Deno.test("http: a path is routed by exact match, or else by its longest prefix", async () => {
+  const response = (text: string) => () => new Response(text);
   await using served = serve(
-    new Map([["/a", answer("a")], ["/api/", answer("api")], ["/api/v1/", answer("v1")]]),
+    new Map([["/a", response("a")], ["/api/", response("api")], ["/api/v1/", response("v1")]]),
   );
   const get = async (path: string) => {
     const response = await fetch(served.server.url + path);
@@ -92,7 +98,7 @@ Deno.test("http: a path belongs to itself or to the nearest folder above", async
   assertEquals(await get("/api/v1/topics"), [200, "v1"]);
 });
 
-Deno.test("http: what fails unexpectedly stands in the log, not in the answer", async () => {
+Deno.test("http: an unexpected error is logged, and not included in the response", async () => {
   const fail = () => {
     throw new Error("a secret");
   };
@@ -102,14 +108,14 @@ Deno.test("http: what fails unexpectedly stands in the log, not in the answer", 
   assertEquals(served.logger.of("HTTP request failed unexpectedly").length, 1);
 });
 
-Deno.test("http: a port that is in use is named with its key", async () => {
+Deno.test("http: the error for a port in use names the config key", async () => {
   await using served = serve(new Map());
   const port = Number(new URL(served.server.url).port);
   const { message } = assertThrows(() => serve(new Map(), { port }), ListenError);
   assertMatch(message, /^takhin.http.address: port \d+ is in use/);
 });
 
-Deno.test("http: pages from elsewhere are refused, whatever they ask in", async () => {
+Deno.test("http: cross-origin requests of every kind are rejected", async () => {
   await using served = serve(new Map([["/", () => new Response("here")]]), {
     configs: {
       "takhin.http.names": "tools.example.org/kafka",
@@ -119,9 +125,9 @@ Deno.test("http: pages from elsewhere are refused, whatever they ask in", async 
   const { url } = served.server;
   const Host = new URL(url).host;
   const status = async (headers: Record<string, string>, method = "GET") =>
-    statusOf(await ask(url, { Host, ...headers }, { method }));
+    statusOf(await rawRequest(url, { Host, ...headers }, { method }));
   const upgrade = { Connection: "Upgrade", Upgrade: "websocket" };
-  const refused: Record<string, string>[] = [
+  const rejected: Record<string, string>[] = [
     { Origin: "http://evil.example" },
     { Origin: "null" },
     // Another program on the same machine.
@@ -130,7 +136,7 @@ Deno.test("http: pages from elsewhere are refused, whatever they ask in", async 
     { "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "no-cors", "Sec-Fetch-Dest": "image" },
     { "Sec-Fetch-Site": "same-site", "Sec-Fetch-Mode": "navigate", "Sec-Fetch-Dest": "iframe" },
   ];
-  for (const headers of refused) assertEquals(await status(headers), 403, JSON.stringify(headers));
+  for (const headers of rejected) assertEquals(await status(headers), 403, JSON.stringify(headers));
   const allowed: Record<string, string>[] = [
     { Origin: `http://${Host}` },
     { Origin: "https://tools.example.org" },
@@ -141,30 +147,32 @@ Deno.test("http: pages from elsewhere are refused, whatever they ask in", async 
   for (const headers of allowed) assertEquals(await status(headers), 200, JSON.stringify(headers));
 });
 
-Deno.test("http: a page from a configured origin may ask first, and read the answer", async () => {
+Deno.test("http: a configured origin passes the preflight and may read the response", async () => {
   const configs = { "takhin.http.origins": "https://portal.example.org" };
   await using served = serve(new Map([["/", () => new Response("here")]]), { configs });
   const { url } = served.server;
   const Origin = "https://portal.example.org";
-  const asked = { Host: "localhost", Origin, "Access-Control-Request-Method": "PUT" };
-  const before = await ask(url, asked, { method: "OPTIONS" });
+  const preflightHeaders = { Host: "localhost", Origin, "Access-Control-Request-Method": "PUT" };
+  const before = await rawRequest(url, preflightHeaders, { method: "OPTIONS" });
   assertMatch(before, /^HTTP\/1.1 204 [^]*access-control-allow-methods: .*PUT/i);
-  const answer = await ask(url, { Host: "localhost", Origin });
-  assertMatch(answer, /access-control-allow-origin: https:\/\/portal.example.org\r\n/i);
-  const other = await ask(url, { ...asked, Origin: "https://evil.example" }, { method: "OPTIONS" });
+  const response = await rawRequest(url, { Host: "localhost", Origin });
+  assertMatch(response, /access-control-allow-origin: https:\/\/portal.example.org\r\n/i);
+  const other = await rawRequest(url, { ...preflightHeaders, Origin: "https://evil.example" }, {
+    method: "OPTIONS",
+  });
   assertEquals([statusOf(other), /access-control/i.test(other)], [403, false]);
 });
 
-Deno.test("http: below the path where a proxy shows the node, links keep that path", async () => {
+Deno.test("http: URLs keep the path prefix under which a proxy exposes the node", async () => {
   const configs = {
     "takhin.http.names": "tools.example.org/kafka",
     "takhin.http.proxies": "127.0.0.0/8",
   };
-  const tell: HttpHandler = (request, { url, base, visitor: { host, isLocal } }) =>
+  const echo: HttpHandler = (request, { url, base, visitor: { host, isLocal } }) =>
     Response.json({ seen: request.url, url: url.href, base, host, isLocal });
-  await using served = serve(new Map([["/api/", tell]]), { configs });
+  await using served = serve(new Map([["/api/", echo]]), { configs });
   const get = async (path: string, headers: Record<string, string>) =>
-    JSON.parse((await ask(served.server.url, headers, { path })).split("\r\n\r\n")[1]);
+    JSON.parse((await rawRequest(served.server.url, headers, { path })).split("\r\n\r\n")[1]);
   const url = "https://tools.example.org/kafka/api/topics?q=1";
   const Host = "tools.example.org";
   const proxied = {
@@ -172,7 +180,7 @@ Deno.test("http: below the path where a proxy shows the node, links keep that pa
     "X-Forwarded-Proto": "https",
   };
   const seen = { seen: url, url, base: "/kafka", host: "10.0.0.7", isLocal: false };
-  // Proxies take the path away, or leave it.
+  // A proxy may strip the prefix or keep it.
   assertEquals(await get("/api/topics?q=1", { Host, ...proxied }), seen);
   assertEquals(await get("/kafka/api/topics?q=1", { Host, ...proxied }), seen);
   const standard = {
@@ -180,16 +188,16 @@ Deno.test("http: below the path where a proxy shows the node, links keep that pa
     Forwarded: `for="[2001:db8::1]:7";proto=https;host=${Host}`,
   };
   assertEquals(await get("/api/topics?q=1", standard), { ...seen, host: "2001:db8::1" });
-  const bare = await ask(served.server.url, { Host }, { path: "/kafka" });
+  const bare = await rawRequest(served.server.url, { Host }, { path: "/kafka" });
   assertMatch(bare, /^HTTP\/1.1 308 [^]*location: \/kafka\/\r\n/i);
 });
 
 Deno.test("http: takhin.http.proxy.headers selects the headers of a trusted proxy", async () => {
-  const tell: HttpHandler = (_, { visitor }) => new Response(visitor.host);
+  const echo: HttpHandler = (_, { visitor }) => new Response(visitor.host);
   const headers = { "X-Forwarded-For": "192.0.2.7", "Forwarded": "for=10.0.0.5" };
   const get = async (trusted: string) => {
     const configs = { "takhin.http.proxies": "127.0.0.1", "takhin.http.proxy.headers": trusted };
-    await using served = serve(new Map([["/", tell]]), { configs });
+    await using served = serve(new Map([["/", echo]]), { configs });
     const response = await fetch(served.server.url, { headers });
     const text = await response.text();
     return response.ok ? text : response.status;
@@ -197,18 +205,18 @@ Deno.test("http: takhin.http.proxy.headers selects the headers of a trusted prox
   assertEquals([await get(""), await get("X-Forwarded-For")], [400, "192.0.2.7"]);
 });
 
-Deno.test("http: what others say of clients is not believed, but shows that somebody stands between", async () => {
-  const tell: HttpHandler = (_, { visitor: { host, isLocal } }) => Response.json({ host, isLocal });
-  await using served = serve(new Map([["/", tell]]));
+Deno.test("http: forwarding headers from an untrusted peer are ignored, but make the request non-local", async () => {
+  const echo: HttpHandler = (_, { visitor: { host, isLocal } }) => Response.json({ host, isLocal });
+  await using served = serve(new Map([["/", echo]]));
   const get = async (headers: HeadersInit) =>
     await (await fetch(served.server.url, { headers })).json();
   assertEquals(await get({}), { host: "127.0.0.1", isLocal: true });
-  const between = { host: "127.0.0.1", isLocal: false };
-  assertEquals(await get({ "X-Forwarded-For": "10.0.0.1" }), between);
-  assertEquals(await get({ Via: "1.1 proxy" }), between);
+  const viaProxy = { host: "127.0.0.1", isLocal: false };
+  assertEquals(await get({ "X-Forwarded-For": "10.0.0.1" }), viaProxy);
+  assertEquals(await get({ Via: "1.1 proxy" }), viaProxy);
 });
 
-Deno.test("http: a request that brings more than it may is refused, whether it says so or not", async () => {
+Deno.test("http: an oversized body is rejected, with or without Content-Length", async () => {
   const count: HttpHandler = async (request) =>
     new Response(String((await request.arrayBuffer()).byteLength));
   const configs = { "socket.request.max.bytes": "1024" };
@@ -228,20 +236,20 @@ Deno.test("http: a request that brings more than it may is refused, whether it s
   }
 });
 
-Deno.test("http: further clients wait until others leave", async () => {
+Deno.test("http: at the connection limit, a new client waits until another disconnects", async () => {
   await using served = serve(new Map([["/", () => new Response("here")]]), { connectionsMax: 1 });
   const { url } = served.server;
   const first = await Deno.connect({ hostname: "127.0.0.1", port: Number(new URL(url).port) });
   await first.write(new TextEncoder().encode("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"));
   await first.read(new Uint8Array(1024));
-  const second = ask(url, { Host: "localhost" });
+  const second = rawRequest(url, { Host: "localhost" });
   const isFull = () => served.logger.of("new clients wait until others leave").length === 1;
   await waitUntil(() => Promise.resolve(isFull()));
   first.close();
   assertEquals(statusOf(await second), 200);
 });
 
-Deno.test("http: the port behind it serves nobody else", async () => {
+Deno.test("http: the inner loopback port rejects direct connections", async () => {
   await using served = serve(new Map([["/", () => new Response("here")]]));
   const { addr } = (served.server as unknown as { server: Deno.HttpServer<Deno.NetAddr> }).server;
   assertEquals((await fetch(`http://127.0.0.1:${addr.port}`)).status, 403);
@@ -253,7 +261,7 @@ Deno.test("http: a handler sees the method and body of a request that `Request` 
   await using served = serve(new Map([["/", echo]]));
   const headers = { "Host": "localhost", "Content-Length": "2" };
   for (const method of ["TRACE", "TRACK", "PATCH"]) {
-    const response = await ask(served.server.url, headers, { method, body: "{}" });
+    const response = await rawRequest(served.server.url, headers, { method, body: "{}" });
     assertEquals([statusOf(response), response.endsWith(`${method} {}`)], [200, true], response);
   }
 });

@@ -6,7 +6,7 @@ import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
 
 const file = (name: string) => testdataPath(`tls/${name}`);
 
-const MIRROR: HttpService = {
+const ECHO_SERVICE: HttpService = {
   path: "",
   open: () => ({
     handle(request, { url, asker: { principal } }) {
@@ -29,25 +29,25 @@ const start = (configs: Configs = {}) =>
     "listener.name.http.ssl.truststore.type": "PEM",
     "listener.name.http.ssl.truststore.location": file("ca.crt"),
     ...configs,
-  }, { mounts: [MIRROR] });
+  }, { mounts: [ECHO_SERVICE] });
 
-/** What fetches as somebody trusts the test's authority, and shows a certificate if one is named. */
+/** Creates a client that trusts the test CA, and presents `certificate` if one is given. */
 async function clientWith(certificate?: string): Promise<Deno.HttpClient> {
-  const own = certificate === undefined ? undefined : await readTestText(`tls/${certificate}`);
+  const pem = certificate === undefined ? undefined : await readTestText(`tls/${certificate}`);
   const caCerts = [await readTestText("tls/ca.crt")];
-  return Deno.createHttpClient({ caCerts, ...own === undefined ? {} : { cert: own, key: own } });
+  return Deno.createHttpClient({ caCerts, ...pem === undefined ? {} : { cert: pem, key: pem } });
 }
 
-async function ask(node: TestBroker, certificate?: string): Promise<string> {
+async function get(node: TestBroker, certificate?: string): Promise<string> {
   using client = await clientWith(certificate);
   const url = node.broker.httpUrl!.replace("127.0.0.1", "localhost");
   return await (await fetch(url, { client })).text();
 }
 
-Deno.test("https: served under TLS alone, WebSockets as well", async () => {
+Deno.test("https: requests and WebSockets are served only over TLS", async () => {
   await using node = await start();
   assertMatch(node.broker.httpUrl!, /^https:/);
-  assertEquals(await ask(node), "User:ANONYMOUS https:");
+  assertEquals(await get(node), "User:ANONYMOUS https:");
   await assertRejects(() => fetch(node.broker.httpUrl!.replace("https", "http")));
   using client = await clientWith();
   const url = node.broker.httpUrl!.replace("https://127.0.0.1", "wss://localhost");
@@ -62,12 +62,12 @@ Deno.test("https: served under TLS alone, WebSockets as well", async () => {
   await closed;
 });
 
-Deno.test("https: a client's certificate says who he is", async () => {
+Deno.test("https: a client certificate determines the principal", async () => {
   await using node = await start({
     "takhin.http.auth": "required",
     "listener.name.http.ssl.client.auth": "requested",
   });
-  assertMatch(await ask(node, "alice.pem"), /^User:CN=alice.* https:$/);
-  assertMatch(await ask(node), /needs a login/);
-  await assertRejects(() => ask(node, "stranger.pem"));
+  assertMatch(await get(node, "alice.pem"), /^User:CN=alice.* https:$/);
+  assertMatch(await get(node), /Authentication required/);
+  await assertRejects(() => get(node, "stranger.pem"));
 });

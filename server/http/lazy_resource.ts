@@ -1,4 +1,4 @@
-/** Something that is opened for the first who asks for it. If that fails, the next one tries again. */
+/** A resource that is opened on first use. If opening fails, the next use retries. */
 
 interface Closable {
   close(): void | Promise<void>;
@@ -17,9 +17,9 @@ export class OpenedOnce<T extends Closable> {
     return this.opening;
   }
 
-  /** Closes it, if it was ever opened. */
+  /** Closes the resource if it was opened. */
   async close(): Promise<void> {
-    // Whoever asked for it was told why it could not be opened.
+    // An error from opening has already been reported to the caller of `get`.
     const opened = await this.opening?.catch(() => null);
     await opened?.close();
   }

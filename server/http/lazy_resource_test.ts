@@ -1,28 +1,28 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { OpenedOnce } from "./lazy_resource.ts";
 
-Deno.test("opened once: all who ask get the same one, and it is closed with the last of them", async () => {
-  const told: string[] = [];
-  const once = new OpenedOnce(() => {
-    told.push("opened");
-    return { close: () => void told.push("closed") };
+Deno.test("LazyResource: all callers share one instance, which is closed only if it was opened", async () => {
+  const events: string[] = [];
+  const resource = new OpenedOnce(() => {
+    events.push("opened");
+    return { close: () => void events.push("closed") };
   });
-  await once.close();
-  assertEquals(told, []);
-  assertEquals(await once.get(), await once.get());
-  await once.close();
-  assertEquals(told, ["opened", "closed"]);
+  await resource.close();
+  assertEquals(events, []);
+  assertEquals(await resource.get(), await resource.get());
+  await resource.close();
+  assertEquals(events, ["opened", "closed"]);
 });
 
-Deno.test("opened once: after a failure the next one tries again", async () => {
+Deno.test("LazyResource: get() retries after a failure", async () => {
   let attempts = 0;
-  const once = new OpenedOnce(async () => {
+  const resource = new OpenedOnce(async () => {
     await Promise.resolve();
     if (++attempts === 1) throw new Error("not yet");
     return { close() {} };
   });
-  await assertRejects(() => once.get(), Error, "not yet");
-  await once.close();
-  await once.get();
+  await assertRejects(() => resource.get(), Error, "not yet");
+  await resource.close();
+  await resource.get();
   assertEquals(attempts, 2);
 });

@@ -1,24 +1,31 @@
-/** Passes what comes in over one connection on to another within this machine, and back. */
+/** Relays bytes in both directions between a client connection and a loopback connection. */
 import { atMost, type Clock } from "../../lib/async/clock.ts";
 import { BYTES_PER_TURN, type ReadBudget } from "./read_budget.ts";
 
-/** What is read at once of an idle connection, and of a busy one, in bytes. */
+/** The read buffer sizes of an idle and of a busy connection. */
 const IDLE_BYTES = 2 * 1024;
 const BUSY_BYTES = 64 * 1024;
 
-/** How long a client may go on sending what nobody reads, so that it sees its answer, in milliseconds. */
+/**
+ * How long input is discarded after the server has closed, so that a client that is still sending
+ * can read its response.
+ */
 const LINGER_MS_MAX = 1_000;
 
-/** The only address on which the runtime's servers listen, and from which passages connect to them. */
+/**
+ * The only address on which the runtime's servers listen, and from which relays connect to them.
+ */
 export const INNER_HOST = "127.0.0.1";
 
-/** Told when the inner connection, which the server sees as coming from `port`, starts and stops to exist. */
+/**
+ * Notified when the inner connection opens and closes. The server sees `port` as its source port.
+ */
 export interface PortOwner {
   opened(port: number): void;
   closed(port: number): void;
 }
 
-/** The client's end; one that cannot close its half is closed as a whole. */
+/** The client side of a relay. If it does not support half-close, it is closed entirely. */
 export interface ClientEnd {
   read(target: Uint8Array): Promise<number | null>;
   write(bytes: Uint8Array): Promise<number>;
@@ -39,7 +46,7 @@ function closeQuietly(end: Pick<ClientEnd, "close"> | null): void {
   try {
     end?.close();
   } catch {
-    // The other side was faster.
+    // It is already closed.
   }
 }
 
@@ -50,7 +57,7 @@ export class Passage {
   /** How many more bytes may be read from the client. */
   private allowance = Infinity;
   private onAllowed: (() => void) | null = null;
-  /** When something went through last, on the monotonic clock. */
+  /** The time of the last transfer, on the monotonic clock. */
   activeMs: number;
 
   /** Known once the client has sent something. */
@@ -66,10 +73,10 @@ export class Passage {
   }
 
   /**
-   * Connects to a port of this machine once the client says something, and fulfils when both sides have ended.
-   * Rejects where the client cannot be heard.
+   * Connects to the loopback port once the client sends data, and resolves when both sides have
+   * closed. Rejects if the first read or the connection fails.
    */
-  async run(serverPort: number, owner: PortOwner): Promise<void> {
+  async run(serverPort: number, listener: PortOwner): Promise<void> {
     try {
       const first = new Uint8Array(IDLE_BYTES);
       const length = await this.client.read(first);
@@ -81,16 +88,16 @@ export class Passage {
       if (this.isClosed) return;
       server.setNoDelay(true);
       const { port } = server.localAddr;
-      owner.opened(port);
-      this.onServerClosed = () => owner.closed(port);
+      listener.opened(port);
+      this.onServerClosed = () => listener.closed(port);
       await writeAll(server, first.subarray(0, length));
-      const asking = this.ask(server);
-      await this.pump(server, this.client).catch(() => {}); // One of them is gone.
+      const forwarding = this.ask(server);
+      await this.pump(server, this.client).catch(() => {}); // One side has disconnected.
       // The system may give the port to another process as soon as both sides have ended.
       this.closeServer();
       this.allow(Infinity);
       await this.client.closeWrite?.().catch(() => {});
-      await atMost(this.clock, LINGER_MS_MAX, asking);
+      await atMost(this.clock, LINGER_MS_MAX, forwarding);
     } finally {
       this.close();
     }
@@ -121,15 +128,17 @@ export class Passage {
     return length;
   }
 
-  /** Passes on what the client says until it has ended; what nobody takes any more is still read. */
+  /**
+   * Forwards the client's data until it closes. If the server stops reading, the rest is discarded.
+   */
   private async ask(server: Deno.TcpConn): Promise<void> {
-    let isHeard = true;
+    let isServerReading = true;
     const write = async (bytes: Uint8Array) => {
-      if (!isHeard) return bytes.length;
+      if (!isServerReading) return bytes.length;
       try {
         return await server.write(bytes);
       } catch {
-        isHeard = false;
+        isServerReading = false;
         return bytes.length;
       }
     };

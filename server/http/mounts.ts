@@ -1,4 +1,7 @@
-/** Hands HTTP requests to what is mounted: the console, the schema registry, the REST proxy. */
+/**
+ * Routes HTTP requests to the mounted services: the console, the schema registry and the REST
+ * proxy.
+ */
 import { atMost, type Clock } from "../../lib/async/clock.ts";
 import type { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { HttpService, Mounted, ServiceHost } from "../../services/host.ts";
@@ -7,67 +10,70 @@ import type { HttpHandler, HttpRoutes } from "./http_server.ts";
 import { OpenedOnce } from "./lazy_resource.ts";
 import { refusal } from "./responses.ts";
 
-/** How long a client had better wait for a node that starts, in seconds. */
+/** The `Retry-After` value while the node is not running. */
 const RETRY_S = 1;
 
-/** How long requests that are under way may take when the node ends, in milliseconds. */
+/** How long shutdown waits for in-flight requests. */
 const FINISH_MS_MAX = 5_000;
 
 export interface MountsOptions {
   readonly mounts: readonly HttpService[];
-  /** Whether this node serves clients. */
   readonly isBroker: boolean;
   readonly surface: ServiceHost;
   readonly state: NodeState;
   readonly admission: Admission;
-  /** Where brokers are, for nodes that are none. */
+  /** The hosts of the brokers, which a dedicated controller lists in its error response. */
   readonly brokerHosts: () => readonly string[];
   readonly clock: Clock;
 }
 
 export class Mounts {
   private readonly opened: ReadonlyMap<HttpService, OpenedOnce<Mounted>>;
-  /** How many requests are being answered. */
   private underWay = 0;
   private onIdle: (() => void) | null = null;
 
   constructor(private readonly options: MountsOptions) {
     const { mounts, surface } = options;
     this.opened = new Map(
-      mounts.map((mount) => [mount, new OpenedOnce(() => mount.open(surface))]),
+      mounts.map((service) => [service, new OpenedOnce(() => service.open(surface))]),
     );
   }
 
-  /** All mounts, as they are beside metrics and health. */
+  /** The routes of all services on the main HTTP address. */
   get routes(): HttpRoutes {
     return new Map(
-      this.options.mounts.map((mount) => [`${mount.path}/`, this.handler(mount, mount.path)]),
+      this.options.mounts.map((
+        service,
+      ) => [`${service.path}/`, this.handler(service, service.path)]),
     );
   }
 
-  /** One mount on an address of its own. */
-  ownRoutes(mount: HttpService): HttpRoutes {
-    return new Map([["/", this.handler(mount, "")]]);
+  /** The routes of one service on its dedicated address. */
+  ownRoutes(service: HttpService): HttpRoutes {
+    return new Map([["/", this.handler(service, "")]]);
   }
 
-  /** Why nothing can be served here now, or null. */
+  /** The error response if this node cannot serve requests now, or null. */
   private get hindrance(): Response | null {
     const { isBroker, state, brokerHosts } = this.options;
     if (state.name !== "running") {
-      const message = "The node does not serve clients; /health says more.";
+      const message = "The node is not serving clients. See /health for details.";
       return refusal(503, message, { "retry-after": String(RETRY_S) });
     }
     if (isBroker) return null;
     const hosts = brokerHosts();
-    const where = hosts.length === 0 ? "none is known yet" : hosts.join(", ");
-    return refusal(421, `This node is a controller only. Ask one of the brokers: ${where}.`);
+    const brokers = hosts.length === 0 ? "none are known yet" : hosts.join(", ");
+    return refusal(
+      421,
+      `This node is a dedicated controller. Send the request to a broker: ${brokers}.`,
+    );
   }
 
-  private handler(mount: HttpService, path: string): HttpHandler {
-    const mounted = this.opened.get(mount)!;
+  private handler(service: HttpService, path: string): HttpHandler {
+    const mounted = this.opened.get(service)!;
     const handle: HttpHandler = async (request, received) => {
-      const hindrance = this.hindrance;
-      if (hindrance !== null) return hindrance;
+      const unavailableResponse = this.hindrance;
+      if (unavailableResponse !== null) return unavailableResponse;
       const place = { url: received.url, base: received.base + path };
       this.underWay++;
       try {
@@ -81,11 +87,14 @@ export class Mounts {
         if (--this.underWay === 0) this.onIdle?.();
       }
     };
-    const { takesStreams, takesUploads } = mount;
+    const { takesStreams, takesUploads } = service;
     return Object.assign(handle, { takesStreams, takesUploads });
   }
 
-  /** Has streams end, and requests that are under way be answered: while the node can still do that. */
+  /**
+   * Ends streams and waits for in-flight requests. Must be called while the node can still serve
+   * them.
+   */
   async close(): Promise<void> {
     await atMost(this.options.clock, FINISH_MS_MAX, this.finish());
   }

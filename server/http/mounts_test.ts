@@ -3,9 +3,9 @@ import { inLaterTurn } from "../../lib/async/clock.ts";
 import type { HttpService } from "../../services/host.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 
-Deno.test("mounts: a node that ends lets streams end and requests have their answers", async () => {
+Deno.test("ServiceRouter: shutdown ends streams and completes in-flight requests", async () => {
   const events: string[] = [];
-  const asked = Promise.withResolvers<void>();
+  const received = Promise.withResolvers<void>();
   const ending = Promise.withResolvers<void>();
   const streams: HttpService = {
     path: "",
@@ -23,7 +23,7 @@ Deno.test("mounts: a node that ends lets streams end and requests have their ans
               }),
             );
           }
-          asked.resolve();
+          received.resolve();
           await ending.promise;
           using client = surface.clientOf(asker);
           return Response.json((await client.metadata(null)).topics);
@@ -40,13 +40,13 @@ Deno.test("mounts: a node that ends lets streams end and requests have their ans
   const node = await TestBroker.start({}, { httpAddress: "127.0.0.1:0", mounts: [streams] });
   const { httpUrl: url } = node.broker;
   const stream = (await fetch(`${url}/stream`)).text();
-  const answer = fetch(`${url}/topics`).then((response) => response.json());
-  await asked.promise;
+  const inFlight = fetch(`${url}/topics`).then((response) => response.json());
+  await received.promise;
   await node[Symbol.asyncDispose]();
-  assertEquals([await stream, await answer, events], ["one last", [], ["closed"]]);
+  assertEquals([await stream, await inFlight, events], ["one last", [], ["closed"]]);
 });
 
-Deno.test("mounts: a node that is only a controller says who serves clients", async () => {
+Deno.test("ServiceRouter: a dedicated controller refers clients to the brokers", async () => {
   const mount: HttpService = {
     path: "/registry",
     open: () => ({ handle: () => new Response("here"), close() {} }),
@@ -60,5 +60,8 @@ Deno.test("mounts: a node that is only a controller says who serves clients", as
   }, { httpAddress: "127.0.0.1:0", mounts: [mount] });
   const response = await fetch(`${node.broker.httpUrl}/registry/subjects`);
   assertEquals(response.status, 421);
-  assertMatch((await response.json()).message, /controller only. Ask one of the brokers: none is/);
+  assertMatch(
+    (await response.json()).message,
+    /dedicated controller. Send the request to a broker: none are/,
+  );
 });

@@ -1,4 +1,7 @@
-/** The HTTP addresses of a node: one for everything, and one each for metrics and health on request. */
+/**
+ * A node's HTTP addresses: the main one, and optional dedicated ones for metrics, health checks and
+ * services.
+ */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { addressOf } from "../../config/parse.ts";
 import type { Clock } from "../../lib/async/clock.ts";
@@ -34,21 +37,21 @@ export interface NodeHttpOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: LogOutput;
-  /** Taken where the config names none, if it can be had; null for none. */
+  /** Used if the config specifies no address and it can be bound. Null means no default. */
   readonly defaultAddress: string | null;
-  /** For how many connections the process has descriptors. */
+  /** The number of HTTP connections that the file descriptor budget allows. */
   readonly connectionsMax: number;
-  /** The names that clients are given for this node. */
+  /** The hostnames of the advertised listeners. */
   readonly advertisedNames: () => readonly string[];
-  /** Made once something is served. */
+  /** Called only if at least one address is enabled. */
   readonly view: () => NodeView;
   readonly surface: NodeServiceHost;
-  /** What is served beside metrics and health. */
+  /** HTTP services in addition to metrics and health checks. */
   readonly mounts: readonly HttpService[];
 }
 
-/** The address that is so many ports further. */
-function further(address: string, ports: number): string {
+/** Adds `ports` to the port of an address. Port 0 stays 0. */
+function withPortOffset(address: string, ports: number): string {
   const { host, port } = addressOf(address);
   return hostPort(host, port === 0 ? 0 : port + ports);
 }
@@ -60,7 +63,7 @@ export class NodeHttp {
   private mounts: Mounts | null = null;
   private seen: NodeView | null = null;
   private traffic: TrafficHistory | null = null;
-  /** `http://host:port` for everything that has no address of its own; null where there is none. */
+  /** The base URL of the main address, or null if it is disabled. */
   url: string | null = null;
 
   constructor(private readonly options: NodeHttpOptions) {
@@ -69,47 +72,50 @@ export class NodeHttp {
     this.rules = httpRules(config, advertisedNames, limits);
   }
 
-  /** Begins to serve. Throws `ListenError` for an address of the config that cannot be had. */
+  /** Starts listening. Throws `ListenError` if a configured address cannot be bound. */
   open(): void {
     const { config, defaultAddress, view } = this.options;
-    const given = (key: AddressKey) => config.text(key) || null;
-    const own = {
-      metrics: given("takhin.metrics.address"),
-      health: given("takhin.health.address"),
+    const configured = (key: AddressKey) => config.text(key) || null;
+    const dedicated = {
+      metrics: configured("takhin.metrics.address"),
+      health: configured("takhin.health.address"),
     };
     const address = config.text("takhin.http.address") ?? defaultAddress;
-    const mounted = this.options.mounts.filter((mount) => this.ownAddress(mount));
+    const withDedicatedAddress = this.options.mounts.filter((mount) => this.ownAddress(mount));
     const hasHttp2 = Boolean(config.text("takhin.grpc.address"));
-    const isNeeded = address || own.metrics || own.health || mounted.length > 0 || hasHttp2;
+    const isNeeded = address || dedicated.metrics || dedicated.health ||
+      withDedicatedAddress.length > 0 || hasHttp2;
     if (!isNeeded) return;
-    const seen = this.seen = view();
-    this.traffic = new TrafficHistory(seen.services.counts, this.options.clock);
+    const nodeView = this.seen = view();
+    this.traffic = new TrafficHistory(nodeView.services.counts, this.options.clock);
     const { surface } = this.options;
-    const reports = new ReportCollector(seen, this.traffic, () => surface.ownClient("reports"));
+    const reports = new ReportCollector(nodeView, this.traffic, () => surface.ownClient("reports"));
     surface.ownReports = reports;
-    const admission = this.admission(seen);
-    const metrics = forViewers(metricsRoutes(seen), admission);
-    const health = forViewers(healthRoutes(seen), admission);
-    if (own.metrics !== null) this.listen("takhin.metrics.address", own.metrics, metrics);
-    if (own.health !== null) this.listen("takhin.health.address", own.health, health);
-    const mounts = this.mounts = this.openMounts(seen, admission);
+    const admission = this.admission(nodeView);
+    const metrics = forViewers(metricsRoutes(nodeView), admission);
+    const health = forViewers(healthRoutes(nodeView), admission);
+    if (dedicated.metrics !== null) {
+      this.listen("takhin.metrics.address", dedicated.metrics, metrics);
+    }
+    if (dedicated.health !== null) this.listen("takhin.health.address", dedicated.health, health);
+    const mounts = this.mounts = this.openMounts(nodeView, admission);
     if (address) {
       const routes = new Map([
         ...mounts.routes,
-        ...(own.metrics === null ? metrics : []),
-        ...(own.health === null ? health : []),
+        ...(dedicated.metrics === null ? metrics : []),
+        ...(dedicated.health === null ? health : []),
         ...clientRoutes(reports, admission),
         ...sessionRoutes(admission),
       ]);
       this.url = this.listenIfFree("takhin.http.address", address, routes)?.url ?? null;
     }
-    for (const mount of mounted) {
+    for (const mount of withDedicatedAddress) {
       this.listenIfFree(mount.own!.key, this.ownAddress(mount)!, mounts.ownRoutes(mount));
     }
-    this.openHttp2(seen, admission);
+    this.openHttp2(nodeView, admission);
   }
 
-  /** Serves by HTTP/2 what is given an address for that. Throws `ListenError`. */
+  /** Starts the HTTP/2 services that have an address configured. Throws `ListenError`. */
   private openHttp2({ state, security }: NodeView, admission: Admission): void {
     const { config, surface, clock, logger } = this.options;
     for (const { http2: mount } of this.options.mounts) {
@@ -121,7 +127,7 @@ export class NodeHttp {
       const encrypt = isEncrypted ? security.encryptGrpc : null;
       const server = new Http2Server({ address: addressOf(address), encrypt, mount, ...shared });
       this.http2Servers.push(server);
-      logger.info("gRPC is served", { address: server.address, isEncrypted });
+      logger.info("listening for gRPC", { address: server.address, isEncrypted });
     }
   }
 
@@ -150,23 +156,28 @@ export class NodeHttp {
     return new Mounts({ mounts, surface, clock, state, admission, isBroker, brokerHosts });
   }
 
-  /** Where something is served besides `takhin.http.address`; nowhere for an empty address or none. */
-  private ownAddress({ own }: HttpService): string | null {
+  /** Returns a service's dedicated address. Null or an empty string means that it has none. */
+  private ownAddress({ own: dedicated }: HttpService): string | null {
     const { config, defaultAddress } = this.options;
-    if (own === undefined) return null;
-    return config.text(own.key) ??
-      (defaultAddress === null ? null : further(defaultAddress, own.portStep));
+    if (dedicated === undefined) return null;
+    return config.text(dedicated.key) ??
+      (defaultAddress === null ? null : withPortOffset(defaultAddress, dedicated.portStep));
   }
 
-  /** Goes on without where it is in use, unless the config asks for it. Throws `ListenError` then. */
+  /**
+   * Returns null if a default address cannot be bound. Throws `ListenError` if a configured one
+   * cannot.
+   */
   private listenIfFree(key: AddressKey, address: string, routes: HttpRoutes): HttpServer | null {
     const { config, logger } = this.options;
     try {
       return this.listen(key, address, routes);
     } catch (error) {
       if (config.text(key) !== null || !(error instanceof ListenError)) throw error;
-      const what = key === "takhin.http.address" ? "metrics and health are" : `${key} is`;
-      logger.warn(`${what} not served`, { reason: error.message });
+      const subject = key === "takhin.http.address" ? "metrics and health are" : `${key} is`;
+      logger.warn(`${subject} disabled: failed to bind the default address`, {
+        reason: error.message,
+      });
       return null;
     }
   }
@@ -184,11 +195,11 @@ export class NodeHttp {
       logger,
     });
     this.servers.push(server);
-    logger.info("HTTP is served", { address: server.url, paths: [...routes.keys()] });
+    logger.info("listening for HTTP", { address: server.url, paths: [...routes.keys()] });
     const isOpen = this.options.config.text("takhin.http.auth") === "none";
     if (isOpen && !isLoopback(addressOf(address).host) && security.rights.authorizer === null) {
-      const reason = "takhin.http.auth=none, and no authorizer";
-      logger.warn("whoever reaches this address may do everything", {
+      const reason = "takhin.http.auth=none and no authorizer is configured";
+      logger.warn("HTTP address allows full access without authentication", {
         address: server.url,
         reason,
       });
@@ -196,7 +207,10 @@ export class NodeHttp {
     return server;
   }
 
-  /** Ends what is mounted, while the node still serves clients; metrics and health go on. */
+  /**
+   * Closes the HTTP services while the node still serves clients. Metrics and health checks stay
+   * available.
+   */
   async closeMounts(): Promise<void> {
     await Promise.all(this.http2Servers.map((server) => server.close()));
     await this.mounts?.close();

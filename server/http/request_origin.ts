@@ -1,27 +1,28 @@
 /**
- * From where a request comes and how its sender calls the node, also where a proxy stands between. What a
- * proxy says of others counts only where `takhin.http.proxies` names it: anybody can write such a header.
+ * Determines a request's client address and the URL that the client used, including behind a proxy.
+ * Anyone can send forwarding headers, so they are trusted only from the addresses in
+ * `takhin.http.proxies`.
  */
 import { BlockList, isIP } from "node:net";
 import type { Principal } from "../../security/principal.ts";
 import { type Forwarded, forwardedBy } from "./forwarded.ts";
 import { nameOf, type OwnName } from "./allowed_hosts.ts";
 
-/** Who is at the other end of a connection. */
+/** The remote end of a connection. */
 export interface Peer {
   readonly host: string;
   readonly port: number;
   readonly isEncrypted: boolean;
-  /** Whom its certificate stands for; null where it has shown none. */
+  /** The principal of the client certificate, or null if none was presented. */
   readonly principal: Principal | null;
   readonly onAuthenticated?: () => void;
 }
 
-/** Whoever made a request. */
+/** The client that sent a request, which may be behind a proxy. */
 export interface Visitor {
   readonly host: string;
   readonly port: number;
-  /** Whether he is on the node's own machine, with nobody between. */
+  /** Whether the client is on the node's machine and is not using a proxy. */
   readonly isLocal: boolean;
   readonly principal: Principal | null;
   /** Must be called once the request is authenticated: it lifts the limits on unauthenticated connections. */
@@ -30,7 +31,10 @@ export interface Visitor {
 
 /** A request and its response, or the WebSocket that it opened. */
 export interface Exchange {
-  /** Resolves when the response is sent or the client is gone; for a WebSocket, when its connection closes. */
+  /**
+   * Resolves when the response is sent or the client disconnects; for a WebSocket, when its
+   * connection closes.
+   */
   readonly ended: Promise<void>;
   /** Ends it immediately, whatever its handler does. */
   abort(): void;
@@ -39,13 +43,13 @@ export interface Exchange {
 export interface Place {
   readonly exchange?: Exchange;
   readonly visitor: Visitor;
-  /** As the sender knows it. */
+  /** The URL as the client sees it. */
   readonly url: URL;
-  /** The part of the URL's path that stands for the node: empty unless a proxy shows it below a path. */
+  /** The path prefix under which a proxy exposes the node, or an empty string. */
   readonly base: string;
 }
 
-/** The addresses and networks of proxies that are believed. */
+/** The addresses and networks of trusted proxies. */
 export class Proxies {
   private readonly known = new BlockList();
   /** The lowercase names of the headers that the proxies set. Empty if that is not configured. */
@@ -63,21 +67,21 @@ export class Proxies {
   }
 
   include(address: string): boolean {
-    if (this.entries.length === 0) return false; // It is asked for each request.
+    if (this.entries.length === 0) return false; // Fast path: this runs for every request.
     const family = isIP(address);
     return family !== 0 && this.known.check(address, family === 6 ? "ipv6" : "ipv4");
   }
 }
 
-/** What proxies write, and nobody who is on this machine himself. */
-const TRACES = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-real-ip", "via"];
+/** Headers that indicate a proxy. A local client does not send them. */
+const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-real-ip", "via"];
 
-/** Whether an address, or the name localhost, is this machine's own alone. */
+/** Whether the host is a loopback address or localhost. */
 export function isLoopback(host: string): boolean {
   return host === "::1" || host === "localhost" || (isIP(host) === 4 && host.startsWith("127."));
 }
 
-const NOTHING: Forwarded = { for: null, proto: null, host: null, prefix: "" };
+const NOT_FORWARDED: Forwarded = { for: null, proto: null, host: null, prefix: "" };
 
 export const INVALID_PLACE =
   "The request has an invalid host, or its Forwarded and X-Forwarded-* headers are malformed or " +
@@ -91,25 +95,25 @@ export function placeOf(
   names: readonly OwnName[],
 ): Place | null {
   const { headers } = request;
-  const isBelieved = proxies.include(peer.host);
-  const forwarded = isBelieved ? forwardedBy(headers, proxies) : NOTHING;
+  const isTrusted = proxies.include(peer.host);
+  const forwarded = isTrusted ? forwardedBy(headers, proxies) : NOT_FORWARDED;
   if (forwarded === null) return null;
-  const hasTraces = TRACES.some((name) => headers.has(name));
+  const hasProxyHeaders = PROXY_HEADERS.some((name) => headers.has(name));
   const visitor: Visitor = {
     host: forwarded.for ?? peer.host,
     port: peer.port,
-    isLocal: !isBelieved && !hasTraces && isLoopback(peer.host),
-    principal: isBelieved ? null : peer.principal,
+    isLocal: !isTrusted && !hasProxyHeaders && isLoopback(peer.host),
+    principal: isTrusted ? null : peer.principal,
     onAuthenticated: peer.onAuthenticated,
   };
-  const asked = URL.parse(request.url);
-  if (asked === null) return null;
-  const host = forwarded.host ?? headers.get("host") ?? asked.host;
+  const requestUrl = URL.parse(request.url);
+  if (requestUrl === null) return null;
+  const host = forwarded.host ?? headers.get("host") ?? requestUrl.host;
   const isSecure = forwarded.proto === null ? peer.isEncrypted : forwarded.proto === "https";
   const name = nameOf(host);
-  const base = forwarded.prefix || (names.find((own) => own.name === name)?.path ?? "");
-  const isBelow = asked.pathname === base || asked.pathname.startsWith(`${base}/`);
-  const path = isBelow ? asked.pathname : base + asked.pathname;
-  const url = URL.parse(`${isSecure ? "https" : "http"}://${host}${path}${asked.search}`);
+  const base = forwarded.prefix || (names.find((allowed) => allowed.name === name)?.path ?? "");
+  const hasPrefix = requestUrl.pathname === base || requestUrl.pathname.startsWith(`${base}/`);
+  const path = hasPrefix ? requestUrl.pathname : base + requestUrl.pathname;
+  const url = URL.parse(`${isSecure ? "https" : "http"}://${host}${path}${requestUrl.search}`);
   return url === null ? null : { visitor, url, base };
 }

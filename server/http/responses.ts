@@ -1,4 +1,4 @@
-/** Answers that a node gives by itself, before or in place of what is served. */
+/** Responses that the node generates itself, without an HTTP service. */
 import type { ErrorName } from "../../protocol/errors.ts";
 
 export function textResponse(status: number, text: string): Response {
@@ -8,8 +8,8 @@ export function textResponse(status: number, text: string): Response {
   });
 }
 
-/** Kafka's names for what the node itself refuses. */
-const NAMES: Readonly<Record<number, ErrorName>> = {
+/** The Kafka error name for each HTTP status. */
+const ERROR_NAMES: Readonly<Record<number, ErrorName>> = {
   401: "SASL_AUTHENTICATION_FAILED",
   403: "CLUSTER_AUTHORIZATION_FAILED",
   404: "RESOURCE_NOT_FOUND",
@@ -21,11 +21,12 @@ const NAMES: Readonly<Record<number, ErrorName>> = {
 };
 
 /**
- * The refusal of a request, before anybody knows whose it is: `error_code` and `message` are for clients of the
- * registry and the proxy, `error` is as in the console's API.
+ * Builds an error response that suits every service, because the target may not be known yet.
+ * Clients of the schema registry and the REST proxy read `error_code` and `message`, and clients of
+ * the admin API read `error`.
  */
 export function refusal(status: number, message: string, headers: HeadersInit = {}): Response {
-  const error = { name: NAMES[status] ?? "INVALID_REQUEST", message };
+  const error = { name: ERROR_NAMES[status] ?? "INVALID_REQUEST", message };
   const response = Response.json({ error_code: status, message, error }, { status });
   for (const [name, value] of new Headers(headers)) response.headers.append(name, value);
   return response;

@@ -1,49 +1,49 @@
-/** A node as a process of its own: the same program with its own configuration. */
+/** Runs a node as a child process: the same program with the node's configuration. */
 
-/** How a process ended. */
+/** The exit status of a process. */
 export interface NodeEnd {
   readonly code: number;
   readonly signal: string | null;
-  /** The last line that it wrote to standard error; empty where there was none. */
+  /** The last line that it wrote to stderr, or an empty string. */
   readonly lastWords: string;
 }
 
 export interface ChildNode {
   readonly pid: number;
   readonly ended: Promise<NodeEnd>;
-  /** Does nothing where the process has ended. */
+  /** Does nothing if the process has exited. */
   signal(signal: Deno.Signal): void;
 }
 
 export interface ChildListener {
-  /** A line of the node's log. */
+  /** Receives each line of the node's log. */
   readonly onLog: (line: string) => void;
-  /** A line of its standard error. */
+  /** Receives each line of its stderr. */
   readonly onError: (line: string) => void;
 }
 
-/** Starts a node on a configuration file. */
+/** Starts a node with a configuration file. */
 export type Launch = (configFile: string, listener: ChildListener) => ChildNode;
 
-/** Longer lines are cut, in characters: nobody may fill this program's memory. */
+/** Longer lines are truncated to this many characters, to bound memory use. */
 const LINE_LENGTH_MAX = 1 << 20;
 
 async function readLines(
   stream: ReadableStream<Uint8Array<ArrayBuffer>>,
-  take: (line: string) => void,
+  onLine: (line: string) => void,
 ): Promise<void> {
   let rest = "";
   for await (const text of stream.pipeThrough(new TextDecoderStream())) {
     const lines = (rest + text).split("\n");
     rest = lines.pop()!.slice(0, LINE_LENGTH_MAX);
-    lines.forEach(take);
+    lines.forEach(onLine);
   }
-  if (rest !== "") take(rest);
+  if (rest !== "") onLine(rest);
 }
 
 /**
- * Makes what starts nodes by `command`, the command line of this program. They have no part in the signals
- * of a terminal, and end by themselves when this process is gone.
+ * Returns a launcher that runs `command`, the command line of this program. The nodes do not
+ * receive terminal signals, and shut down automatically when this process exits.
  */
 export function launchBy(
   command: readonly string[],
@@ -59,16 +59,16 @@ export function launchBy(
       stdout: "piped",
       stderr: "piped",
     }).spawn();
-    let lastWords = "";
+    let lastErrorLine = "";
     const output = readLines(child.stdout, onLog);
     const errors = readLines(child.stderr, (line) => {
-      lastWords = line;
+      lastErrorLine = line;
       onError(line);
     });
     const end = async (): Promise<NodeEnd> => {
       const { code, signal } = await child.status;
       await Promise.all([output, errors]);
-      return { code, signal, lastWords };
+      return { code, signal, lastWords: lastErrorLine };
     };
     return {
       pid: child.pid,
@@ -77,7 +77,7 @@ export function launchBy(
         try {
           child.kill(signal);
         } catch (error) {
-          // The runtime throws this for a process that has ended, perhaps only just.
+          // The runtime throws a TypeError if the process has already exited.
           if (!(error instanceof TypeError)) throw error;
         }
       },

@@ -1,6 +1,7 @@
 /**
- * The data folder of several nodes: `node-1`, `node-2`, and beside each of them the configuration that the
- * node was last started with, such as `node-1.properties`. The next start finds ports and cluster there.
+ * The data directory of a local cluster. It holds one directory per node, such as `node-1`, and the
+ * configuration that the node last started with, such as `node-1.properties`. The next start reads
+ * the ports and cluster ID from there.
  */
 import { listOf } from "../../config/parse.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
@@ -8,23 +9,23 @@ import { formatProperties, parseProperties } from "../../lib/text/properties.ts"
 import { readMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { type NodeConfigs, nodeFolder, portOf } from "./node_configs.ts";
 
-/** What is known of a cluster by its folder. */
+/** An existing cluster, as described by its data directory. */
 export interface KnownCluster {
   readonly count: number;
   readonly voters: number;
   readonly clusterId: string;
-  /** Of the first node's first listener. */
+  /** The port of the first node's first listener. */
   readonly port: number | null;
 }
 
 const configFile = (folder: string, id: number) => `${nodeFolder(folder, id)}.properties`;
 
-/** Whether a single node keeps its data here. */
+/** Whether the directory holds the data of a single node. */
 export function isOfSingleNode(files: FileSystem, folder: string): boolean {
   return files.exists(joinPath(folder, "meta.properties"));
 }
 
-/** The cluster whose nodes have their folders here, or null. Throws `MalformedFileError`. */
+/** Returns the cluster stored in the directory, or null. Throws `MalformedFileError`. */
 export function knownCluster(files: FileSystem, folder: string): KnownCluster | null {
   if (!files.exists(folder)) return null;
   const ids = files.list(folder).flatMap(({ name }) => {
@@ -34,7 +35,7 @@ export function knownCluster(files: FileSystem, folder: string): KnownCluster | 
   if (ids.length === 0) return null;
   const properties = ids.map((id) => readMetaProperties(files, nodeFolder(folder, id)));
   const formatted = properties.find((each) => each !== null);
-  if (formatted === undefined) return null; // No node has got so far as to leave anything.
+  if (formatted === undefined) return null; // No node has formatted its directory yet.
   const first = readConfigs(files, configFile(folder, Math.min(...ids)));
   const port = portOf(first.get("listeners")?.split(",")[0] ?? "");
   return {
@@ -52,7 +53,8 @@ function readConfigs(files: FileSystem, path: string): Map<string, string> {
 /** Writes a node's configuration, readable only by its owner, and returns the path for `--config`. */
 export function writeConfigs(folder: string, { id, configs }: NodeConfigs): string {
   const path = configFile(folder, id);
-  const text = "# Written at each start of the cluster: what is changed here is lost then.\n" +
+  const text =
+    "# Generated each time the cluster starts. Changes to this file will be overwritten.\n" +
     formatProperties(Object.entries(configs));
   Deno.writeTextFileSync(`${path}.new`, text, { mode: 0o600 });
   Deno.renameSync(`${path}.new`, path);

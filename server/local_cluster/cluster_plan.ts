@@ -1,4 +1,6 @@
-/** What the nodes of a cluster on this machine are started with, new or as their folder knows them. */
+/**
+ * Plans the node configurations of a local cluster, either new or from an existing data directory.
+ */
 import { listenerSpecs } from "../../broker/network/listeners.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
@@ -20,17 +22,20 @@ import {
 } from "./node_configs.ts";
 
 export interface ClusterPlan {
-  /** Where the nodes' folders and their configurations are. */
+  /** Holds the nodes' directories and configuration files. */
   readonly folder: string;
   readonly clusterId: string;
   readonly nodes: readonly NodeConfigs[];
-  /** What clients take as `bootstrap.servers`: all nodes. */
+  /** The addresses of all nodes, in the format of `bootstrap.servers`. */
   readonly bootstrapServers: string;
-  /** Those of its ports that were chosen here, to be given up with the cluster. */
+  /** The automatically chosen ports. Release them when the cluster stops. */
   readonly reserved: Disposable;
 }
 
-/** Throws `ConfigError`, which says what to do, also where the folder is not such a cluster's. */
+/**
+ * Throws `ConfigError` if the configuration is invalid or the directory belongs to a different kind
+ * of deployment.
+ */
 export function planCluster(
   common: Configs,
   count: number,
@@ -45,32 +50,33 @@ export function planCluster(
   const single = logDirs.find((each) => isOfSingleNode(files, each));
   if (single !== undefined) {
     fail(
-      `${single} belongs to a single node; start it without --nodes, or name another folder for ` +
-        `the ${count} nodes`,
+      `${single} belongs to a single node; start it without --nodes, or use another ` +
+        `directory for the ${count} nodes`,
     );
   }
-  const known = knownCluster(files, folder);
-  // Further nodes join; those that are there may have the only copy of something.
-  if (known !== null && known.count > count) {
+  const existing = knownCluster(files, folder);
+  // Nodes can be added but not removed, because an existing node may hold the only replica of a
+  // partition.
+  if (existing !== null && existing.count > count) {
     fail(
-      `${folder} belongs to a cluster of ${known.count} nodes; start it with --nodes ${known.count}`,
+      `${folder} belongs to a cluster of ${existing.count} nodes; start it with --nodes ${existing.count}`,
     );
   }
-  const isChosen = "listeners" in common;
+  const hasListeners = "listeners" in common;
   using reserved = new DisposableStack();
-  /** The first of ports that follow each other, for clients and beside them for controllers. */
+  /** Reserves consecutive ports for clients and for controllers, and returns the first. */
   const findPort = () => {
-    const distances = Array.from({ length: count }, (_, i) => [i, CONTROLLER_PORT_STEP + i]);
-    return reserved.use(ReservedPorts.find(distances.flat(), random)).first;
+    const offsets = Array.from({ length: count }, (_, i) => [i, CONTROLLER_PORT_STEP + i]);
+    return reserved.use(ReservedPorts.find(offsets.flat(), random)).first;
   };
   const listeners = config.list("listeners").map((listener, i) => {
-    const port = isChosen || i > 0 ? portOf(listener) : known?.port ?? portOf(listener);
+    const port = hasListeners || i > 0 ? portOf(listener) : existing?.port ?? portOf(listener);
     return withPort(listener, port === 0 ? findPort() : port);
   });
-  const clusterId = config.text("cluster.id") ?? known?.clusterId ?? randomUuid(random);
+  const clusterId = config.text("cluster.id") ?? existing?.clusterId ?? randomUuid(random);
   const nodes = nodeConfigs({ ...common, listeners: listeners.join(",") }, {
     count,
-    voters: known?.voters ?? votersOf(count),
+    voters: existing?.voters ?? votersOf(count),
     clusterId,
     host: Deno.hostname(),
     credential: generateNodeCredential(random),
@@ -79,7 +85,7 @@ export function planCluster(
   return { folder, clusterId, nodes, bootstrapServers, reserved: reserved.move() };
 }
 
-/** Where clients reach a node first. */
+/** Returns the address of a node's first client listener. */
 function addressOf({ configs }: NodeConfigs): string {
   const config = new BrokerConfig(checkBrokerConfigs(Object.entries(configs)));
   const specs = listenerSpecs(config);

@@ -9,15 +9,15 @@ import { type Configs, nodeFolder, portOf } from "./node_configs.ts";
 
 const CLUSTER = "AAAAAAAAAAAAAAAAAAAABg";
 
-/** A data folder for a test. */
-function madeFolder() {
+/** Creates a temporary data directory. */
+function createDataDirectory() {
   const path = Deno.makeTempDirSync({ prefix: "takhin_" });
   const plan = (configs: Configs = {}, count = 3) =>
     planCluster({ "log.dirs": path, ...configs }, count, {
       files: systemFiles,
       random: new SeededRandom(1),
     });
-  /** Leaves what a node leaves that has been started. */
+  /** Formats a directory as a node does on its first start. */
   const format = (folder: string, nodeId: number) => {
     Deno.mkdirSync(folder, { recursive: true });
     const properties = { nodeId, clusterId: CLUSTER, directoryId: null };
@@ -26,8 +26,8 @@ function madeFolder() {
   return { path, plan, format, [Symbol.dispose]: () => Deno.removeSync(path, { recursive: true }) };
 }
 
-Deno.test("cluster plan: the next start finds the ports and the cluster of the last one", () => {
-  using folder = madeFolder();
+Deno.test("planCluster() reuses the ports and cluster ID of the previous start", () => {
+  using folder = createDataDirectory();
   const first = folder.plan({ "listeners": "PLAINTEXT://127.0.0.1:21092" });
   assertEquals(first.bootstrapServers, "127.0.0.1:21092,127.0.0.1:21093,127.0.0.1:21094");
   for (const node of first.nodes) writeConfigs(folder.path, node);
@@ -40,8 +40,8 @@ Deno.test("cluster plan: the next start finds the ports and the cluster of the l
   assertEquals(moved.bootstrapServers, "127.0.0.1:22092,127.0.0.1:22093,127.0.0.1:22094");
 });
 
-Deno.test("cluster plan: port 0 stands for free ports that follow each other", () => {
-  using folder = madeFolder();
+Deno.test("planCluster() replaces port 0 with consecutive free ports", () => {
+  using folder = createDataDirectory();
   const plan = folder.plan({ "listeners": "PLAINTEXT://127.0.0.1:0" });
   using _reserved = plan.reserved;
   const { bootstrapServers } = plan;
@@ -50,8 +50,8 @@ Deno.test("cluster plan: port 0 stands for free ports that follow each other", (
   assertEquals(ports, [ports[0], ports[0] + 1, ports[0] + 2]);
 });
 
-Deno.test("cluster plan: a cluster that grows keeps its voters", () => {
-  using folder = madeFolder();
+Deno.test("planCluster() keeps the voters when nodes are added", () => {
+  using folder = createDataDirectory();
   for (const node of folder.plan().nodes) writeConfigs(folder.path, node);
   folder.format(nodeFolder(folder.path, 1), 1);
   const roles = folder.plan({}, 5).nodes.map(({ configs }) => configs["process.roles"]);
@@ -59,8 +59,8 @@ Deno.test("cluster plan: a cluster that grows keeps its voters", () => {
   assertEquals(roles, [both, both, both, "broker", "broker"]);
 });
 
-Deno.test("cluster plan: the folder of a single node, or of fewer nodes, is left as it is", () => {
-  using folder = madeFolder();
+Deno.test("planCluster() rejects the directory of a single node or of a larger cluster", () => {
+  using folder = createDataDirectory();
   for (const node of folder.plan().nodes) writeConfigs(folder.path, node);
   folder.format(nodeFolder(folder.path, 1), 1);
   const fewer = `${folder.path} belongs to a cluster of 3 nodes; start it with --nodes 3`;

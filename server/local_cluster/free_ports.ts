@@ -1,18 +1,21 @@
-/** Ports for several nodes whose owner leaves the choice to us. */
+/** Chooses free ports for the nodes of a local cluster. */
 import type { Random } from "../../lib/random.ts";
 
 /**
- * By default no system gives outgoing connections ports from here. One of those might be taken by somebody else
- * while its node is down for a moment.
+ * This range is below the default ephemeral ports of all systems. An outgoing connection could take
+ * an ephemeral port while its node restarts.
  */
 const FIRST = 20_000;
 const LAST = 32_000;
 
-/** So many ports that follow each other are kept together. */
-const ROW = 10;
+/** Ports are reserved in blocks of this size. */
+const BLOCK_SIZE = 10;
 
-/** Whoever chooses ports of a row listens on its port from here on, so that no other process chooses them. */
-const FIRST_GUARD = FIRST - (LAST - FIRST) / ROW;
+/**
+ * Each block has a guard port, starting here. A process reserves a block by listening on its guard
+ * port.
+ */
+const FIRST_GUARD = FIRST - (LAST - FIRST) / BLOCK_SIZE;
 
 const ATTEMPTS_MAX = 1_000;
 
@@ -31,18 +34,18 @@ export function isFree(port: number): boolean {
   return listener !== null;
 }
 
-/** Ports that nobody else chooses until they are given up, whether their nodes run or not. */
+/** Ports that no other cluster chooses until they are released, even while their nodes are down. */
 export class ReservedPorts implements Disposable {
   private constructor(readonly first: number, private readonly guards: readonly Disposable[]) {}
 
-  /** Finds a port from which on all that are so many further are free, itself included. */
-  static find(distances: readonly number[], random: Random): ReservedPorts {
-    const starts = Math.floor((LAST - FIRST - Math.max(...distances)) / ROW);
+  /** Finds a base port for which the ports at all the given offsets are free. */
+  static find(offsets: readonly number[], random: Random): ReservedPorts {
+    const starts = Math.floor((LAST - FIRST - Math.max(...offsets)) / BLOCK_SIZE);
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      const first = FIRST + ROW * Math.floor(random.fraction() * starts);
-      const ports = distances.map((distance) => first + distance);
-      const rows = new Set(ports.map((port) => Math.floor((port - FIRST) / ROW)));
-      const guards = [...rows].map((row) => tryListen(FIRST_GUARD + row));
+      const first = FIRST + BLOCK_SIZE * Math.floor(random.fraction() * starts);
+      const ports = offsets.map((offset) => first + offset);
+      const blocks = new Set(ports.map((port) => Math.floor((port - FIRST) / BLOCK_SIZE)));
+      const guards = [...blocks].map((block) => tryListen(FIRST_GUARD + block));
       const reserved = new ReservedPorts(first, guards.filter((guard) => guard !== null));
       if (!guards.includes(null) && ports.every(isFree)) return reserved;
       reserved[Symbol.dispose]();

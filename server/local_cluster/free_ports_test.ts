@@ -2,10 +2,10 @@ import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { ReservedPorts } from "./free_ports.ts";
 
-Deno.test("free ports: who chooses later takes others, until the first are given up", () => {
+Deno.test("ReservedPorts: reserved ports are not chosen again until they are released", () => {
   const choose = () => ReservedPorts.find([0, 1, 100], new SeededRandom(7));
   const first = choose();
-  using second = choose(); // Would have taken the same: nobody listens on them yet.
+  using second = choose(); // The same seed would choose the same ports, which are not bound yet.
   const distance = Math.abs(second.first - first.first);
   assertEquals(distance > 0 && distance !== 100, true);
   first[Symbol.dispose]();
@@ -13,7 +13,7 @@ Deno.test("free ports: who chooses later takes others, until the first are given
   assertEquals(third.first, first.first);
 });
 
-Deno.test("free ports: one that somebody listens on is left out", () => {
+Deno.test("ReservedPorts: a port that is in use is not chosen", () => {
   const same = { bytes: () => new Uint8Array(), fraction: () => 0.5 };
   const chosen = ReservedPorts.find([0, 3], same);
   chosen[Symbol.dispose]();

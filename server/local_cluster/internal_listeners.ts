@@ -125,7 +125,7 @@ export function internalListeners(
 /** Keys that specify how nodes connect to each other. */
 const INTERNAL_KEY = /inter\.broker\.|^sasl\.mechanism\.controller\.|^listener\.name\.controller\./;
 
-/** The operator's keys that a node does not get as they are, because of a generated listener. */
+/** Returns the operator's keys that are overridden because of a generated listener. */
 export function replacedSettings(
   common: Readonly<Record<string, string>>,
   node: Readonly<Record<string, string>>,

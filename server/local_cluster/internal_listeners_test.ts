@@ -26,7 +26,7 @@ function generatedListeners(configs: Configs): string[] {
     .flatMap((key) => /^listener\.name\.(\w+)\.plain\.sasl\.jaas\.config$/.exec(key)?.[1] ?? []);
 }
 
-Deno.test("internal listeners: are generated only where the nodes lack a way to authenticate", () => {
+Deno.test("internal listeners: are generated only if the nodes have no other way to authenticate", () => {
   const both = ["controller", "internode"];
   const cases: [Configs, string[]][] = [
     [{}, []],

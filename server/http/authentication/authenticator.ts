@@ -1,6 +1,6 @@
 /**
- * Who somebody is that comes by HTTP, and whether he may come at all: by an API key, by one of the cluster's own
- * logins, by a certificate, or because he is on the node's own machine.
+ * Authenticates HTTP requests by API key, cluster user credentials or client certificate, and
+ * decides whether an anonymous request, such as one from localhost, is allowed.
  */
 import { LRUCache } from "lru-cache";
 import { apiKeyConfig } from "../../../config/api_keys.ts";
@@ -29,19 +29,22 @@ import { refusal } from "../responses.ts";
 import { Sessions } from "./sessions.ts";
 import type { StoredKeys } from "./stored_api_keys.ts";
 
-/** How long the log need not tell again that somebody came, and of how many it is remembered. */
-const TOLD_MS = 10 * 60 * 1000;
-const TOLD_MAX = 1_000;
+/**
+ * Successful authentications are logged once per interval for each address and principal, tracked
+ * in a bounded cache.
+ */
+const LOG_INTERVAL_MS = 10 * 60 * 1000;
+const LOG_ENTRIES_MAX = 1_000;
 
-/** How long a client had better wait that asks for too much, in seconds. */
+/** The `Retry-After` value for a client with too many authentication attempts. */
 const RETRY_S = 5;
 
 export interface AdmissionOptions {
   readonly config: BrokerConfig;
   readonly nodeId: number;
-  /** Whether access rights count. */
+  /** Whether an authorizer is configured. */
   readonly hasRights: boolean;
-  /** Where API keys are looked up while the configuration does not have the cluster's yet. */
+  /** The source of API keys during startup, before the dynamic configs are applied. */
   readonly storedKeys: StoredKeys;
   readonly isStarting: () => boolean;
   readonly logins: DirectLogins;
@@ -50,7 +53,7 @@ export interface AdmissionOptions {
   readonly random: Random;
 }
 
-/** Who somebody has proved to be. */
+/** An authenticated identity. */
 export interface Identity {
   readonly principal: Principal;
   readonly role: Role;
@@ -58,7 +61,7 @@ export interface Identity {
   readonly revocation: RevocationCheck;
 }
 
-const isRefusal = (error: unknown): error is Error =>
+const isAuthenticationError = (error: unknown): error is Error =>
   error instanceof LoginRefusedError || error instanceof ApiKeyError ||
   error instanceof CredentialsError;
 
@@ -67,10 +70,12 @@ export class Admission {
   private readonly throttle: LoginThrottle;
   private readonly passwords: PasswordCache;
   private readonly revocations: Revocations;
-  /** Logins that are being checked: who shows the same at the same time waits for one check. */
+  /**
+   * Credential checks in progress. Concurrent requests with the same credentials share one check.
+   */
   private readonly checking = new Map<string, Promise<Proven>>();
-  /** Who came last, and when that was told. */
-  private readonly told = new LRUCache<string, number>({ max: TOLD_MAX });
+  /** When each recent authentication was last logged, by address and principal. */
+  private readonly told = new LRUCache<string, number>({ max: LOG_ENTRIES_MAX });
 
   constructor(readonly options: AdmissionOptions) {
     const { config, clock, random } = options;
@@ -81,14 +86,17 @@ export class Admission {
     this.revocations = new Revocations(clock);
   }
 
-  /** Whether somebody may do everything without saying who he is. */
+  /** Whether the client is allowed in without authentication. */
   isOpenTo({ isLocal }: Visitor): boolean {
-    const { config, hasRights } = this.options;
-    const needed = config.text("takhin.http.auth");
-    return needed === "none" || (needed === "remote" && isLocal && !hasRights);
+    const { config, hasRights: hasAuthorizer } = this.options;
+    const mode = config.text("takhin.http.auth");
+    return mode === "none" || (mode === "remote" && isLocal && !hasAuthorizer);
   }
 
-  /** Who makes a request; or the answer that refuses it. The request is aborted if its credential is revoked. */
+  /**
+   * Returns the caller, or the response that rejects the request. The request is aborted if its
+   * credential is revoked.
+   */
   async admit(
     request: Request,
     { visitor, exchange }: Pick<Place, "visitor" | "exchange">,
@@ -102,7 +110,10 @@ export class Admission {
       return await this.refused(request, visitor, error);
     }
     if (identity === null && !this.isOpenTo(visitor)) {
-      return unauthorized(request, "This needs a login: an API key, or a user with his password.");
+      return unauthorized(
+        request,
+        "Authentication required. Send an API key, or a username and password.",
+      );
     }
     visitor.onAuthenticated?.();
     if (identity !== null && exchange !== undefined) this.abortOnRevocation(identity, exchange);
@@ -134,7 +145,10 @@ export class Admission {
     return { principal, role: "admin", revocation };
   }
 
-  /** Null for what does not count, as if nothing was shown. Throws where `isRefusal` is true of the error. */
+  /**
+   * Returns null if the credentials are ignored, as if none had been sent. Throws an error that
+   * matches `isAuthenticationError` if they are invalid.
+   */
   async identify(credentials: Credentials, visitor: Visitor): Promise<Identity | null> {
     const { logins } = this.options;
     switch (credentials.kind) {
@@ -145,7 +159,7 @@ export class Admission {
         return session && { ...session, role: "admin" };
       }
       case "password":
-        // Where nobody has a password, programs may have one all the same.
+        // Some clients always send a password, even if the cluster has no users.
         if (!logins.takePasswords && this.isOpenTo(visitor)) return null;
         return this.asUser(await this.byPassword(credentials, visitor), "password", visitor);
       case "token":
@@ -171,7 +185,7 @@ export class Admission {
     return holderOf(key, valueOf, clock.now());
   }
 
-  /** Null for an invalid key: a browser goes on sending what it was given once. */
+  /** Returns null for an invalid key, because a browser keeps sending a stale cookie. */
   private async cookieKeyHolder(key: string): Promise<KeyHolder | null> {
     try {
       return await this.keyHolder(key);
@@ -211,14 +225,14 @@ export class Admission {
       try {
         return await this.options.logins.token(token);
       } catch (error) {
-        if (isRefusal(error)) await this.throttle.rejection(host);
+        if (isAuthenticationError(error)) await this.throttle.rejection(host);
         throw error;
       }
     });
   }
 
-  private shared(shown: readonly string[], check: () => Promise<Proven>): Promise<Proven> {
-    const key = JSON.stringify(shown);
+  private shared(credentials: readonly string[], check: () => Promise<Proven>): Promise<Proven> {
+    const key = JSON.stringify(credentials);
     let checking = this.checking.get(key);
     if (checking === undefined) {
       this.checking.set(key, checking = check());
@@ -228,13 +242,13 @@ export class Admission {
     return checking;
   }
 
-  /** Users have the rights that ACLs give them, and no role that limits these. */
-  private asUser(proven: Proven, how: string, visitor: Visitor): Identity {
+  /** Users are limited only by ACLs, not by a role. */
+  private asUser(proven: Proven, mechanism: string, visitor: Visitor): Identity {
     const revocation = validityCheck(proven.revocation, proven.expiresMs, this.options.clock);
     // The credential may have been revoked while it was being checked.
     const reason = revocation();
     if (reason !== null) throw new LoginRefusedError(reason);
-    this.tell(proven.principal, how, visitor);
+    this.tell(proven.principal, mechanism, visitor);
     return { principal: proven.principal, role: "admin", revocation };
   }
 
@@ -244,25 +258,25 @@ export class Admission {
     return client;
   }
 
-  /** Each request shows who makes it: the log has it now and then. */
-  private tell(principal: Principal, how: string, visitor: Visitor): void {
+  /** Logs a successful authentication. Every request authenticates, so this is rate limited. */
+  private tell(principal: Principal, mechanism: string, visitor: Visitor): void {
     const key = `${visitor.host} ${principalText(principal)}`;
     const nowMs = this.options.clock.monotonic();
-    if (nowMs - (this.told.peek(key) ?? -Infinity) < TOLD_MS) return;
+    if (nowMs - (this.told.peek(key) ?? -Infinity) < LOG_INTERVAL_MS) return;
     this.told.set(key, nowMs);
-    this.options.log.loggedIn(this.clientOf(visitor, principal), how);
+    this.options.log.loggedIn(this.clientOf(visitor, principal), mechanism);
   }
 
-  /** The answer to somebody whose login failed, after a while. Throws what is no refusal. */
+  /** Returns the response to a failed authentication, after a delay. Rethrows any other error. */
   async refused(request: Request, visitor: Visitor, error: unknown): Promise<Response> {
     const { log } = this.options;
     try {
-      if (!isRefusal(error)) throw error;
-      // A login that failed has waited already.
+      if (!isAuthenticationError(error)) throw error;
+      // A failed password or token check has already been delayed.
       if (!(error instanceof LoginRefusedError)) await this.throttle.rejection(visitor.host);
       log.refused(this.clientOf(visitor), "HTTP", error.message);
       const message = error instanceof LoginRefusedError
-        ? error.told ?? "The login is not valid."
+        ? error.told ?? "Authentication failed: invalid credentials."
         : `${error.message}.`;
       return unauthorized(request, message);
     } catch (other) {
@@ -273,16 +287,19 @@ export class Admission {
   }
 }
 
-/** Browsers ask for a password themselves where Basic is offered: not while a page asks for it. */
+/**
+ * Omits the Basic challenge for requests from scripts, because it would make the browser show its
+ * own password dialog.
+ */
 function unauthorized({ headers }: Request, message: string): Response {
-  const isOfPage = (headers.get("sec-fetch-mode") ?? "navigate") !== "navigate";
-  const offers = isOfPage ? [] : ['Basic realm="takhin", charset="UTF-8"'];
+  const isFromScript = (headers.get("sec-fetch-mode") ?? "navigate") !== "navigate";
+  const challenges = isFromScript ? [] : ['Basic realm="takhin", charset="UTF-8"'];
   return refusal(
     401,
     message,
-    [...offers, 'Bearer realm="takhin"'].map((offer) => [
+    [...challenges, 'Bearer realm="takhin"'].map((challenge) => [
       "www-authenticate",
-      offer,
+      challenge,
     ]),
   );
 }

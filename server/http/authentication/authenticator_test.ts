@@ -8,8 +8,8 @@ import { type HttpService, includes, type Role, ROLES } from "../../../services/
 import { SECURED } from "../../../tests/support/secured_broker.ts";
 import { type Configs, TestBroker } from "../../../tests/support/test_broker.ts";
 
-/** Tells who asks. */
-const MIRROR: HttpService = {
+/** Responds with the caller's principal and role. */
+const ECHO_SERVICE: HttpService = {
   path: "",
   open: () => ({
     handle: (_, { asker: { principal, role } }) =>
@@ -19,8 +19,8 @@ const MIRROR: HttpService = {
   }),
 };
 
-const START = { httpAddress: "127.0.0.1:0", mounts: [MIRROR] };
-const ANYBODY = { principal: "User:ANONYMOUS", role: "admin" };
+const START = { httpAddress: "127.0.0.1:0", mounts: [ECHO_SERVICE] };
+const ANONYMOUS_ADMIN = { principal: "User:ANONYMOUS", role: "admin" };
 
 const basic = (user: string, password: string) => {
   return { authorization: `Basic ${new TextEncoder().encode(`${user}:${password}`).toBase64()}` };
@@ -33,11 +33,11 @@ interface KeyOptions {
   readonly expiresMs?: number;
 }
 
-class Site implements AsyncDisposable {
+class TestServer implements AsyncDisposable {
   private constructor(readonly node: TestBroker) {}
 
-  static async start(configs: Configs = {}): Promise<Site> {
-    return new Site(
+  static async start(configs: Configs = {}): Promise<TestServer> {
+    return new TestServer(
       await TestBroker.start(
         { "connection.failed.authentication.delay.ms": "0", ...configs },
         START,
@@ -49,7 +49,7 @@ class Site implements AsyncDisposable {
     return this.node.broker.httpUrl!;
   }
 
-  /** Makes an API key as `takhin api-key create` does. */
+  /** Creates an API key like `takhin api-key create`. */
   async key(name: string, { role = "view", principal = "", expiresMs }: KeyOptions = {}) {
     const grant = { role, principal: parsePrincipal(principal), expiresMs: expiresMs ?? null };
     const { key, value } = makeApiKey(name, grant, Date.now(), systemRandom);
@@ -77,81 +77,81 @@ class Site implements AsyncDisposable {
   }
 }
 
-Deno.test("who comes from the node's own machine may do everything, and may say who he is", async () => {
-  await using site = await Site.start();
-  assertEquals(await site.ask(), ANYBODY);
+Deno.test("HttpAuthenticator: a local client has full access, and may still authenticate", async () => {
+  await using server = await TestServer.start();
+  assertEquals(await server.ask(), ANONYMOUS_ADMIN);
   for (const role of ROLES) {
-    const key = await site.key(role, { role });
+    const key = await server.key(role, { role });
     const holder = { principal: `ApiKey:${role}`, role };
-    assertEquals(await site.ask(bearer(key)), holder);
-    assertEquals(await site.ask({ "x-api-key": key }), holder);
-    assertEquals(await site.ask(basic("whoever", key)), holder);
-    assertEquals(await site.ask({ cookie: `a=b; takhin_key=${key}` }), holder);
+    assertEquals(await server.ask(bearer(key)), holder);
+    assertEquals(await server.ask({ "x-api-key": key }), holder);
+    assertEquals(await server.ask(basic("whoever", key)), holder);
+    assertEquals(await server.ask({ cookie: `a=b; takhin_key=${key}` }), holder);
   }
   assertEquals(ROLES.map((role) => includes(role, "read")), [false, true, true, true]);
-  // Nobody has a password here, so none is wrong.
-  assertEquals(await site.ask(basic("alice", "pw")), ANYBODY);
+  // The cluster has no users, so the password is ignored.
+  assertEquals(await server.ask(basic("alice", "pw")), ANONYMOUS_ADMIN);
 });
 
-Deno.test("an API key counts until it is revoked or ends, and no other one does", async () => {
-  await using site = await Site.start();
-  const key = await site.key("ci", { principal: "User:alice", role: "write" });
-  assertEquals(await site.ask(bearer(key)), { principal: "User:alice", role: "write" });
-  const wrong = key.replace(/.$/, (last) => last === "0" ? "1" : "0");
-  for (const each of [wrong, "takhin_ci_", "takhin_other_1", "takhin_"]) {
-    assertEquals(await site.ask(bearer(each)), 401, each);
+Deno.test("HttpAuthenticator: an API key is valid until it is revoked or expires, and others are rejected", async () => {
+  await using server = await TestServer.start();
+  const key = await server.key("ci", { principal: "User:alice", role: "write" });
+  assertEquals(await server.ask(bearer(key)), { principal: "User:alice", role: "write" });
+  const invalid = key.replace(/.$/, (last) => last === "0" ? "1" : "0");
+  for (const each of [invalid, "takhin_ci_", "takhin_other_1", "takhin_"]) {
+    assertEquals(await server.ask(bearer(each)), 401, each);
   }
-  const expired = await site.key("old", { expiresMs: Date.now() - 1 });
-  assertEquals(await site.ask(bearer(expired)), 401);
-  await site.node.restart();
-  assertEquals(await site.ask(bearer(key)), { principal: "User:alice", role: "write" });
-  await site.setKey("ci", null);
-  assertEquals(await site.ask(bearer(key)), 401);
-  // A browser goes on showing it, and is nobody again.
-  assertEquals(await site.ask({ cookie: `takhin_key=${key}` }), ANYBODY);
+  const expired = await server.key("old", { expiresMs: Date.now() - 1 });
+  assertEquals(await server.ask(bearer(expired)), 401);
+  await server.node.restart();
+  assertEquals(await server.ask(bearer(key)), { principal: "User:alice", role: "write" });
+  await server.setKey("ci", null);
+  assertEquals(await server.ask(bearer(key)), 401);
+  // A browser that still sends the cookie is treated as anonymous.
+  assertEquals(await server.ask({ cookie: `takhin_key=${key}` }), ANONYMOUS_ADMIN);
 });
 
-Deno.test("where a login is needed, each refusal says what is missing", async () => {
-  await using site = await Site.start({ "takhin.http.auth": "required" });
-  const refused = await fetch(site.url);
-  assertEquals(refused.status, 401);
+Deno.test("HttpAuthenticator: if authentication is required, a 401 response explains what to send", async () => {
+  await using server = await TestServer.start({ "takhin.http.auth": "required" });
+  const rejected = await fetch(server.url);
+  assertEquals(rejected.status, 401);
   assertEquals(
-    refused.headers.get("www-authenticate"),
+    rejected.headers.get("www-authenticate"),
     'Basic realm="takhin", charset="UTF-8", Bearer realm="takhin"',
   );
-  assertMatch((await refused.json()).message, /an API key, or a user with his password/);
-  const ofPage = await fetch(site.url, { headers: { "sec-fetch-mode": "cors" } });
-  await ofPage.body?.cancel();
-  assertEquals(ofPage.headers.get("www-authenticate"), 'Bearer realm="takhin"');
-  assertEquals(await (await fetch(`${site.url}/login`)).text(), "log in here");
+  assertMatch((await rejected.json()).message, /an API key, or a username and password/);
+  const fromScript = await fetch(server.url, { headers: { "sec-fetch-mode": "cors" } });
+  await fromScript.body?.cancel();
+  assertEquals(fromScript.headers.get("www-authenticate"), 'Bearer realm="takhin"');
+  assertEquals(await (await fetch(`${server.url}/login`)).text(), "log in here");
   for (const authorization of ["Digest x", "Basic ???", "Basic YQ==", "Bearer"]) {
-    assertEquals(await site.ask({ authorization }), 401, authorization);
+    assertEquals(await server.ask({ authorization }), 401, authorization);
   }
   for (const path of ["/metrics", "/health", "/clients", "/session"]) {
-    assertEquals(await site.ask({}, path), 401, path);
+    assertEquals(await server.ask({}, path), 401, path);
   }
-  assertEquals(await (await fetch(`${site.url}/health/live`)).text(), "alive\n");
-  const key = await site.key("monitor");
-  assertMatch(JSON.stringify(await site.ask(bearer(key), "/health")), /^{/);
+  assertEquals(await (await fetch(`${server.url}/health/live`)).text(), "alive\n");
+  const key = await server.key("monitor");
+  assertMatch(JSON.stringify(await server.ask(bearer(key), "/health")), /^{/);
 });
 
-Deno.test("the cluster's own users come by HTTP, too", async () => {
-  await using site = await Site.start({ ...SECURED, "initial.users": "carol:c-pw" });
-  // An authorizer wants everybody to say who he is.
-  assertEquals(await site.ask(), 401);
+Deno.test("HttpAuthenticator: SCRAM and PLAIN users can authenticate over HTTP", async () => {
+  await using server = await TestServer.start({ ...SECURED, "initial.users": "carol:c-pw" });
+  // With an authorizer, every client must authenticate.
+  assertEquals(await server.ask(), 401);
   const user = (name: string) => ({ principal: `User:${name}`, role: "admin" });
   for (let i = 0; i < 2; i++) {
-    assertEquals(await site.ask(basic("carol", "c-pw")), user("carol"));
-    assertEquals(await site.ask(basic("alice", "alice-secret")), user("alice"));
+    assertEquals(await server.ask(basic("carol", "c-pw")), user("carol"));
+    assertEquals(await server.ask(basic("alice", "alice-secret")), user("alice"));
   }
   for (
     const [name, password] of [["carol", "c-p"], ["carol", ""], ["alice", "x"], ["dora", "x"]]
   ) {
-    assertEquals(await site.ask(basic(name, password)), 401);
+    assertEquals(await server.ask(basic(name, password)), 401);
   }
-  const lines = site.node.logger.lines.filter(({ fields }) => fields.listener === "HTTP");
-  const told = lines.map(({ message, fields }) => `${message} ${fields.principal ?? ""}`.trim());
-  assertEquals(told, [
+  const lines = server.node.logger.lines.filter(({ fields }) => fields.listener === "HTTP");
+  const events = lines.map(({ message, fields }) => `${message} ${fields.principal ?? ""}`.trim());
+  assertEquals(events, [
     "logged in User:carol",
     "logged in User:alice",
     ...Array(4).fill("login refused"),
@@ -159,32 +159,35 @@ Deno.test("the cluster's own users come by HTTP, too", async () => {
   assertEquals(/c-pw?|secret/.test(JSON.stringify(lines)), false);
 });
 
-Deno.test("a browser logs in once, and shows a cookie from then on", async () => {
-  await using site = await Site.start({ ...SECURED, "initial.users": "carol:c-pw" });
+Deno.test("HttpAuthenticator: a browser logs in once and then uses a cookie", async () => {
+  await using server = await TestServer.start({ ...SECURED, "initial.users": "carol:c-pw" });
   const session = async (method: string, headers: Record<string, string>) => {
-    const response = await fetch(`${site.url}/session`, { method, headers });
+    const response = await fetch(`${server.url}/session`, { method, headers });
     const cookies = response.headers.getSetCookie();
     const text = await response.text();
     return { status: response.status, cookies, report: response.ok && text && JSON.parse(text) };
   };
   const cookieOf = ([cookie]: string[]) => ({ cookie: cookie.split(";")[0] });
   const carol = { principal: "User:carol", role: "admin" };
-  const begun = await session("POST", basic("carol", "c-pw"));
-  assertEquals(begun.report, carol);
-  assertMatch(begun.cookies[0], /^takhin_session_1=[0-9a-f]+; Path=\/; HttpOnly; SameSite=Strict$/);
-  assertEquals(await site.ask(cookieOf(begun.cookies)), carol);
-  assertEquals((await session("GET", cookieOf(begun.cookies))).report, carol);
+  const started = await session("POST", basic("carol", "c-pw"));
+  assertEquals(started.report, carol);
+  assertMatch(
+    started.cookies[0],
+    /^takhin_session_1=[0-9a-f]+; Path=\/; HttpOnly; SameSite=Strict$/,
+  );
+  assertEquals(await server.ask(cookieOf(started.cookies)), carol);
+  assertEquals((await session("GET", cookieOf(started.cookies))).report, carol);
   assertEquals((await session("POST", basic("carol", "no"))).status, 401);
   assertEquals((await session("POST", {})).status, 400);
-  const ended = await session("DELETE", cookieOf(begun.cookies));
+  const ended = await session("DELETE", cookieOf(started.cookies));
   assertEquals([ended.status, ended.cookies.every((each) => /=; .*Max-Age=0/.test(each))], [
     204,
     true,
   ]);
-  assertEquals(await site.ask(cookieOf(begun.cookies)), 401);
-  const key = await site.key("console", { role: "read" });
+  assertEquals(await server.ask(cookieOf(started.cookies)), 401);
+  const key = await server.key("console", { role: "read" });
   const withKey = await session("POST", bearer(key));
   assertEquals(withKey.report, { principal: "ApiKey:console", role: "read" });
-  await site.node.restart();
-  assertEquals(await site.ask(cookieOf(withKey.cookies)), withKey.report);
+  await server.node.restart();
+  assertEquals(await server.ask(cookieOf(withKey.cookies)), withKey.report);
 });

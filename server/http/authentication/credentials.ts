@@ -1,20 +1,20 @@
-/** What somebody shows who comes by HTTP. */
+/** Extracts the credentials from an HTTP request. */
 import { isApiKey, looksLikeApiKey } from "../../../security/api_keys.ts";
 
 export type Credentials =
   | { readonly kind: "key"; readonly key: string; readonly isCookie: boolean }
   | { readonly kind: "password"; readonly user: string; readonly password: string }
-  /** A token of an identity provider. */
+  /** A bearer token from an identity provider. */
   | { readonly kind: "token"; readonly token: string }
-  /** What a browser got when its user logged in by name and password. */
+  /** A browser session that was started with a username and password. */
   | { readonly kind: "session"; readonly id: string };
 
-/** A header that nobody can read; the message says what is expected. */
+/** A malformed header. The message describes the expected format. */
 export class CredentialsError extends Error {
   override name = "CredentialsError";
 }
 
-/** The cookie that holds an API key, and that of a session: the latter is known to one node only. */
+/** The cookie names for an API key and for a session. A session is valid on one node only. */
 export const KEY_COOKIE = "takhin_key";
 export const sessionCookie = (nodeId: number) => `takhin_session_${nodeId}`;
 
@@ -42,19 +42,25 @@ function basic(encoded: string): Credentials {
   try {
     text = new TextDecoder("utf-8", { fatal: true }).decode(Uint8Array.fromBase64(encoded));
   } catch {
-    throw new CredentialsError("Authorization: Basic is followed by user:password in base64");
+    throw new CredentialsError(
+      "Authorization: Basic must be followed by base64-encoded username:password",
+    );
   }
   const colon = text.indexOf(":");
-  if (colon < 0) throw new CredentialsError("Authorization: Basic has no colon after the user");
+  if (colon < 0) {
+    throw new CredentialsError(
+      "Authorization: Basic credentials must have a colon after the username",
+    );
+  }
   const [user, password] = [text.slice(0, colon), text.slice(colon + 1)];
-  // Many programs know nothing but users and passwords.
+  // Many clients support only Basic authentication, so either field may hold an API key.
   const key = [password, user].find(isApiKey);
   return key === undefined
     ? { kind: "password", user, password }
     : { kind: "key", key, isCookie: false };
 }
 
-/** Null where somebody shows nothing. Throws `CredentialsError`. */
+/** Returns null if the request has no credentials. Throws `CredentialsError`. */
 export function credentialsOf(headers: Headers, nodeId: number): Credentials | null {
   const authorization = headers.get("authorization");
   if (authorization !== null) {
@@ -70,8 +76,8 @@ export function credentialsOf(headers: Headers, nodeId: number): Credentials | n
         throw new CredentialsError("Authorization must be of the form Bearer KEY or Basic ...");
     }
   }
-  const shown = headers.get("x-api-key");
-  if (shown !== null) return { kind: "key", key: shown.trim(), isCookie: false };
+  const apiKey = headers.get("x-api-key");
+  if (apiKey !== null) return { kind: "key", key: apiKey.trim(), isCookie: false };
   const { key, sessionId: id } = cookiesOf(headers, nodeId);
   if (key !== null) return { kind: "key", key, isCookie: true };
   return id === null ? null : { kind: "session", id };

@@ -1,16 +1,19 @@
 /**
- * Limits password guessing by address, across user names. An address's attempts are checked one at a time, and each
- * failure delays the next. Users take turns, and unknown names have a queue of their own, so a client that guesses
- * cannot fill the queue of a valid user behind the same address.
+ * Limits password guessing per address, across usernames. An address's attempts are checked one at
+ * a time, and each failure delays the next. Users are served round-robin, and unknown names have a
+ * separate queue, so a guessing client cannot fill the queue of a valid user behind the same
+ * address.
  */
 import { type Clock, pause } from "../../../lib/async/clock.ts";
 import { OneAtATime } from "../../../lib/async/serial_queue.ts";
 import { TooManyLoginsError } from "../../../security/sasl/hash_queue.ts";
 
-/** Of one address: attempts for one user name, and attempts for all unknown names. */
+/**
+ * Per address, the maximum queued attempts for one username, and for all unknown names together.
+ */
 const ATTEMPTS_MAX = 50;
 
-/** Of one address: existing users with an attempt in progress. */
+/** Per address, the maximum number of existing users with an attempt in progress. */
 const USERS_MAX = 1_000;
 
 /** A bounded queue for each key; an empty one is deleted. */
@@ -43,7 +46,7 @@ export class LoginThrottle {
 
   constructor(private readonly clock: Clock, private readonly failureDelayMs: () => number) {}
 
-  /** Runs `check` when its turn comes. Rejects as `check` does, or with `TooManyLoginsError`. */
+  /** Queues `check`. Rejects with its error, or with `TooManyLoginsError`. */
   password<T>(host: string, user: string, exists: boolean, check: () => Promise<T>): Promise<T> {
     return this.byUser.run(`${host} ${user}`, async () => {
       // While unknown names get 429, so do incorrect passwords: the status must not reveal which users exist.

@@ -8,7 +8,7 @@ import { PasswordCache } from "./password_cache.ts";
 
 const DELAY_MS = 100;
 
-Deno.test("login throttle: an address gets one guess per delay, and users take turns", async () => {
+Deno.test("AuthenticationThrottle: an address gets one guess per delay, and users are served round-robin", async () => {
   const clock = new ManualClock();
   const throttle = new LoginThrottle(clock, () => DELAY_MS);
   const checked: string[] = [];
@@ -26,7 +26,7 @@ Deno.test("login throttle: an address gets one guess per delay, and users take t
   }
 });
 
-Deno.test("password cache: it answers a limited number of guesses, and only at the same address", () => {
+Deno.test("PasswordCache: allows a limited number of guesses, and only from the same address", () => {
   const clock = new ManualClock();
   const cache = new PasswordCache(clock, new SeededRandom(1));
   const proven = { principal: userNamed("alice"), expiresMs: null };

@@ -1,4 +1,6 @@
-/** Who may read the node's own routes, metrics and health, and who may see names in them. */
+/**
+ * Access control for the metrics and health routes, and for the resource names in their responses.
+ */
 import { javaAddress } from "../../../lib/net/ip_address.ts";
 import { AclOperation, CLUSTER_NAME, ResourceType } from "../../../security/acl.ts";
 import type { Authorizer } from "../../../security/authorizer.ts";
@@ -6,8 +8,8 @@ import type { Admission } from "./authenticator.ts";
 import type { HttpHandler, HttpRoutes } from "../http_server.ts";
 import type { Place } from "../request_origin.ts";
 
-/** What those ask who only want to know whether a node is there: load balancers, and who starts it anew. */
-const FOR_ALL = ["/health/live", "/health/ready", "/health/in-sync"];
+/** Probes for load balancers and orchestrators, which never require authentication. */
+const PUBLIC_PATHS = ["/health/live", "/health/ready", "/health/in-sync"];
 
 /** Unless `showsNames` is true, the response must not name a topic, a group or a user. */
 export type ViewerHandler = (
@@ -44,7 +46,7 @@ export function forViewers(
   return new Map(
     Array.from(handlers, ([path, handler]) => [
       path,
-      FOR_ALL.includes(path) ? open(handler) : guarded(handler),
+      PUBLIC_PATHS.includes(path) ? open(handler) : guarded(handler),
     ]),
   );
 }

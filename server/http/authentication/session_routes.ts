@@ -1,7 +1,7 @@
 /**
- * `/session`: how the console's page logs somebody in. `GET` tells who he is and what he may do; `POST` takes what
- * an `Authorization` header proves (`Bearer` and an API key, or `Basic`) and has the browser show it from then on;
- * `DELETE` ends that.
+ * `/session`: login for the console. `GET` returns the caller's principal and role. `POST` verifies
+ * an `Authorization` header (`Bearer` with an API key, or `Basic`) and sets a cookie. `DELETE` logs
+ * out.
  */
 import { principalText } from "../../../security/principal.ts";
 import type { Caller } from "../../../services/host/caller.ts";
@@ -23,7 +23,10 @@ const report = ({ principal, role }: Pick<Caller, "principal" | "role">): Sessio
   return { principal: principalText(principal), role };
 };
 
-/** No page can read it, and none from elsewhere has it sent. An empty value takes it away. */
+/**
+ * Builds a cookie that scripts cannot read and cross-site requests do not send. An empty value
+ * deletes it.
+ */
 function cookie(name: string, value: string, { url, base }: Place): string {
   const secure = url.protocol === "https:" ? "; Secure" : "";
   const end = value === "" ? "; Max-Age=0" : "";
@@ -34,31 +37,32 @@ export function sessionRoutes(admission: Admission): HttpRoutes {
   const { options: { nodeId }, sessions } = admission;
   const sessionName = sessionCookie(nodeId);
 
-  const tell: HttpHandler = async (request, place) => {
+  const describe: HttpHandler = async (request, place) => {
     const asker = await admission.admit(request, place);
     return asker instanceof Response ? asker : Response.json(report(asker), { headers: NO_STORE });
   };
 
-  const cookieFor = (shown: Credentials, { principal, revocation }: Identity, place: Place) =>
-    shown.kind === "key"
-      ? cookie(KEY_COOKIE, shown.key, place)
+  const cookieFor = (credentials: Credentials, { principal, revocation }: Identity, place: Place) =>
+    credentials.kind === "key"
+      ? cookie(KEY_COOKIE, credentials.key, place)
       : cookie(sessionName, sessions.begin(principal, revocation), place);
 
-  const begin: HttpHandler = async (request, place) => {
+  const logIn: HttpHandler = async (request, place) => {
     const { headers } = request;
     if (!headers.has("authorization") && !headers.has("x-api-key")) {
-      return refusal(400, "An Authorization header must say who logs in.");
+      return refusal(400, "Logging in requires an Authorization header.");
     }
-    const shown = credentialsOf(headers, nodeId)!;
-    const identity = await admission.identify(shown, place.visitor);
-    // Where nobody needs a login, there may be nobody who could.
-    if (identity === null) return await tell(request, place);
+    const credentials = credentialsOf(headers, nodeId)!;
+    const identity = await admission.identify(credentials, place.visitor);
+    // If authentication is optional and the cluster has no users, the credentials are ignored.
+    if (identity === null) return await describe(request, place);
     // The new cookies replace the old ones, which could not be logged out afterwards.
     await admission.logOut(request, place.visitor);
     const response = Response.json(report(identity), { headers: NO_STORE });
-    response.headers.append("set-cookie", cookieFor(shown, identity, place));
-    // The key's cookie is looked at first, even once the key does not count any more.
-    const other = shown.kind === "key" ? sessionName : KEY_COOKIE;
+    response.headers.append("set-cookie", cookieFor(credentials, identity, place));
+    // Delete the other cookie. The key cookie takes precedence even after the key has become
+    // invalid.
+    const other = credentials.kind === "key" ? sessionName : KEY_COOKIE;
     response.headers.append("set-cookie", cookie(other, "", place));
     return response;
   };
@@ -73,9 +77,9 @@ export function sessionRoutes(admission: Admission): HttpRoutes {
   };
 
   const methods: Readonly<Record<string, HttpHandler>> = {
-    GET: tell,
-    HEAD: tell,
-    POST: begin,
+    GET: describe,
+    HEAD: describe,
+    POST: logIn,
     DELETE: end,
   };
   const session: HttpHandler = async (request, place) => {
@@ -87,7 +91,7 @@ export function sessionRoutes(admission: Admission): HttpRoutes {
         return await admission.refused(request, place.visitor, error);
       }
     }
-    return refusal(405, "A session is read, begun and ended: GET, POST, DELETE.", {
+    return refusal(405, "Method not allowed. Use GET, POST or DELETE.", {
       allow: Object.keys(methods).join(", "),
     });
   };

@@ -1,4 +1,7 @@
-/** Who has logged in with a browser by name and password: the browser keeps an id in place of these. */
+/**
+ * Browser sessions of users who logged in with a password. The browser stores a session ID instead
+ * of the password.
+ */
 import { LRUCache } from "lru-cache";
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { Random } from "../../../lib/random.ts";
@@ -6,10 +9,9 @@ import type { Principal } from "../../../security/principal.ts";
 import { validityCheck } from "../../../security/revocations.ts";
 import type { RevocationCheck } from "../../../security/sasl/exchange.ts";
 
-/** How many sessions there may be; the oldest ends for another one. */
+/** At this limit, a new session evicts the oldest. */
 const SESSIONS_MAX = 1_000;
 
-/** How long a session lasts, in milliseconds. */
 const SESSION_MS_MAX = 12 * 60 * 60 * 1000;
 
 const ID_BYTES = 24;
@@ -36,7 +38,10 @@ export class Sessions {
 
   constructor(private readonly options: SessionsOptions) {}
 
-  /** Returns the id. `credential` checks what the user logged in with, including its expiry. */
+  /**
+   * Returns the session ID. `credential` checks the credential that the user logged in with,
+   * including its expiry.
+   */
   begin(principal: Principal, credential: RevocationCheck): string {
     const { clock, random } = this.options;
     const id = random.bytes(ID_BYTES).toHex();

@@ -1,6 +1,7 @@
 /**
- * API keys at a node that does not know yet what was decided while it was away: those of its own metadata log,
- * committed or not. Whoever watches a cluster must see above all a node that does not find the others.
+ * The API keys of a node that has not caught up with the metadata yet. They are read from its local
+ * metadata log, including uncommitted records, because monitoring matters most when a node cannot
+ * reach the quorum.
  */
 import {
   ConfigResourceType,
@@ -13,34 +14,34 @@ import { decodeMetadataRecord } from "../../../protocol/metadata_records/mod.ts"
 import { readRecords } from "../../../protocol/records/read.ts";
 import type { RaftNode } from "../../../raft/raft_node.ts";
 
-/** What is stored of each key, by its name. */
+/** The stored value of each key, by name. */
 type KeyValues = ReadonlyMap<string, string>;
 
-/** API keys are configs of all brokers. */
+/** API keys are stored as cluster-wide broker configs. */
 const ALL_BROKERS = "";
 
-/** `image` has what the newest snapshot stands for. */
+/** `image` holds the state of the latest snapshot. */
 function* keyValues(
   raft: Pick<RaftNode, "storedBatches">,
   image: MetadataImage,
 ): Steps<KeyValues> {
   const keys = new Map<string, string>();
-  const note = (config: string, value: string | null) => {
+  const apply = (config: string, value: string | null) => {
     const name = apiKeyNameOf(config);
     if (name === null) return;
     if (value === null) keys.delete(name);
     else keys.set(name, value);
   };
   const known = configsOf(image, ConfigResourceType.BROKER, ALL_BROKERS);
-  for (const [config, value] of known) note(config, value);
+  for (const [config, value] of known) apply(config, value);
   for (const batch of raft.storedBatches()) {
     if (batch.isControl) continue;
     for (const { value } of readRecords(batch)) {
       yield;
       const { type, data } = decodeMetadataRecord(value!);
-      const isOfAll = type === "ConfigRecord" && data.resourceName === ALL_BROKERS &&
+      const isClusterWide = type === "ConfigRecord" && data.resourceName === ALL_BROKERS &&
         data.resourceType === ConfigResourceType.BROKER;
-      if (isOfAll) note(data.name, data.value);
+      if (isClusterWide) apply(data.name, data.value);
     }
   }
   return keys;
@@ -52,23 +53,27 @@ interface Sources {
   readonly pacer: Pacer;
 }
 
-interface Reading {
+interface CachedRead {
   readonly endOffset: number;
   readonly image: MetadataImage;
   readonly values: Promise<KeyValues>;
 }
 
 export class StoredKeys {
-  private reading: Reading | null = null;
+  private reading: CachedRead | null = null;
 
   constructor(private readonly sources: Sources) {}
 
-  /** Reads the log once, and again when more is known. What could not be read is tried again by the next one. */
+  /**
+   * Reads the log, and caches the result until the log or the image changes. A failed read is
+   * retried on the next call.
+   */
   get(): Promise<KeyValues> {
     const { raft, image, pacer } = this.sources;
     const endOffset = raft.logEndOffset;
     const known = this.reading;
-    // The log is there before the snapshot that it goes on from.
+    // The log is opened before the preceding snapshot is loaded, so the image is part of the cache
+    // key.
     if (known?.endOffset === endOffset && known.image === image) return known.values;
     const values = Promise.resolve(pacer.run(keyValues(raft, image)));
     const reading = this.reading = { endOffset, image, values };

@@ -17,7 +17,10 @@ const keyRecord = (name: string) =>
     value: `value of ${name}`,
   });
 
-/** A node that starts. Its log has a key in each batch, and takes longer to read than one turn. */
+/**
+ * A starting node. Each batch of its log holds one key, and reading the log takes several event
+ * loop iterations.
+ */
 class StartingNode {
   private readonly clock = new ManualClock();
   readonly pacer = new Pacer(this.clock, queueMicrotask);
@@ -29,7 +32,7 @@ class StartingNode {
   private *batches() {
     for (let i = 0; i < this.raft.logEndOffset; i++) {
       this.clock.advance(10);
-      if (i === 4 && !this.isReadable) throw new Error("the disk does not answer");
+      if (i === 4 && !this.isReadable) throw new Error("disk read failed");
       const value = encodeMetadataRecord(keyRecord(`${i}`));
       yield new BatchView(buildBatch([{ timestamp: 0, value }], { baseOffset: i }));
     }
@@ -40,15 +43,15 @@ class StartingNode {
   }
 }
 
-Deno.test("stored keys: a log that could not be read is read again", async () => {
+Deno.test("StoredApiKeys: a failed read of the log is retried", async () => {
   const node = new StartingNode();
   node.isReadable = false;
-  await assertRejects(() => node.names(), Error, "the disk does not answer");
+  await assertRejects(() => node.names(), Error, "disk read failed");
   node.isReadable = true;
   assertEquals(await node.names(), ["0", "1", "2", "3", "4"]);
 });
 
-Deno.test("stored keys: those of a snapshot count once it is there, though the log has not grown", async () => {
+Deno.test("StoredApiKeys: keys from a snapshot apply once it is loaded, even if the log has not grown", async () => {
   const node = new StartingNode();
   assertEquals(await node.names(), ["0", "1", "2", "3", "4"]);
   node.image = applyRecords(EMPTY_IMAGE, [keyRecord("old")], 0, 1).image;
